@@ -118,7 +118,7 @@ export function storageOptions(command: Command): Command {
   return logOptions(command)
     .addOption(option('--node <name>', 'unique, stable name of this node (required)').argParser(name))
     .addOption(
-      option('--processes <n>', 'number of processes that share the partitions, or auto for one per core')
+      option('--processes <n>', 'number of processes that share the partitions, or auto to follow the load')
         .argParser(processCount)
         .default(1),
     )
