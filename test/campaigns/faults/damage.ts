@@ -85,7 +85,9 @@ async function shortenAll({ cluster, folder }: Site): Promise<string> {
   const files = nats!.servers.flatMap(server => filesUnder(nats!.disk(server)))
   const harmed = files.filter(file => MESSAGES.test(file) || RAFT.test(file))
   for (const file of harmed) truncateSync(file, Math.floor(statSync(file).size * 0.9))
-  await nats!.start()
+  for (const server of nats!.servers) server.launch()
+  // A damaged server may never become healthy. The partitions must answer all the same.
+  await Promise.allSettled(nats!.servers.map(server => server.serves()))
   await sleep(MEND_MS)
   const mended = mendedIn(folder) - before
   return `all servers, a tenth of ${harmed.length} files of streams and of Raft; replicas put entries back into ${mended} logs`
