@@ -49,6 +49,10 @@ export function useAllCores(all: boolean): void {
   usesAllCores = all
 }
 
+export function onServerCores(command: string[]): string[] {
+  return onCore(SERVER_CORE, command)
+}
+
 function onCore(core: string, command: string[]): string[] {
   return PINNED ? ['taskset', '-c', usesAllCores ? ALL_CORES! : core, ...command] : command
 }
@@ -112,7 +116,7 @@ export async function freePort(): Promise<number> {
 
 /** Starts a server and waits for its first answer to ListTables. Errors: it ended, or does not answer within a minute. */
 export async function startServer(port: number, command: string[], cwd: string): Promise<Server & { startMs: number }> {
-  const [file, ...args] = onCore(SERVER_CORE, command)
+  const [file, ...args] = onServerCores(command)
   const begin = performance.now()
   const child = spawn(file!, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] })
   running.add(child)

@@ -26,7 +26,7 @@ storage:
   resources:
     requests: { cpu: 500m, memory: 1Gi }
     limits: { memory: 4Gi }
-  # Processes per pod: a number, or auto for one per core and 2 GiB of the memory limit.
+  # Processes per pod: a number, or auto to follow the load, up to one per core and per GiB of the memory limit.
   # Defaults to auto with the secure profile, and to 1 otherwise.
   processes: ''
   # Other namespaces in which Tables may have their own storage pods. They get Secrets that give access to ALL data.

@@ -25,9 +25,6 @@ import { LoadReporter } from './load-reporter.ts'
 import { buildRequestPath, type GroupServices, type RequestPath, type RequestPathOptions } from './request-path.ts'
 import type { Shutdown } from './shutdown.ts'
 
-/** `auto` runs no more than one process for this much memory. */
-const BYTES_PER_PROCESS = 1024 ** 3
-
 export type ApiServerOptions = RequestPathOptions &
   ListenOptions &
   ControllerOptions & {
@@ -48,7 +45,7 @@ export async function serveApi(
   shutdown: Shutdown,
 ): Promise<string> {
   const { routing, reporters, servePartitions } = deps
-  const limit = processLimit(options.processes ?? 1, BYTES_PER_PROCESS)
+  const limit = processLimit(options.processes ?? 1)
   const metadata = new SharedMetadata(base.metadata)
   const insights = new Insights(base.clock)
   const group: GroupServices = {

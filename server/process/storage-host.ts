@@ -7,7 +7,7 @@ import type { LogStore } from '../log/log.ts'
 import type { NodeClient } from '../replica/node-client.ts'
 import { CheckpointScheduler } from '../storage-node/checkpoint-scheduler.ts'
 import type { Grace } from '../storage-node/follower-progress.ts'
-import { type NodeShare, PartitionHost } from '../storage-node/host.ts'
+import { PartitionHost } from '../storage-node/host.ts'
 import { NodeRegistration } from '../storage-node/node-registration.ts'
 import type { ScrubSettings } from '../storage-node/scrub/scrubber.ts'
 import { storageNodeTasks } from '../storage-node/tasks.ts'
@@ -60,7 +60,8 @@ export type StorageHostOptions = {
   publish?: PreparePublishing
   /** The limits for keeping the log for followers that are down. */
   grace?: Grace
-  share?: NodeShare
+  /** Whether this is an additional process of the node. */
+  isChild?: boolean
 }
 
 const SWEEP_MS = 5000
@@ -72,7 +73,7 @@ export function createStorageHost(
   options: StorageHostOptions,
   shutdown: Shutdown,
 ): StorageHost {
-  const { node, find, nodeClient, copyRate, scrubbing, formats, grace, share, sweepMs = SWEEP_MS, publish } = options
+  const { node, find, nodeClient, copyRate, scrubbing, formats, grace, isChild, sweepMs = SWEEP_MS, publish } = options
   const { clock, logger } = base
   const { logs, checkpointer, seen, ...files } = backend
   const others = { indexes: indexPartitions(find), peers: peersOf(base, find), nodeClient }
@@ -84,7 +85,7 @@ export function createStorageHost(
     logs,
     checkpointer,
     grace,
-    share,
+    isChild,
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
     formats,
@@ -102,7 +103,7 @@ export function createStorageHost(
   const start = async (record: NodeRecord) => {
     const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
     shutdown.add(() => registration.stop())
-    if (share?.isMain !== false) await registration.start()
+    if (!isChild) await registration.start()
     shutdown.add(() => host.close())
     shutdown.add(() => host.leave())
     await host.start()

@@ -21,16 +21,15 @@ import { scraper } from '../telemetry/scrape.ts'
 import { etcdMetrics } from '../telemetry/service-metrics.ts'
 import { openClusterClient } from './cluster-client.ts'
 import { type Common, type CommonOptions, openCommon, type RunningNode } from './common.ts'
-import { processOf, StoragePool, type StorageShare } from './group/storage-pool.ts'
+import { StoragePool, type StoragePoolOptions } from './group/storage-pool.ts'
 import { endpointOf, type ListenOptions, listen } from './http-listener.ts'
 import { LoadReporter } from './load-reporter.ts'
 import { type PublishOptions, toNats } from './nats.ts'
 import { Shutdown, shutdownOnError } from './shutdown.ts'
 import { createStorageHost, type StorageBackend, type StorageHostOptions } from './storage-host.ts'
 
-const WHOLE_NODE: StorageShare = { index: 0, count: 1 }
-
 export type StorageOptions = CommonOptions &
+  StoragePoolOptions &
   /** `host` and `port` are the address of `GET /healthz`, `/readyz` and `/metrics`. */
   ListenOptions & {
     /** The unique and stable name under which the metadata knows this node's files. */
@@ -52,9 +51,8 @@ export type StorageOptions = CommonOptions &
     /** The interval at which expired items are deleted. */
     sweepMs?: number
     publish?: PublishOptions
-    share?: StorageShare
-    /** The options that the node's other processes start with. */
-    childOptions?: object
+    /** Whether this is an additional process of the node. */
+    isChild?: boolean
   }
 
 /** `address` is the advertised RPC address. */
@@ -65,17 +63,24 @@ export async function startStorage(
   options: StorageOptions,
   { metadata, ...backend }: StorageBackend & { metadata: Metadata },
 ): Promise<RunningStorage> {
-  const { node, zone, rpcHost, rpcPort, share = WHOLE_NODE, childOptions = {}, logger } = options
+  const { node, zone, rpcHost, rpcPort, logger } = options
   const shutdown = new Shutdown()
   return shutdownOnError(shutdown, async () => {
     const base = await openCommon(options, metadata, shutdown)
     const storage = await buildStorage(base, options, backend, shutdown)
-    const pool = new StoragePool(base, share.count)
-    const router = share.count > 1 ? pool : undefined
+    const pool = new StoragePool(base, storage.host, options)
     const tls = options.rpcTransport === 'plain' ? undefined : options.tls
     let calls = 0
     const onCall = () => calls++
-    const rpc = await startRpcServer({ ...base, host: rpcHost, port: rpcPort, tls, node: storage.host, router, onCall })
+    const rpc = await startRpcServer({
+      ...base,
+      host: rpcHost,
+      port: rpcPort,
+      tls,
+      node: storage.host,
+      router: pool,
+      onCall,
+    })
     shutdown.add(() => rpc.close())
     const address = advertised({ ...options, tls }, rpc.address)
     const merged = new MergedMetrics(
@@ -84,7 +89,7 @@ export async function startStorage(
     )
     const metrics = async () => scraper(await merged.definitions())()
     let isClosing = false
-    const ready = () => storage.host.isWhole && pool.isReady && !isClosing
+    const ready = () => storage.host.isWhole && !isClosing
     // The health endpoint comes first, so that a liveness probe does not mistake a long start for a failure.
     const server = await listen(
       createStatusApp({ ready, metrics, metricsTokenFile: options.metricsTokenFile }),
@@ -93,7 +98,7 @@ export async function startStorage(
     shutdown.add(() => server.close(0))
     await storage.start(address)
     shutdown.add(() => pool.stop())
-    await pool.start(childOptions, merged)
+    await pool.start(merged)
     await shutdown.start(new LoadReporter(base, merged, { node, folder: backend.folder, calls: () => calls }))
     logger.info({ node, zone, address }, 'this storage node serves')
     const close = () => {
@@ -120,8 +125,7 @@ export async function buildStorage(
   backend: StorageBackend,
   shutdown: Shutdown,
 ): Promise<Storage> {
-  const { node, zone, pool = DEFAULT_POOL, copyRate, scrubRate, tls, sweepMs, publish } = options
-  const { index, count } = options.share ?? WHOLE_NODE
+  const { node, zone, pool = DEFAULT_POOL, copyRate, scrubRate, tls, sweepMs, publish, isChild } = options
   const here = {
     leader: (partition: string) => host.leader(partition),
     replica: (partition: string) => host.replica(partition),
@@ -131,12 +135,12 @@ export async function buildStorage(
     node,
     find: partition => directory.find(partition),
     nodeClient: remoteNodeClient(client, name => directory.addressOf(name)),
-    copyRate: copyRate && copyRate / count,
-    scrubbing: scrubSettingsFor(scrubRate && scrubRate / count),
+    copyRate,
+    scrubbing: scrubSettingsFor(scrubRate),
     formats: () => directory.formats(),
     sweepMs,
     publish: await toNats(base, publish),
-    share: { isMain: index === 0, holds: partition => processOf(partition, count) === index },
+    isChild,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   await directory.start()

@@ -1,5 +1,4 @@
 /** Starts the processes of a storage node. Each has its own connections to etcd and the log, and its own lease. */
-import { Periodic } from '../base/periodic.ts'
 import { nodeKey } from '../cluster/records.ts'
 import { type Lease, type Metadata, MetadataUnavailable } from '../metadata/metadata.ts'
 import { servePipe } from '../rpc/server-connection.ts'
@@ -7,21 +6,15 @@ import { snapshotOf } from '../telemetry/merged-metrics.ts'
 import { type ClusterOptions, type LogOptions, openMetadata, openStorageBackend, readTls } from './cluster-adapters.ts'
 import { openCommon } from './common.ts'
 import { type MainProcess, PIPE_LIMITS } from './group/child.ts'
-import { type ProcessCount, processLimit } from './group/load.ts'
-import type { StorageShare } from './group/storage-pool.ts'
+import { cpuMeter } from './group/load.ts'
 import { buildStorage, type RunningStorage, type StorageOptions, startStorage } from './storage-node.ts'
 
-/** `auto` runs no more than one process for this much memory. */
-const BYTES_PER_PROCESS = 2 * 1024 ** 3
-const OPEN_CHECK_MS = 100
-
-type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & { processes: ProcessCount }
+type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions
 
 /** Starts the main process, which starts the others. Errors: FatalError. */
 export async function startStorageNode(options: Options): Promise<RunningStorage> {
   const { tls, metadata, backend } = await connect(options)
-  const share: StorageShare = { index: 0, count: processLimit(options.processes, BYTES_PER_PROCESS) }
-  return startStorage({ ...options, tls, share, childOptions: options }, { ...backend, metadata })
+  return startStorage({ ...options, tls, childOptions: options }, { ...backend, metadata })
 }
 
 export async function startStorageProcess(main: MainProcess): Promise<void> {
@@ -29,17 +22,21 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   const options = main.options as Options
   const { tls, metadata, backend } = await connect(options)
   const base = await openCommon(options, await withLeasesOfNode(metadata, options.node), shutdown)
-  const { host, tables, metrics, start } = await buildStorage(base, { ...options, tls }, backend, shutdown)
+  const { host, tables, metrics, start } = await buildStorage(
+    base,
+    { ...options, tls, isChild: true },
+    backend,
+    shutdown,
+  )
   servePipe({ ...base, node: host, limits: PIPE_LIMITS }, pipe)
-  channel.offer({ metrics: () => snapshotOf(metrics, tables) })
-  channel.notify('answersCalls')
-  await start()
-  const check = new Periodic(base.clock, OPEN_CHECK_MS, () => {
-    if (!host.isWhole) return
-    check.stop()
-    channel.notify('partitionsOpen')
+  const cpu = cpuMeter()
+  channel.offer({
+    metrics: () => snapshotOf(metrics, tables),
+    storageLoad: () => ({ ...cpu(), positions: host.positions() }),
+    release: partition => host.release(partition),
+    adopt: partitions => host.adopt(partitions),
   })
-  await shutdown.start(check)
+  await start()
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Long responses are fetched in chunks, so that the receiver sets the pace and other responses can pass. */
+import { randomInt } from 'node:crypto'
 import type { Clock } from '../base/clock.ts'
 
 /** `soon` means that the chunk is not ready and should be requested again. */
@@ -15,12 +16,18 @@ type Transfer = {
   cancel(): void
 }
 
+export function randomlyNumbered(clock: Clock): ChunkedResponses {
+  return new ChunkedResponses(clock, randomInt(2 ** 47))
+}
+
 export class ChunkedResponses {
   readonly #clock: Clock
   readonly #transfers = new Map<number, Transfer>()
-  #last = 0
+  #last: number
 
-  constructor(clock: Clock) {
+  /** Processes must number their transfers differently, or a receiver could get another file's chunks after a crash. */
+  constructor(clock: Clock, lastNumber = 0) {
+    this.#last = lastNumber
     this.#clock = clock
   }
 

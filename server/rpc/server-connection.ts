@@ -5,7 +5,7 @@ import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/tracer.ts'
 import { overloaded } from '../model/throttling.ts'
 import { Interrupted, NotLeading } from '../replica/errors.ts'
-import { ChunkedResponses } from './chunked-responses.ts'
+import { randomlyNumbered } from './chunked-responses.ts'
 import { isAnswer, RemoteError, writeError } from './errors.ts'
 import {
   BrokenFrame,
@@ -36,7 +36,7 @@ export type ServerConnectionDeps = Answering & {
 
 /** Answers the calls on a pipe between a parent process and its child, which needs no handshake. */
 export function servePipe(deps: Omit<ServerConnectionDeps, 'sendings'>, pipe: Socket): ServerConnection {
-  return new ServerConnection({ ...deps, sendings: new ChunkedResponses(deps.clock) }, pipe, Buffer.alloc(0))
+  return new ServerConnection({ ...deps, sendings: randomlyNumbered(deps.clock) }, pipe, Buffer.alloc(0))
 }
 
 export class ServerConnection {

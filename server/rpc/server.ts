@@ -5,7 +5,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { FatalError } from '../base/fatal-error.ts'
-import { ChunkedResponses } from './chunked-responses.ts'
+import { randomlyNumbered } from './chunked-responses.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
 import { ServerConnection, type ServerConnectionDeps } from './server-connection.ts'
@@ -35,7 +35,7 @@ export type RpcServer = {
 
 /** Errors: FatalError if it can't listen there. */
 export async function startRpcServer({ host, port, tls, ...options }: RpcServerOptions): Promise<RpcServer> {
-  const sendings = new ChunkedResponses(options.clock)
+  const sendings = randomlyNumbered(options.clock)
   const deps: ServerConnectionDeps = { limits: LIMITS, sendings, ...options }
   const connections = new Map<Socket, ServerConnection>()
   const server = createServer(tls)

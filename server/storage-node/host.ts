@@ -2,6 +2,7 @@
 
 import type { FileSystem } from '../base/filesystem.ts'
 import { Periodic } from '../base/periodic.ts'
+import { retryUntil } from '../base/retry.ts'
 import { LEADERS, type LeaderRecord, PARTITIONS } from '../cluster/records.ts'
 import type { ReplicaReport } from '../cluster/replica-reports.ts'
 import { KeyUnavailable, NoKeyConfigured } from '../encryption/errors.ts'
@@ -21,7 +22,7 @@ import type { HostedDeps } from './deps.ts'
 import { DiskHealth } from './disk-health.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { FormatUpgrade } from './format-upgrade.ts'
-import type { HostedPartition } from './hosted-partition.ts'
+import { type HostedPartition, REST_MS } from './hosted-partition.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
@@ -31,19 +32,16 @@ import { reportOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 
-/** Selects one process's partitions when several processes share a node. Only the main one removes orphans. */
-export type NodeShare = { holds(partition: string): boolean; isMain: boolean }
-
 const CONCURRENT_TRANSFERS = 2
 const DISK_USAGE_MS = 2000
-const WHOLE_NODE: NodeShare = { holds: () => true, isMain: true }
 
 export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies' | 'reportFailure'> & {
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
   fileSystem?: FileSystem
   grace?: Grace
-  share?: NodeShare
+  /** An additional process of a node hosts only the partitions that it adopts. */
+  isChild?: boolean
   /** The limit for copying replicas to this node, in bytes per second. */
   copyRate?: number
   /** Without these settings, replicas are not compared. */
@@ -66,7 +64,7 @@ export class PartitionHost {
   readonly #deps: HostedDeps
   readonly #publishLag: HostDeps['publishLag']
   readonly #hosted: Assignments
-  readonly #share: NodeShare
+  readonly #isChild: boolean
   #unwatch: (() => void)[] = []
   #started = false
   #isWhole = false
@@ -80,11 +78,11 @@ export class PartitionHost {
     reads = FORMAT,
     formats,
     publishLag,
-    share = WHOLE_NODE,
+    isChild = false,
     ...deps
   }: HostDeps) {
     this.#publishLag = publishLag
-    this.#share = share
+    this.#isChild = isChild
     const { node, metadata, nodeClient, clock, logs } = deps
     const files = new PartitionFiles(folder, metadata, node, fileSystem, reads, deps.checkpointer)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
@@ -98,7 +96,7 @@ export class PartitionHost {
     const reportFailure = (hosted: HostedPartition, failure: Error) => this.#logFailure(hosted, failure)
     const openOwn: OpenStore = (path, partition, tailBytes) => new Store(path, partition, tailBytes, reads)
     this.#deps = { ...deps, reads, openStore: deps.openStore ?? openOwn, files, followers, disk, copies, reportFailure }
-    this.#hosted = new Assignments(this.#deps)
+    this.#hosted = new Assignments(this.#deps, isChild)
     const hosted = () => this.#hosted
     this.followerProgress = followers
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => files.measure([...this.#hosted].map(({ id }) => id)))
@@ -116,16 +114,15 @@ export class PartitionHost {
    */
   async start(): Promise<void> {
     const { metadata, leaseKeeper } = this.#deps
-    const own = this.#share.isMain ? await removeOrphans(this.#deps) : []
-    const isHeld = ({ key }: MetadataChange) => this.#share.holds(key.slice(PARTITIONS.length))
+    const own = this.#isChild ? [] : await removeOrphans(this.#deps)
     // Leader keys are watched first, because a partition reads its key once and then relies on the watch.
     this.#unwatch = [
       leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),
       await metadata.watch(LEADERS, changes => this.#leadersChanged(changes)),
-      await metadata.watch(PARTITIONS, changes => this.#hosted.changed(changes.filter(isHeld))),
+      await metadata.watch(PARTITIONS, changes => this.#hosted.changed(changes)),
     ]
     await this.#hosted.taken()
-    for (const record of own) if (this.#share.holds(record.id)) await this.#hosted.dropMissed(record)
+    for (const record of own) await this.#hosted.dropMissed(record)
     const alone = [...this.#hosted].filter(({ isAlone }) => isAlone)
     await Promise.all(alone.map(({ settled }) => settled))
     for (const { id, failure } of alone) if (failure && preventsStart(failure)) throw failureOf(id, failure)
@@ -198,13 +195,18 @@ export class PartitionHost {
   snapshot(partition: string): AsyncIterable<Uint8Array> {
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
-    return this.#send(replica)
+    return this.#send(this.#hosted.get(partition)!, replica)
   }
 
-  async *#send(replica: Replica): AsyncIterable<Uint8Array> {
-    // The leader learns here that the receiver will need the log after the copy.
-    if (replica.leader) await this.#deps.followers.ask()
-    yield* sendSnapshot(replica, this.#deps.files)
+  async *#send(hosted: HostedPartition, replica: Replica): AsyncIterable<Uint8Array> {
+    hosted.outgoingCopies += 1
+    try {
+      // The leader learns here that the receiver will need the log after the copy.
+      if (replica.leader) await this.#deps.followers.ask()
+      yield* sendSnapshot(replica, this.#deps.files)
+    } finally {
+      hosted.outgoingCopies -= 1
+    }
   }
 
   /** Answers `NodeClient.chain`. */
@@ -248,6 +250,21 @@ export class PartitionHost {
     return this.#hosted.get(partition)?.arrival.finished
   }
 
+  /** Returns the applied position of each partition, which is 0 while its file is closed. */
+  positions(): [partition: string, position: Position][] {
+    return [...this.#hosted].map(({ id, replica }) => [id, replica?.progress.applied ?? 0])
+  }
+
+  /** Closes a partition so that another process of this node can adopt it. Returns false if it cannot move now. */
+  release(partition: string): Promise<boolean> {
+    return this.#hosted.release(partition)
+  }
+
+  /** Begins to open partitions that no other process of this node has open (INV-N1). */
+  async adopt(partitions: string[]): Promise<void> {
+    await this.#hosted.adopt(partitions)
+  }
+
   /** Transfers all leaderships to other replicas and stops competing for new ones. */
   async leave(): Promise<void> {
     for (const hosted of this.#hosted) hosted.leave()
@@ -279,7 +296,16 @@ export class PartitionHost {
     for (const { key, entry } of changes) {
       const hosted = this.#hosted.get(key.slice(LEADERS.length))
       if (hosted && (!entry || hosted.leader || isLedBy(entry, this.#deps.node))) hosted.trigger()
+      if (!hosted && entry && isLedBy(entry, this.#deps.node)) void this.#freeStrayKey(entry)
     }
+  }
+
+  /** A delayed commit can take a leader key for a partition that has left this process. Nobody would lead it then. */
+  async #freeStrayKey({ key, value, version }: MetadataEntry): Promise<void> {
+    const { metadata, leaseKeeper, clock } = this.#deps
+    const { lease } = JSON.parse(value) as LeaderRecord
+    const isSettled = () => leaseKeeper.lease?.id !== lease || this.#hosted.get(key.slice(LEADERS.length)) !== undefined
+    await retryUntil(clock, REST_MS, isSettled, () => metadata.commit({ guards: [{ key, version }], deletes: [key] }))
   }
 
   #leaseChanged(isHeld: boolean): void {

@@ -33,6 +33,8 @@ const CHECK_MS = 100
 export class HostedPartition {
   readonly id: string
   readonly arrival = new IncomingTransfer()
+  /** The number of copies of the file that are being sent to other nodes. */
+  outgoingCopies = 0
   readonly #deps: HostedDeps
   readonly #leadership: Leadership
   readonly #electionDelay: ElectionDelay
@@ -120,6 +122,12 @@ export class HostedPartition {
   get isAble(): boolean {
     const isWell = this.#replica?.isStale === false && !this.#isStopped && !this.#over
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
+  }
+
+  /** Whether another process can take over without interrupting a copy, a transfer, a repair or re-encryption. */
+  get isMovable(): boolean {
+    const isEncrypting = (this.#replica?.encryptionProgress?.phase ?? 'done') !== 'done'
+    return this.isAble && this.isLed && this.outgoingCopies === 0 && !this.arrival.finished && !isEncrypting
   }
 
   /** Resolves when the queued tasks are done. */
@@ -214,6 +222,20 @@ export class HostedPartition {
       }
       await retryUntil(clock, REST_MS, () => this.#over === 'closed', undo)
     })
+  }
+
+  /** Closes the replica for another process of this node, which also becomes the leader if this one is. */
+  async release(): Promise<void> {
+    const { leaseKeeper, logger } = this.#deps
+    this.leave()
+    await this.#tasks.add(async () => {
+      this.#over = 'closed'
+      if (this.leader) await this.#leadership.stepDownForMove(this.#replica!, this.leader)
+    })
+    // The key is released first, so that another node takes over if closing or opening the file is slow.
+    const { lease } = leaseKeeper
+    if (lease) await this.#leadership.releaseToOwnNode(lease)
+    await this.close().catch(err => logger.warn({ err, partition: this.id }, 'a replica was not closed cleanly'))
   }
 
   async close(): Promise<void> {

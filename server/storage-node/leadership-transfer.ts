@@ -45,7 +45,7 @@ export class LeadershipTransfer {
     this.#successor = promise
     let found: string | undefined
     try {
-      await this.#retire(leader)
+      await this.retire(leader)
       const transfer = stepDown()
       const isLed = to !== undefined && this.#succeeded(to.node, transfer)
       if (isLed && to.isExpecting) resolve(to.node)
@@ -58,7 +58,8 @@ export class LeadershipTransfer {
     return found !== undefined
   }
 
-  async #retire(leader: Leader): Promise<void> {
+  /** Waits a limited time for the proposed writes. */
+  async retire(leader: Leader): Promise<void> {
     const { clock, logger } = this.#deps
     await withTimeout(clock, RETIRE_MS, leader.retire()).catch(error =>
       logger.warn(

@@ -1,4 +1,5 @@
 /** Starts, maintains and transfers this node's leadership of one partition. */
+import { retryUntil } from '../base/retry.ts'
 import { withTimeout } from '../base/timeout.ts'
 import { holdersOf, type PartitionRecord } from '../cluster/records.ts'
 import type { Position } from '../log/log.ts'
@@ -13,6 +14,8 @@ import { LeaderKey } from './leader-key.ts'
 import { LeadershipTransfer, type TransferTarget } from './leadership-transfer.ts'
 import { PreferredLeader } from './preferred-leader.ts'
 import { SchemaAdoption } from './schema-adoption.ts'
+
+const RETRY_MS = 100
 
 export type LeadershipHooks = {
   /** The leader failed and has stepped down. */
@@ -114,6 +117,20 @@ export class Leadership {
     if (!target || !leader) return undefined
     await this.#give(replica, leader, lease, target)
     return 'now'
+  }
+
+  /** Finishes the proposed writes and steps down. The key stays taken. */
+  async stepDownForMove(replica: Replica, leader: Leader): Promise<void> {
+    await this.#transfer.retire(leader)
+    this.#deps.followers.forget(this.#record.id)
+    replica.stepDown('the partition moves to another process')
+  }
+
+  /** Releases the key and names this node as the next leader. It retries for as long as the lease holds the key. */
+  releaseToOwnNode(lease: Lease): Promise<void> {
+    const { clock, node } = this.#deps
+    const isLost = () => lease.lost.aborted
+    return retryUntil(clock, RETRY_MS, isLost, () => this.key.release(lease, node))
   }
 
   /** Becomes a follower and releases the key. */

@@ -207,7 +207,7 @@ export class PartitionFiles {
   async removeOrphans(known: Set<string>): Promise<string[]> {
     const orphans = new Set<string>()
     for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder)) {
-      if (file.endsWith(INCOMING) || file.includes(OUTGOING)) await this.fileSystem.remove(join(this.#folder!, file))
+      if (isCopy(file)) await this.fileSystem.remove(join(this.#folder!, file))
       const partition = /^([0-9a-f-]{36})\.db(?:\.stopped)?$/.exec(file)?.[1]
       if (partition && !known.has(partition)) orphans.add(partition)
     }
@@ -221,6 +221,12 @@ export class PartitionFiles {
     return forgotten
   }
 
+  /** Deletes the unfinished copies that a crashed process has left of these partitions. */
+  async removeCopies(partitions: Set<string>): Promise<void> {
+    for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder))
+      if (isCopy(file) && partitions.has(file.split('.')[0]!)) await this.fileSystem.remove(join(this.#folder!, file))
+  }
+
   async #markOf(partition: string): Promise<string | undefined> {
     const own = await this.#metadata.get(madeKey(partition, this.#node))
     return (own ?? (await this.#metadata.get(madeKey(partition))))?.value
@@ -230,4 +236,8 @@ export class PartitionFiles {
     const [partition, node = this.#node] = key.slice(MADE.length).split('/')
     return node === this.#node && !known.has(partition!)
   }
+}
+
+function isCopy(file: string): boolean {
+  return file.endsWith(INCOMING) || file.includes(OUTGOING)
 }

@@ -70,6 +70,6 @@ function possible(names: string[]): string[] {
     if (!fault) throw new Error(`there is no fault ${name}, but ${Object.keys(FAULTS).join(', ')}`)
     const wants = 'it needs Linux namespaces of its own, which root may have'
     if (fault.boxed && !isInBox) report(`${name} is left out: ${wants}`)
-    return (!fault.boxed || isInBox) && (fault.log ?? log) === log
+    return (!fault.boxed || isInBox) && (fault.log ?? log) === log && fault.isPossible !== false
   })
 }

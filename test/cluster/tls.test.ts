@@ -1,4 +1,5 @@
 /** Mutual TLS between all processes of a cluster: real etcd, real NATS, Tavola's roles, and certificates made for it. */
+
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
@@ -7,6 +8,7 @@ import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
 import type { TlsFiles } from '../../server/process/cluster-adapters.ts'
+import { eventually } from '../api/api.ts'
 import { issue } from '../helpers/certificates.ts'
 import { scrape } from '../helpers/metrics.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
@@ -109,8 +111,11 @@ onClusters(() => {
       t.deepEqual((await db.getItem({ TableName: 'Table', Key: Item, ConsistentRead: true })).Item, Item)
     }
     for (let i = 0; i < 12; i++) await writes(`first ${i}`)
-    const ofNode = await scrape(await storage.ready)
-    t.deepEqual([ofNode.value('tavola_processes'), ofNode.value('tavola_partitions_led')], [2, 4])
+    const figures = async () => {
+      const ofNode = await scrape(await storage.ready)
+      return [ofNode.value('tavola_processes'), ofNode.value('tavola_partitions_led')]
+    }
+    t.deepEqual(await eventually(figures, [2, 4]), [2, 4])
     t.like(JSON.parse(storage.stdout()), { role: 'storage' })
 
     // Each mistake is reported at the start, with the address and the option.

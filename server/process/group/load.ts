@@ -5,29 +5,40 @@ import { cpuSeconds } from '../../telemetry/node-metrics.ts'
 
 export type ProcessCount = number | 'auto'
 
+/** `auto` runs no more than one process for this much memory. */
+const BYTES_PER_PROCESS = 1024 ** 3
+
 /** The load of one process since the previous measurement. */
-export type Load = {
+export type CpuLoad = {
   /** The share of the time in which the event loop was not waiting, from 0 to 1. */
   busy: number
   /** The CPU time used per second. */
   cores: number
-  /** The requests served per second. */
-  rate: number
-  connections: number
+}
+
+/** The load of a process that handles requests. `rate` counts them per second. */
+export type Load = CpuLoad & { rate: number; connections: number }
+
+/** The load of a storage process, with the applied position of each of its partitions. */
+export type StorageLoad = CpuLoad & { positions: [partition: string, position: number][] }
+
+export function cpuMeter(): () => CpuLoad {
+  const busy = ratePerSecond(() => performance.eventLoopUtilization().active / 1000)
+  const cores = ratePerSecond(cpuSeconds)
+  return () => ({ busy: busy(), cores: cores() })
 }
 
 export function loadMeter(served: () => number, connections: () => number | Promise<number>): () => Promise<Load> {
-  const busy = ratePerSecond(() => performance.eventLoopUtilization().active / 1000)
-  const cores = ratePerSecond(cpuSeconds)
+  const cpu = cpuMeter()
   const rate = ratePerSecond(served)
-  return async () => ({ busy: busy(), cores: cores(), rate: rate(), connections: await connections() })
+  return async () => ({ ...cpu(), rate: rate(), connections: await connections() })
 }
 
 /** For `auto`, the limit follows the CPU affinity, the cgroup's CPU quota and the memory. */
-export function processLimit(count: ProcessCount, bytesPerProcess: number): number {
+export function processLimit(count: ProcessCount): number {
   if (count !== 'auto') return count
   const memory = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem())
-  return Math.max(1, Math.min(availableParallelism(), Math.floor(memory / bytesPerProcess)))
+  return Math.max(1, Math.min(availableParallelism(), Math.floor(memory / BYTES_PER_PROCESS)))
 }
 
 /** The returned function tells how many of the cores that this process may use were idle since its previous call. */

@@ -6,7 +6,7 @@ import type { InsightsEvent, InsightsTarget, InsightsWindow } from '../../router
 import type { Tls } from '../../rpc/tls.ts'
 import type { MetricsSnapshot } from '../../telemetry/merged-metrics.ts'
 import type { Channel } from './channel.ts'
-import type { Load } from './load.ts'
+import type { Load, StorageLoad } from './load.ts'
 
 export type ChildRole = 'request' | 'storage'
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
@@ -15,10 +15,6 @@ export type MainFunctions = {
   settings(): { role: ChildRole; options: object; logLevels: LogLevel[] }
   ready(): void
   log(level: LogLevel, fields: object, message: string): void
-
-  // Only storage processes call these.
-  answersCalls(): void
-  partitionsOpen(): void
 
   // Only request processes call the rest.
   get(key: string): Promise<MetadataEntry | undefined>
@@ -43,6 +39,11 @@ export type ChildFunctions = {
   metrics(): Promise<MetricsSnapshot>
   /** Finishes the work in progress. The child then waits until the main process ends it. */
   stop(): Promise<void>
+
+  // Only storage processes offer these.
+  storageLoad(): StorageLoad
+  release(partition: string): Promise<boolean>
+  adopt(partitions: string[]): Promise<void>
 
   // Only request processes offer these.
   accept(socket: Socket): void

@@ -9,11 +9,8 @@ import type { Tls } from '../../rpc/tls.ts'
 import type { MergedMetrics } from '../../telemetry/merged-metrics.ts'
 import { Child } from './child.ts'
 import { idleCoresMeter, type Load, type ProcessCount } from './load.ts'
-import { excessConnections, nextMainWeight, ScalingPolicy } from './scaling.ts'
+import { excessConnections, nextMainWeight, RESTART_MS, requestDemand, SAMPLE_MS, ScalingPolicy } from './scaling.ts'
 
-const SAMPLE_MS = 1000
-/** After a process has failed to start, the next attempt waits this long. */
-const RESTART_MS = 10_000
 /** Node.js passes one socket at a time. A process with this many waiting sockets gets no more. */
 const MAX_HANDOVERS = 16
 
@@ -115,7 +112,7 @@ export class RequestPool {
     const idleCores = this.#idleCores()
     const loads = [main, ...others.slice(0, serving.length)]
     if (loads.every(load => load !== undefined)) {
-      if (this.#in('starting').length === 0) this.#policy?.observe(loads, idleCores)
+      if (this.#in('starting').length === 0) this.#policy?.observe(loads, idleCores, requestDemand(loads))
       this.#balance(serving, loads)
     }
     // Closing an idle connection could fail a request that is just being sent, so these wait for their clients.

@@ -1,5 +1,9 @@
-/** Decides how many processes handle requests, and how they share the connections. It gets one sample per second. */
-import type { Load } from './load.ts'
+/** Decides how many processes run, and how request processes share the connections. */
+import type { CpuLoad, Load } from './load.ts'
+
+export const SAMPLE_MS = 1000
+/** After a process has failed to start, the next attempt waits this long. */
+export const RESTART_MS = 10_000
 
 const SATURATED = 0.85
 /** This much of a core must be idle for each new process. */
@@ -15,6 +19,9 @@ const WARM_UP = 4
 const IDLE = 30
 const FIRST_BACKOFF = 60
 const MAX_BACKOFF = 3600
+
+/** The throughput of all processes, and the number of processes among which their work can be divided. */
+export type Demand = { rate: number; usefulProcesses: number }
 
 type Sample = { busy: number; cores: number; rate: number; idleCores: number }
 
@@ -33,20 +40,20 @@ export class ScalingPolicy {
     this.#limit = limit
   }
 
-  observe(loads: Load[], idleCores: number): void {
+  observe(loads: CpuLoad[], idleCores: number, demand: Demand): void {
     this.#wait -= 1
-    const sample = { busy: sum(loads, 'busy'), cores: sum(loads, 'cores'), rate: sum(loads, 'rate'), idleCores }
+    const sample = { busy: sum(loads, 'busy'), cores: sum(loads, 'cores'), rate: demand.rate, idleCores }
     this.#samples = [...this.#samples, sample].slice(-IDLE)
     if (this.#trial) this.#evaluateTrial(this.#trial)
     else if (this.target > 1 && this.#isStarved()) this.#retreat(this.target - 1)
     else if (this.target > 1 && this.#isIdle()) this.#setTarget(Math.max(1, Math.ceil(sample.busy * 2)))
     else if (this.#wait <= 0 && this.#held(MEASUREMENT, ({ busy, rate }) => rate > 0 && busy > SATURATED * this.target))
-      this.#beginTrial(sum(loads, 'connections'))
+      this.#beginTrial(demand)
   }
 
-  #beginTrial(connections: number): void {
+  #beginTrial({ usefulProcesses }: Demand): void {
     const free = Math.floor(this.#mean('idleCores') + 1 - FREE_CORE)
-    const target = Math.min(this.target + free, this.target * 2, this.#limit, Math.floor(connections / 2))
+    const target = Math.min(this.target + free, this.target * 2, this.#limit, usefulProcesses)
     if (target <= this.target) return
     // The best sample is the baseline, so that the warm-up of the existing processes is not mistaken for a gain.
     this.#trial = {
@@ -91,6 +98,11 @@ export class ScalingPolicy {
   #mean(field: keyof Sample): number {
     return sum(this.#samples.slice(-MEASUREMENT), field) / MEASUREMENT
   }
+}
+
+/** A request process needs two connections to stay busy. */
+export function requestDemand(loads: Load[]): Demand {
+  return { rate: sum(loads, 'rate'), usefulProcesses: Math.floor(sum(loads, 'connections') / 2) }
 }
 
 const WEIGHT_STEP = 0.25

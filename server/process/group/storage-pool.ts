@@ -1,110 +1,191 @@
-/**
- * The additional processes of a storage node. A hash of its id assigns each partition to one process, which alone opens
- * its file. The cluster sees one node at one address: the main process relays calls without decoding them.
- */
-import { crc32 } from 'node:zlib'
-import { FatalError } from '../../base/fatal-error.ts'
-import { NotLeading } from '../../replica/errors.ts'
+/** Starts, replaces and stops the additional processes of a storage node, and distributes the partitions among them. */
+import { Periodic } from '../../base/periodic.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import { Connection } from '../../rpc/connection.ts'
-import type { Codec, Method } from '../../rpc/method.ts'
-import { report, standings } from '../../rpc/methods/replicas.ts'
-import { type AnyMethod, METHODS } from '../../rpc/methods.ts'
+import type { AnyMethod } from '../../rpc/methods.ts'
+import type { PartitionHost } from '../../storage-node/host.ts'
 import type { MergedMetrics } from '../../telemetry/merged-metrics.ts'
 import type { Common } from '../common.ts'
 import { Child, PIPE_LIMITS } from './child.ts'
+import { cpuMeter, idleCoresMeter, type ProcessCount, processLimit, type StorageLoad } from './load.ts'
+import { type PartitionMove, PartitionRates, planMoves } from './partition-balance.ts'
+import { type Owner, PartitionOwners } from './partition-owners.ts'
+import { RESTART_MS, SAMPLE_MS, ScalingPolicy } from './scaling.ts'
 
-/** The place of a process among those of its node. The main process has the index 0. */
-export type StorageShare = { index: number; count: number }
+/** After moves, the rates get this long to settle, unless the processes change. */
+const BALANCE_MS = 10_000
 
-export function processOf(partition: string, count: number): number {
-  return crc32(partition) % count
-}
+/** `childOptions` are the options that the other processes start with. */
+export type StoragePoolOptions = { processes?: ProcessCount; childOptions?: object }
 
-const undecoded: Codec<Buffer> = { write: (out, bytes) => out.raw(bytes), read: fields => fields.rest() }
+/** A draining process gives up its partitions and then stops. */
+type Member = Owner & { child: Child; state: 'starting' | 'serving' | 'draining' | 'stopping' }
 
 export class StoragePool {
   readonly #base: Common
-  readonly #count: number
-  readonly #children: Child[] = []
-  readonly #connections = new Map<number, Connection>()
-  readonly #relayed = new Map([...METHODS].map(([name, method]) => [name, this.#relay(method)]))
-  readonly #nodeWide = new Map([
-    this.#combined(report, parts => parts.flat()),
-    this.#combined(standings, parts => new Map(parts.flatMap(part => [...part]))),
-  ])
-  #readyChildren = 0
-  #isStopping = false
+  readonly #host: PartitionHost
+  readonly #childOptions: object
+  readonly #limit: number
+  readonly #policy: ScalingPolicy | undefined
+  readonly #members = new Set<Member>()
+  readonly #owners: PartitionOwners
+  readonly #rates = new PartitionRates()
+  readonly #cpu = cpuMeter()
+  readonly #idleCores = idleCoresMeter()
+  readonly #sampling: Periodic
+  #metrics: MergedMetrics | undefined
+  #sampledAt = 0
+  #nextBalance = 0
+  #nextStart = 0
 
-  constructor(base: Common, count: number) {
+  constructor(base: Common, host: PartitionHost, { processes = 1, childOptions }: StoragePoolOptions) {
+    const { clock, logger } = base
     this.#base = base
-    this.#count = count
+    this.#host = host
+    this.#childOptions = childOptions ?? {}
+    this.#limit = childOptions ? processLimit(processes) : 1
+    this.#policy = processes === 'auto' ? new ScalingPolicy(this.#limit) : undefined
+    this.#owners = new PartitionOwners(host, clock)
+    this.#sampling = new Periodic(
+      clock,
+      SAMPLE_MS,
+      () => this.#reconcile(),
+      error => logger.warn({ err: error }, 'cannot adjust the storage processes; trying again'),
+    )
   }
 
-  /** Tells whether all children have opened their partitions. */
-  get isReady(): boolean {
-    return this.#readyChildren === this.#count - 1
-  }
-
-  /** Returns the method that answers a call: in this process, in a child, or in all of them. */
+  /** Counts a call and returns the method that answers it. */
   methodFor(name: string, partition: string): AnyMethod | undefined {
-    return this.#nodeWide.get(name) ?? (processOf(partition, this.#count) === 0 ? METHODS : this.#relayed).get(name)
+    if (this.#sampling.isStarted) this.#rates.countCall(partition)
+    return this.#owners.methodFor(name, partition)
   }
 
-  /** Call it after the main process has removed the node's leftover files. Errors: FatalError. */
-  async start(options: object, metrics: MergedMetrics): Promise<void> {
-    await Promise.all(Array.from({ length: this.#count - 1 }, (_, i) => this.#add(i + 1, options, metrics)))
+  /** Resolves when the initial processes run. Errors: FatalError. */
+  async start(metrics: MergedMetrics): Promise<void> {
+    this.#metrics = metrics
+    await Promise.all(Array.from({ length: this.#wanted }, () => this.#add()))
+    this.#sampledAt = this.#base.clock.monotonic()
+    if (this.#limit > 1) this.#sampling.start()
   }
 
   /** Resolves when the children have transferred their leaderships and ended. */
   async stop(): Promise<void> {
-    this.#isStopping = true
-    await Promise.all(this.#children.map(child => child.channel.call('stop').finally(() => child.kill())))
+    this.#sampling.stop()
+    this.#owners.stop()
+    await Promise.all([...this.#members].map(member => this.#remove(member)))
   }
 
-  async #add(index: number, options: object, metrics: MergedMetrics): Promise<void> {
-    const childOptions = { ...options, logger: this.#base.logger, share: { index, count: this.#count } }
-    const child = new Child('storage', childOptions)
-    this.#children.push(child)
-    child.channel.offer({
-      answersCalls: () => {
-        const connection = new Connection({ ...this.#base, limits: PIPE_LIMITS }, `storage process ${index}`)
-        connection.open(child.pipe, Buffer.alloc(0))
-        this.#connections.set(index, connection)
-      },
-      partitionsOpen: () => {
-        this.#readyChildren += 1
-      },
-    })
+  get #wanted(): number {
+    return (this.#policy?.target ?? this.#limit) - 1
+  }
+
+  #in(...states: Member['state'][]): Member[] {
+    return [...this.#members].filter(({ state }) => states.includes(state))
+  }
+
+  async #reconcile(): Promise<void> {
+    const { clock } = this.#base
+    const partitions = await this.#sample()
+    if (!this.#sampling.isStarted) return
+    this.#resize()
+    const isSteady = this.#host.isWhole && this.#members.size > 0 && this.#in('starting').length === 0
+    if (partitions && isSteady && clock.monotonic() >= this.#nextBalance) {
+      const moves = this.#plan(partitions)
+      if (moves.length > 0) this.#nextBalance = clock.monotonic() + BALANCE_MS
+      for (const { partition, to } of moves) await this.#owners.move(partition, to)
+    }
+    for (const member of this.#in('draining'))
+      if (this.#owners.partitionsOf(member).length === 0) void this.#remove(member)
+  }
+
+  /** Measures all processes and returns their partitions, or undefined if one does not answer in time. */
+  async #sample(): Promise<Set<string> | undefined> {
+    const { clock } = this.#base
+    const asked = this.#in('serving', 'draining').map(({ child }) => child.channel.call('storageLoad'))
+    const others = await withTimeout(clock, SAMPLE_MS, Promise.all(asked)).catch(() => undefined)
+    if (!others) return undefined
+    const loads: StorageLoad[] = [{ ...this.#cpu(), positions: this.#host.positions() }, ...others]
+    const positions = loads.flatMap(load => load.positions)
+    const now = clock.monotonic()
+    this.#rates.sample(positions, (now - this.#sampledAt) / 1000)
+    this.#sampledAt = now
+    const demand = { rate: this.#rates.total, usefulProcesses: this.#rates.usefulProcesses }
+    const idleCores = this.#idleCores()
+    if (this.#host.isWhole && this.#in('starting').length === 0) this.#policy?.observe(loads, idleCores, demand)
+    return new Set(positions.map(([partition]) => partition))
+  }
+
+  /** Partitions that have left the node return to the main process, so that their owner is forgotten. */
+  #plan(partitions: Set<string>): PartitionMove<Owner>[] {
+    const owned = [...this.#members].flatMap(member => this.#owners.partitionsOf(member))
+    const gone = owned.filter(partition => !partitions.has(partition)).map(partition => ({ partition, to: this.#host }))
+    const loads = [...partitions].map(partition => ({
+      partition,
+      owner: this.#owners.ownerOf(partition),
+      rate: this.#rates.of(partition),
+    }))
+    return [...planMoves<Owner>(loads, [this.#host, ...this.#in('serving')]), ...gone]
+  }
+
+  #resize(): void {
+    for (const member of this.#in('serving').slice(this.#wanted)) this.#setState(member, 'draining')
+    for (let count = this.#in('starting', 'serving').length; count < this.#wanted; count++) {
+      const [draining] = this.#in('draining')
+      if (draining) this.#setState(draining, 'serving')
+      else if (this.#base.clock.monotonic() >= this.#nextStart) this.#add().catch(error => this.#startFailed(error))
+    }
+  }
+
+  #setState(member: Member, state: Member['state']): void {
+    member.state = state
+    this.#nextBalance = 0
+  }
+
+  #startFailed(error: Error): void {
+    const { clock, logger } = this.#base
+    this.#nextStart = clock.monotonic() + RESTART_MS
+    if (this.#sampling.isStarted) logger.error({ err: error }, 'cannot start a storage process; trying again')
+  }
+
+  async #add(): Promise<void> {
+    const { logger } = this.#base
+    const child = new Child('storage', { ...this.#childOptions, logger })
+    const member: Member = {
+      child,
+      state: 'starting',
+      release: partition => child.channel.call('release', partition),
+      adopt: partitions => child.channel.call('adopt', partitions),
+    }
+    this.#members.add(member)
+    void child.ended.then(how => this.#ended(member, how))
     await child.ready
-    metrics.add(child, () => child.channel.call('metrics'))
-    // Failover and repair treat a node as up or down, so a node must not stay up without some of its partitions.
-    void child.ended.then(how => {
-      if (!this.#isStopping)
-        throw new FatalError(`A process of this storage node has crashed (${how}). Restart the node.`)
-    })
+    if (member.state !== 'starting') return
+    const connection = new Connection({ ...this.#base, limits: PIPE_LIMITS }, `storage process ${child.pid}`)
+    connection.open(child.pipe, Buffer.alloc(0))
+    this.#owners.add(member, connection)
+    this.#metrics!.add(child, () => child.channel.call('metrics'))
+    this.#setState(member, 'serving')
+    logger.info({ child: child.pid }, 'a storage process has started')
   }
 
-  #relay({ name, repeatable }: AnyMethod): AnyMethod {
-    const method: Method<Buffer, Buffer> = {
-      name,
-      repeatable,
-      ask: undecoded,
-      answer: undecoded,
-      call: (_, partition, request) => {
-        const connection = this.#connections.get(processOf(partition, this.#count))
-        if (!connection) throw new NotLeading(`partition ${partition} is not open yet`)
-        return connection.ask(method, partition, request)
-      },
-    }
-    return method as AnyMethod
+  async #ended(member: Member, how: string): Promise<void> {
+    const { logger } = this.#base
+    const { child, state } = member
+    this.#members.delete(member)
+    this.#metrics!.remove(child)
+    if (state === 'serving' || state === 'draining')
+      logger.error({ child: child.pid, how }, 'a storage process has crashed; the main process takes its partitions')
+    else logger.info({ child: child.pid }, 'a storage process has stopped')
+    await this.#owners.remove(member)
   }
 
-  #combined<A, R>(method: Method<A, R>, combine: (parts: R[]) => R): [string, AnyMethod] {
-    const call: Method<A, R>['call'] = async (here, partition, request) => {
-      const own = await method.call(here, partition, request)
-      const open = [...this.#connections.values()].filter(({ closed }) => !closed)
-      return combine([own, ...(await Promise.all(open.map(connection => connection.ask(method, partition, request))))])
+  async #remove(member: Member): Promise<void> {
+    const { child, state } = member
+    member.state = 'stopping'
+    if (state !== 'starting') {
+      await this.#metrics!.collect(child)
+      await child.channel.call('stop').catch(() => {})
     }
-    return [method.name, { ...method, call } as AnyMethod]
+    await child.kill()
   }
 }

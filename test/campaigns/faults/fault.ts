@@ -9,6 +9,8 @@ export type Fault = {
   boxed?: true
   /** The fault applies only to this kind of log. */
   log?: Site['log']
+  /** If this is false, the fault is left out. */
+  isPossible?: boolean
   /** Injects and undoes the fault under load, and returns its target. */
   play(site: Site, random: Random): Promise<string>
 }

@@ -1,4 +1,5 @@
 /** Faults that kill, stop and freeze storage nodes. */
+import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import type { Fault } from './fault.ts'
@@ -13,6 +14,17 @@ const BACK = 'its partitions answer again in under 3 s'
 export const NODE_FAULTS: Record<string, Fault> = {
   'kill-leader': { expects: BACK, play: async site => killed((await site.byLeaderships())[0]!) },
   'kill-follower': { expects: BACK, play: async site => killed((await site.byLeaderships()).at(-1)!) },
+  'kill-children': {
+    expects: 'the node stays up and replaces its additional processes',
+    isPossible: Number(process.env.TAVOLA_PROCESSES) > 1 && process.platform === 'linux',
+    async play(site) {
+      const { name, pid } = (await site.byLeaderships())[0]!
+      const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g)!
+      for (const child of children) process.kill(Number(child), 'SIGKILL')
+      await sleep(2 * AWAY_MS)
+      return `${children.length} processes of ${name}`
+    },
+  },
   terminate: {
     expects: 'no request fails, stalls under 200 ms',
     play: async site => terminated((await site.byLeaderships())[0]!),

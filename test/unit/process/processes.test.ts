@@ -1,7 +1,12 @@
 /** Several processes behind one port, and the policy that chooses their number. */
 import test from 'ava'
 import { idleSeconds, type Load } from '../../../server/process/group/load.ts'
-import { excessConnections, nextMainWeight, ScalingPolicy } from '../../../server/process/group/scaling.ts'
+import {
+  excessConnections,
+  nextMainWeight,
+  requestDemand,
+  ScalingPolicy,
+} from '../../../server/process/group/scaling.ts'
 import { connect, drop, eventually, makeTable } from '../../api/api.ts'
 import { scrape } from '../../helpers/metrics.ts'
 import { spawnTavola } from '../../helpers/process.ts'
@@ -77,7 +82,8 @@ function simulate(
   return Array.from({ length: seconds }, () => {
     const count = policy.target
     const used = Math.min(cores, count * busy)
-    policy.observe(Array(count).fill(load(busy, 32, rate(count) / count, used / count)), cores - used)
+    const loads = Array(count).fill(load(busy, 32, rate(count) / count, used / count))
+    policy.observe(loads, cores - used, requestDemand(loads))
     return policy.target
   })
 }

@@ -2,49 +2,13 @@ import { existsSync, readdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { systemClock } from '../../../server/base/clock.ts'
-import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { untraced } from '../../../server/base/tracer.ts'
-import { indexPartitions } from '../../../server/cluster/leaders.ts'
-import { LeaseKeeper } from '../../../server/cluster/lease-keeper.ts'
 import { partitionKey } from '../../../server/cluster/records.ts'
 import { MemoryLogStore } from '../../../server/log/memory.ts'
 import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import { noOtherNodes } from '../../../server/replica/node-client.ts'
-import { PartitionHost } from '../../../server/storage-node/host.ts'
-import { noCheckpointer } from '../../../server/store/checkpointer.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { alone, until } from '../replica/fakes.ts'
-
-const ID = '11111111-2222-4333-8444-555555555555'
-
-/** Starts a node with an empty log, as after a restart with a fully trimmed log. */
-async function startHost(folder: string, metadata: LocalMetadata, logs = new MemoryLogStore()) {
-  const leaseKeeper = new LeaseKeeper(metadata, systemClock, silent)
-  await leaseKeeper.start()
-  const host = new PartitionHost({
-    node: 'local',
-    folder,
-    logs,
-    metadata,
-    leaseKeeper,
-    nodeClient: noOtherNodes,
-    checkpointer: noCheckpointer,
-    indexes: indexPartitions(() => undefined),
-    peers: alone,
-    isLed: () => false,
-    clock: systemClock,
-    tracer: untraced,
-    logger: silent,
-  })
-  await host.start()
-  const close = async () => {
-    await host.close()
-    await leaseKeeper.stop()
-  }
-  return { host, close }
-}
+import { until } from '../replica/fakes.ts'
+import { ID, startHost } from './host.ts'
 
 test('a partition whose file is gone is not taken for a new one', async t => {
   const folder = await tempFolder(t)

@@ -1,0 +1,127 @@
+/**
+ * `node bench/storage.ts` compares storage nodes with one process, two and `auto`. Each has a table of eight partitions.
+ * This process calls the node directly, because API servers would use up a small machine. It needs Linux.
+ */
+
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { binaries } from '../scripts/cluster/binaries.ts'
+import { EtcdCluster } from '../scripts/cluster/etcd.ts'
+import { freePorts } from '../scripts/cluster/ports.ts'
+import { Server } from '../scripts/cluster/process.ts'
+import { tableSchema } from '../server/api/item/schema.ts'
+import { systemClock as clock } from '../server/base/clock.ts'
+import { silent } from '../server/base/logger.ts'
+import { untraced } from '../server/base/tracer.ts'
+import { tableKey } from '../server/cluster/records.ts'
+import { rowKey } from '../server/codec/key.ts'
+import { EtcdMetadata } from '../server/metadata/etcd/etcd.ts'
+import { DEFAULT_ACCOUNT } from '../server/model/account.ts'
+import type { TableRecord } from '../server/model/table.ts'
+import { NotLeading } from '../server/replica/errors.ts'
+import { sliceOf } from '../server/router/leader-client.ts'
+import { RpcClient } from '../server/rpc/client.ts'
+import { nothing } from '../server/rpc/codecs.ts'
+import { get, range } from '../server/rpc/methods/items.ts'
+import { load, mainThreadMicroseconds, makeFolder, onServerCores, processTree, useAllCores } from './process.ts'
+import { table as markdownTable } from './report.ts'
+import { median } from './statistics.ts'
+import { keyOf, tableOf } from './workload.ts'
+
+const MAIN = fileURLToPath(new URL('../bin/tavola.js', import.meta.url))
+const TABLE = tableOf(10_000)
+const CALLERS = 256
+const ROUNDS = 5
+const TURN_SECONDS = 2
+/** `auto` needs this long to add a process and to decide whether it stays. */
+const TRIAL_SECONDS = 16
+
+type Node = { processes: string; pid: number; address: string; rows: { partition: string; key: Buffer }[] }
+type Turn = { rate: number; mainCost: number; longestMs: number }
+
+const client = new RpcClient({ clock, tracer: untraced, logger: silent, tls: undefined })
+// The answers are not decoded, which leaves more CPU to the node.
+const GET = { ...get, answer: nothing, call() {} }
+const RANGE = { ...range, answer: nothing, call() {} }
+const PAGE = { to: Buffer.alloc(16, 255), limit: 20, maxBytes: 1024 ** 2 }
+const CALLS = {
+  'one item': (address: string, partition: string, key: Buffer) => client.ask(address, GET, partition, key),
+  '20 items': (address: string, partition: string, from: Buffer) =>
+    client.ask(address, RANGE, partition, { ...PAGE, from }),
+}
+
+useAllCores(true)
+const folder = await makeFolder()
+const etcd = new EtcdCluster({ binary: (await binaries()).etcd, folder, port: await freePorts(2), members: 1 })
+await etcd.start()
+const nodes = [await startNode('1'), await startNode('2'), await startNode('auto')]
+const lines: string[][] = []
+for (const call of ['20 items', 'one item'] as const) {
+  const turns = new Map<Node, Turn[]>()
+  for (const node of nodes) turns.set(node, [await turn(node, call, node.processes === 'auto' ? TRIAL_SECONDS : 3)])
+  for (let round = 0; round < ROUNDS; round++)
+    for (const node of nodes) turns.get(node)!.push(await turn(node, call, TURN_SECONDS))
+  for (const [{ processes, pid }, all] of turns) {
+    const measured = all.slice(1)
+    const ratio = median(measured.map(({ rate }, i) => rate / turns.get(nodes[0]!)![i + 1]!.rate))
+    lines.push([
+      call,
+      processes,
+      String(processTree(pid).length),
+      median(measured.map(({ rate }) => rate)).toFixed(0),
+      ratio.toFixed(2),
+      median(measured.map(({ mainCost }) => mainCost)).toFixed(1),
+      Math.max(...all.map(({ longestMs }) => longestMs)).toFixed(0),
+    ])
+  }
+}
+console.log(markdownTable(['read', '--processes', 'running', 'calls/s', 'ratio', 'main µs', 'longest ms'], lines))
+process.exit(0)
+
+async function startNode(processes: string): Promise<Node> {
+  const [prefix, port] = [`bench-${processes}`, await freePorts(3)]
+  const flags = ['--node=one', '--log=etcd', `--rpc-port=${port + 2}`, `--processes=${processes}`]
+  const storage = await start('storage', prefix, port + 1, flags)
+  const server = await start('server', prefix, port, ['--partitions=8', '--processes=1'])
+  await load({ kind: 'fill', port, table: TABLE })
+  await server.stop()
+  const metadata = new EtcdMetadata({ endpoints: etcd.urls, prefix: `${prefix}/`, leaseSeconds: 5, clock })
+  const entry = await metadata.get(tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, TABLE.name))
+  await metadata.close()
+  const table = JSON.parse(entry!.value) as TableRecord
+  const keys = Array.from({ length: TABLE.items }, (_, i) => rowKey(tableSchema(table).key, keyOf(i)))
+  const rows = keys.map(key => ({ partition: sliceOf(table.partitions, key).id, key }))
+  return { processes, pid: storage.pid!, address: `http://127.0.0.1:${port + 2}`, rows }
+}
+
+async function start(role: string, prefix: string, port: number, flags: string[]): Promise<Server> {
+  const name = `${prefix}-${role}`
+  const common = [`--etcd=${etcd.urls}`, `--prefix=${prefix}`, `--port=${port}`, `--data-dir=${join(folder, name)}`]
+  const command = onServerCores([process.execPath, MAIN, role, ...common, ...flags])
+  const ready = async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok
+  const server = new Server({ name, command, log: join(folder, `${name}.log`), ready })
+  await server.start()
+  return server
+}
+
+/** A call is repeated while its partition moves, as an API server would do. */
+async function turn({ pid, address, rows }: Node, call: keyof typeof CALLS, seconds: number): Promise<Turn> {
+  const [cpu, end] = [mainThreadMicroseconds(pid), performance.now() + seconds * 1000]
+  let [calls, longestMs] = [0, 0]
+  const ask = (row: Node['rows'][number]): Promise<void> =>
+    CALLS[call](address, row.partition, row.key).catch(error => {
+      if (!(error instanceof NotLeading) || performance.now() > end + 5000) throw error
+      return sleep(20, row).then(ask)
+    })
+  async function caller(): Promise<void> {
+    for (let now = performance.now(); now < end; calls++) {
+      const began = now
+      await ask(rows[Math.floor(Math.random() * rows.length)]!)
+      now = performance.now()
+      longestMs = Math.max(longestMs, now - began)
+    }
+  }
+  await Promise.all(Array.from({ length: CALLERS }, caller))
+  return { rate: calls / seconds, mainCost: (mainThreadMicroseconds(pid) - cpu) / calls, longestMs }
+}

@@ -1,0 +1,41 @@
+import { systemClock } from '../../../server/base/clock.ts'
+import { silent } from '../../../server/base/logger.ts'
+import { untraced } from '../../../server/base/tracer.ts'
+import { indexPartitions } from '../../../server/cluster/leaders.ts'
+import { LeaseKeeper } from '../../../server/cluster/lease-keeper.ts'
+import { MemoryLogStore } from '../../../server/log/memory.ts'
+import type { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { noOtherNodes } from '../../../server/replica/node-client.ts'
+import { PartitionHost } from '../../../server/storage-node/host.ts'
+import { noCheckpointer } from '../../../server/store/checkpointer.ts'
+import { alone } from '../replica/fakes.ts'
+
+export const ID = '11111111-2222-4333-8444-555555555555'
+
+/** Starts a node with an empty log, as after a restart with a fully trimmed log. */
+export async function startHost(folder: string, metadata: LocalMetadata, logs = new MemoryLogStore(), isChild = false) {
+  const leaseKeeper = new LeaseKeeper(metadata, systemClock, silent)
+  await leaseKeeper.start()
+  const host = new PartitionHost({
+    node: 'local',
+    isChild,
+    folder,
+    logs,
+    metadata,
+    leaseKeeper,
+    nodeClient: noOtherNodes,
+    checkpointer: noCheckpointer,
+    indexes: indexPartitions(() => undefined),
+    peers: alone,
+    isLed: () => false,
+    clock: systemClock,
+    tracer: untraced,
+    logger: silent,
+  })
+  await host.start()
+  const close = async () => {
+    await host.close()
+    await leaseKeeper.stop()
+  }
+  return { host, leaseKeeper, close }
+}
