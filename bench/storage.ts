@@ -4,7 +4,6 @@
  */
 
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { binaries } from '../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../scripts/cluster/etcd.ts'
@@ -14,16 +13,16 @@ import { tableSchema } from '../server/api/item/schema.ts'
 import { systemClock as clock } from '../server/base/clock.ts'
 import { silent } from '../server/base/logger.ts'
 import { untraced } from '../server/base/tracer.ts'
+import type { PartitionLeader } from '../server/cluster/leaders.ts'
 import { tableKey } from '../server/cluster/records.ts'
 import { rowKey } from '../server/codec/key.ts'
 import { EtcdMetadata } from '../server/metadata/etcd/etcd.ts'
 import { DEFAULT_ACCOUNT } from '../server/model/account.ts'
 import type { TableRecord } from '../server/model/table.ts'
-import { NotLeading } from '../server/replica/errors.ts'
-import { sliceOf } from '../server/router/leader-client.ts'
-import { RpcClient } from '../server/rpc/client.ts'
+import { callLeader, sliceOf } from '../server/router/leader-client.ts'
+import { type RpcCaller, RpcClient } from '../server/rpc/client.ts'
 import { nothing } from '../server/rpc/codecs.ts'
-import { get, range } from '../server/rpc/methods/items.ts'
+import { Directory } from '../server/rpc/directory.ts'
 import { load, mainThreadMicroseconds, makeFolder, onServerCores, processTree, useAllCores } from './process.ts'
 import { table as markdownTable } from './report.ts'
 import { median } from './statistics.ts'
@@ -37,18 +36,20 @@ const TURN_SECONDS = 2
 /** `auto` needs this long to add a process and to decide whether it stays. */
 const TRIAL_SECONDS = 16
 
-type Node = { processes: string; pid: number; address: string; rows: { partition: string; key: Buffer }[] }
+type Node = { processes: string; pid: number; directory: Directory; rows: { partition: string; key: Buffer }[] }
 type Turn = { rate: number; mainCost: number; longestMs: number }
 
-const client = new RpcClient({ clock, tracer: untraced, logger: silent, tls: undefined })
-// The answers are not decoded, which leaves more CPU to the node.
-const GET = { ...get, answer: nothing, call() {} }
-const RANGE = { ...range, answer: nothing, call() {} }
-const PAGE = { to: Buffer.alloc(16, 255), limit: 20, maxBytes: 1024 ** 2 }
-const CALLS = {
-  'one item': (address: string, partition: string, key: Buffer) => client.ask(address, GET, partition, key),
-  '20 items': (address: string, partition: string, from: Buffer) =>
-    client.ask(address, RANGE, partition, { ...PAGE, from }),
+const rpc = new RpcClient({ clock, tracer: untraced, logger: silent, tls: undefined })
+/** This client does not decode the answers, which leaves more CPU to the node. */
+const client: RpcCaller = {
+  ask: (address, { name, ask }, partition, request) =>
+    rpc.ask(address, { name, ask, repeatable: true, answer: nothing, call() {} }, partition, request) as Promise<never>,
+  isSlow: address => rpc.isSlow(address),
+}
+const LAST_KEY = Buffer.alloc(16, 255)
+const CALLS: Record<string, (leader: PartitionLeader, key: Buffer) => unknown> = {
+  '20 items': (leader, from) => leader.range({ from, to: LAST_KEY, limit: 20, maxBytes: 1024 ** 2 }),
+  'one item': (leader, key) => leader.get(key),
 }
 
 useAllCores(true)
@@ -57,7 +58,7 @@ const etcd = new EtcdCluster({ binary: (await binaries()).etcd, folder, port: aw
 await etcd.start()
 const nodes = [await startNode('1'), await startNode('2'), await startNode('auto')]
 const lines: string[][] = []
-for (const call of ['20 items', 'one item'] as const) {
+for (const call of Object.keys(CALLS)) {
   const turns = new Map<Node, Turn[]>()
   for (const node of nodes) turns.set(node, [await turn(node, call, node.processes === 'auto' ? TRIAL_SECONDS : 3)])
   for (let round = 0; round < ROUNDS; round++)
@@ -88,11 +89,17 @@ async function startNode(processes: string): Promise<Node> {
   await server.stop()
   const metadata = new EtcdMetadata({ endpoints: etcd.urls, prefix: `${prefix}/`, leaseSeconds: 5, clock })
   const entry = await metadata.get(tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, TABLE.name))
-  await metadata.close()
+  const directory = new Directory({
+    metadata,
+    client,
+    zone: '',
+    here: { leader: () => undefined, replica: () => undefined },
+  })
+  await directory.start()
   const table = JSON.parse(entry!.value) as TableRecord
   const keys = Array.from({ length: TABLE.items }, (_, i) => rowKey(tableSchema(table).key, keyOf(i)))
   const rows = keys.map(key => ({ partition: sliceOf(table.partitions, key).id, key }))
-  return { processes, pid: storage.pid!, address: `http://127.0.0.1:${port + 2}`, rows }
+  return { processes, pid: storage.pid!, directory, rows }
 }
 
 async function start(role: string, prefix: string, port: number, flags: string[]): Promise<Server> {
@@ -105,19 +112,14 @@ async function start(role: string, prefix: string, port: number, flags: string[]
   return server
 }
 
-/** A call is repeated while its partition moves, as an API server would do. */
-async function turn({ pid, address, rows }: Node, call: keyof typeof CALLS, seconds: number): Promise<Turn> {
+async function turn({ pid, directory, rows }: Node, call: string, seconds: number): Promise<Turn> {
   const [cpu, end] = [mainThreadMicroseconds(pid), performance.now() + seconds * 1000]
   let [calls, longestMs] = [0, 0]
-  const ask = (row: Node['rows'][number]): Promise<void> =>
-    CALLS[call](address, row.partition, row.key).catch(error => {
-      if (!(error instanceof NotLeading) || performance.now() > end + 5000) throw error
-      return sleep(20, row).then(ask)
-    })
   async function caller(): Promise<void> {
     for (let now = performance.now(); now < end; calls++) {
       const began = now
-      await ask(rows[Math.floor(Math.random() * rows.length)]!)
+      const { partition, key } = rows[Math.floor(Math.random() * rows.length)]!
+      await callLeader(directory, clock, partition, leader => CALLS[call]!(leader, key))
       now = performance.now()
       longestMs = Math.max(longestMs, now - began)
     }

@@ -79,6 +79,8 @@ export type PartitionRecord = {
 /** Names a partition's leader and reports its progress. The record is bound to the leader's lease. */
 export type LeaderRecord = {
   node: string
+  /** The number of the node's additional process that leads. It is absent for the main process. */
+  process?: number
   /** The ID of the lease. */
   lease: string
   /** The leader's epoch, or 0 until it is ready to serve. */

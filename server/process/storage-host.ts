@@ -60,8 +60,8 @@ export type StorageHostOptions = {
   publish?: PreparePublishing
   /** The limits for keeping the log for followers that are down. */
   grace?: Grace
-  /** Whether this is an additional process of the node. */
-  isChild?: boolean
+  /** The additional processes of a node are numbered from 1. */
+  childNumber?: number
 }
 
 const SWEEP_MS = 5000
@@ -73,7 +73,18 @@ export function createStorageHost(
   options: StorageHostOptions,
   shutdown: Shutdown,
 ): StorageHost {
-  const { node, find, nodeClient, copyRate, scrubbing, formats, grace, isChild, sweepMs = SWEEP_MS, publish } = options
+  const {
+    node,
+    find,
+    nodeClient,
+    copyRate,
+    scrubbing,
+    formats,
+    grace,
+    childNumber,
+    sweepMs = SWEEP_MS,
+    publish,
+  } = options
   const { clock, logger } = base
   const { logs, checkpointer, seen, ...files } = backend
   const others = { indexes: indexPartitions(find), peers: peersOf(base, find), nodeClient }
@@ -85,7 +96,7 @@ export function createStorageHost(
     logs,
     checkpointer,
     grace,
-    isChild,
+    childNumber,
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
     formats,
@@ -103,7 +114,7 @@ export function createStorageHost(
   const start = async (record: NodeRecord) => {
     const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
     shutdown.add(() => registration.stop())
-    if (!isChild) await registration.start()
+    if (!childNumber) await registration.start()
     shutdown.add(() => host.close())
     shutdown.add(() => host.leave())
     await host.start()

@@ -51,8 +51,8 @@ export type StorageOptions = CommonOptions &
     /** The interval at which expired items are deleted. */
     sweepMs?: number
     publish?: PublishOptions
-    /** Whether this is an additional process of the node. */
-    isChild?: boolean
+    /** The additional processes of a node are numbered from 1. */
+    childNumber?: number
   }
 
 /** `address` is the advertised RPC address. */
@@ -70,17 +70,8 @@ export async function startStorage(
     const storage = await buildStorage(base, options, backend, shutdown)
     const pool = new StoragePool(base, storage.host, options)
     const tls = options.rpcTransport === 'plain' ? undefined : options.tls
-    let calls = 0
-    const onCall = () => calls++
-    const rpc = await startRpcServer({
-      ...base,
-      host: rpcHost,
-      port: rpcPort,
-      tls,
-      node: storage.host,
-      router: pool,
-      onCall,
-    })
+    const listening = { host: rpcHost, port: rpcPort, tls, divert: pool.divert }
+    const rpc = await startRpcServer({ ...base, ...listening, node: storage.host, router: pool })
     shutdown.add(() => rpc.close())
     const address = advertised({ ...options, tls }, rpc.address)
     const merged = new MergedMetrics(
@@ -99,7 +90,7 @@ export async function startStorage(
     await storage.start(address)
     shutdown.add(() => pool.stop())
     await pool.start(merged)
-    await shutdown.start(new LoadReporter(base, merged, { node, folder: backend.folder, calls: () => calls }))
+    await shutdown.start(new LoadReporter(base, merged, { node, folder: backend.folder, calls: () => pool.calls }))
     logger.info({ node, zone, address }, 'this storage node serves')
     const close = () => {
       isClosing = true
@@ -125,7 +116,7 @@ export async function buildStorage(
   backend: StorageBackend,
   shutdown: Shutdown,
 ): Promise<Storage> {
-  const { node, zone, pool = DEFAULT_POOL, copyRate, scrubRate, tls, sweepMs, publish, isChild } = options
+  const { node, zone, pool = DEFAULT_POOL, copyRate, scrubRate, tls, sweepMs, publish, childNumber } = options
   const here = {
     leader: (partition: string) => host.leader(partition),
     replica: (partition: string) => host.replica(partition),
@@ -140,7 +131,7 @@ export async function buildStorage(
     formats: () => directory.formats(),
     sweepMs,
     publish: await toNats(base, publish),
-    isChild,
+    childNumber,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   await directory.start()

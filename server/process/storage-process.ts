@@ -1,12 +1,18 @@
 /** Starts the processes of a storage node. Each has its own connections to etcd and the log, and its own lease. */
+
+import type { Socket } from 'node:net'
 import { nodeKey } from '../cluster/records.ts'
 import { type Lease, type Metadata, MetadataUnavailable } from '../metadata/metadata.ts'
+import { METHODS } from '../rpc/methods.ts'
+import { createChildRpcServer } from '../rpc/server.ts'
 import { servePipe } from '../rpc/server-connection.ts'
 import { snapshotOf } from '../telemetry/merged-metrics.ts'
+import { rpcServerMetrics } from '../telemetry/node-metrics.ts'
 import { type ClusterOptions, type LogOptions, openMetadata, openStorageBackend, readTls } from './cluster-adapters.ts'
 import { openCommon } from './common.ts'
 import { type MainProcess, PIPE_LIMITS } from './group/child.ts'
 import { cpuMeter } from './group/load.ts'
+import { CallCounts } from './group/partition-balance.ts'
 import { buildStorage, type RunningStorage, type StorageOptions, startStorage } from './storage-node.ts'
 
 type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions
@@ -22,17 +28,23 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   const options = main.options as Options
   const { tls, metadata, backend } = await connect(options)
   const base = await openCommon(options, await withLeasesOfNode(metadata, options.node), shutdown)
-  const { host, tables, metrics, start } = await buildStorage(
-    base,
-    { ...options, tls, isChild: true },
-    backend,
-    shutdown,
-  )
-  servePipe({ ...base, node: host, limits: PIPE_LIMITS }, pipe)
+  const { host, tables, metrics, start } = await buildStorage(base, { ...options, tls }, backend, shutdown)
+  const calls = new CallCounts()
+  const methodFor = (name: string, partition: string) => {
+    calls.add(partition)
+    return METHODS.get(name)
+  }
+  const serving = { ...base, node: host, router: { methodFor } }
+  servePipe({ ...serving, limits: PIPE_LIMITS }, pipe)
+  const rpc = createChildRpcServer({ ...serving, tls: options.rpcTransport === 'plain' ? undefined : tls })
+  shutdown.add(() => rpc.close())
+  const received: Socket[] = []
   const cpu = cpuMeter()
   channel.offer({
-    metrics: () => snapshotOf(metrics, tables),
-    storageLoad: () => ({ ...cpu(), positions: host.positions() }),
+    accept: socket => void received.push(socket.on('error', () => {})),
+    serveAccepted: () => rpc.accept(received.shift()!),
+    metrics: () => snapshotOf([...metrics, ...rpcServerMetrics(rpc)], tables),
+    storageLoad: () => ({ ...cpu(), positions: host.positions(), calls: calls.take() }),
     release: partition => host.release(partition),
     adopt: partitions => host.adopt(partitions),
   })
@@ -40,8 +52,8 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
 }
 
 /**
- * Lets a child hold a lease only while its node is registered. If the main process hangs, nobody can reach the child's
- * partitions, so other nodes must be able to take them over.
+ * Lets a child hold a lease only while its node is registered. If the main process hangs, nobody can connect to the
+ * child, so other nodes must be able to take over its partitions.
  */
 async function withLeasesOfNode(metadata: Metadata, node: string): Promise<Metadata> {
   let isRegistered = false

@@ -1,6 +1,6 @@
 /** Keeps one connection to each storage node. It is opened on first use and again after it was lost. */
 
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import type { Logger } from '../base/logger.ts'
@@ -8,6 +8,7 @@ import { Connection, type ConnectionDeps } from './connection.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
 import type { Method } from './method.ts'
+import { connectToProcess } from './process-preface.ts'
 import { checkIdentity, type Tls, tlsOptions } from './tls.ts'
 
 const KEEP_ALIVE_MS = 10_000
@@ -53,7 +54,7 @@ export class RpcClient {
     return (this.#connections.get(address)?.silence ?? 0) > SLOW_MS
   }
 
-  /** See `Connection.ask`. The address has the form `http://host:port` or `https://host:port`. */
+  /** See `Connection.ask`. The address is `http://host:port`, `https://host:port` or a `processAddress`. */
   ask<A, R>(address: string, method: Method<A, R>, partition: string, request: A): Promise<R> {
     let connection = this.#connections.get(address)
     if (!connection || connection.closed) connection = this.#connect(address)
@@ -96,7 +97,7 @@ export class RpcClient {
       this.#unreachable.set(address, clock.monotonic())
       connection.close(error.message)
     }
-    const request = upgrade(address, this.#deps.tls)
+    const request = upgrade(new URL(address), this.#deps.tls, limits.connectMs)
     const cancel = clock.after(limits.connectMs, () => request.destroy(new Error('it does not answer')))
     request.once('upgrade', (_response: IncomingMessage, socket: Socket, head: Buffer) => {
       cancel()
@@ -124,13 +125,24 @@ function isTrustFailure({ code = '', message }: NodeJS.ErrnoException): boolean 
   return /CERT|TLS|SSL|SIGNATURE|ISSUER|EPROTO/.test(code) || /alert|certificate/i.test(message)
 }
 
-function upgrade(address: string, tls: Tls | undefined): ClientRequest {
-  const headers = { Connection: 'Upgrade', Upgrade: PROTOCOL }
-  if (!address.startsWith('https:')) return process.getBuiltinModule('node:http').request(address, { headers })
+function upgrade(url: URL, tls: Tls | undefined, connectMs: number): ClientRequest {
+  const isSecure = url.protocol === 'https:'
   const secured = tls && {
     ...tlsOptions(tls),
     checkServerIdentity: (host: string, peer: PeerCertificate) => checkIdentity(tls, host, peer),
   }
-  const options = { headers, agent: false, ...secured }
-  return process.getBuiltinModule('node:https').request(address, options)
+  const secure = (socket: Socket, host: string) =>
+    process.getBuiltinModule('node:tls').connect({ ...secured, socket, host })
+  const createConnection: RequestOptions['createConnection'] = ({ host }, done) =>
+    void connectToProcess(url, connectMs, (error, socket) =>
+      done(error, isSecure && !error ? secure(socket, host!) : socket),
+    )
+  const options = {
+    headers: { Connection: 'Upgrade', Upgrade: PROTOCOL },
+    ...(url.pathname === '/' ? { agent: false, ...secured } : { createConnection }),
+  }
+  return (isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')).request(
+    url,
+    options,
+  )
 }

@@ -1,4 +1,5 @@
 /** Finds the leaders and replicas of partitions, in this process or on other nodes, from the metadata. */
+
 import type { Leaders, PartitionReader, WholeLeader } from '../cluster/leaders.ts'
 import {
   formatOf,
@@ -14,6 +15,7 @@ import type { Metadata } from '../metadata/metadata.ts'
 import { WatchedMap } from '../metadata/watched-map.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteLeader, remoteReader } from './leader.ts'
+import { processAddress } from './process-preface.ts'
 
 export type DirectoryDeps = {
   metadata: Metadata
@@ -70,7 +72,7 @@ export class Directory implements Leaders {
   find(partition: string): WholeLeader | undefined {
     const here = this.#deps.here.leader(partition)
     if (here) return here
-    const address = this.addressOf(this.#leaderOf(partition) ?? '')
+    const address = this.#leaderAddress(partition)
     return address === undefined
       ? undefined
       : remote(this.#leaders, partition, address, this.#deps.client, remoteLeader)
@@ -94,6 +96,15 @@ export class Directory implements Leaders {
   hint(partition: string, node: string | undefined): void {
     if (node === undefined) this.#hints.delete(partition)
     else this.#hints.set(partition, node)
+  }
+
+  /** Prefers the process that leads. The node's main process relays the calls if that one cannot be reached. */
+  #leaderAddress(partition: string): string | undefined {
+    const address = this.addressOf(this.#leaderOf(partition) ?? '')
+    const process = this.#leading.get(partition)?.process
+    if (address === undefined || process === undefined || this.#hints.has(partition)) return address
+    const direct = processAddress(address, process)
+    return this.#deps.client.isSlow(direct) ? address : direct
   }
 
   #leaderOf(partition: string): string | undefined {

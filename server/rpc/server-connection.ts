@@ -29,9 +29,8 @@ export type ServerConnectionDeps = Answering & {
   clock: Clock
   tracer: Tracer
   logger: Logger
-  /** It chooses the method for a call if the node's partitions are spread over several processes. */
+  /** It counts a call and chooses its method, which may relay it to another process of the node. */
   router?: { methodFor(name: string, partition: string): AnyMethod | undefined }
-  onCall?(): void
 }
 
 /** Answers the calls on a pipe between a parent process and its child, which needs no handshake. */
@@ -90,7 +89,6 @@ export class ServerConnection {
   }
 
   #call(call: number, fields: FrameReader): void {
-    this.#deps.onCall?.()
     let partition = ''
     try {
       const name = fields.text()

@@ -8,6 +8,7 @@ import { FatalError } from '../base/fatal-error.ts'
 import { randomlyNumbered } from './chunked-responses.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
+import { confirmPreface, type Divert, divertPrefaces } from './process-preface.ts'
 import { ServerConnection, type ServerConnectionDeps } from './server-connection.ts'
 import { type Tls, tlsOptions } from './tls.ts'
 
@@ -16,12 +17,17 @@ const DRAIN_MS = 5000
 /** Failed handshakes are logged at most once in this time, because a client can repeat them endlessly. */
 const LOG_INTERVAL_MS = 10_000
 
-export type RpcServerOptions = Omit<ServerConnectionDeps, 'limits' | 'sendings'> & {
+type EndpointOptions = Omit<ServerConnectionDeps, 'limits' | 'sendings'> & {
+  tls: Tls | undefined
+  limits?: ConnectionLimits
+}
+
+export type RpcServerOptions = EndpointOptions & {
   host: string
   /** 0 selects a free port. */
   port: number
-  tls: Tls | undefined
-  limits?: ConnectionLimits
+  /** It is set if the node can have several processes. */
+  divert?: Divert
 }
 
 export type RpcServer = {
@@ -33,8 +39,33 @@ export type RpcServer = {
   close(): Promise<void>
 }
 
+type Endpoint = Omit<RpcServer, 'address'>
+
 /** Errors: FatalError if it can't listen there. */
-export async function startRpcServer({ host, port, tls, ...options }: RpcServerOptions): Promise<RpcServer> {
+export async function startRpcServer({ host, port, divert, ...options }: RpcServerOptions): Promise<RpcServer> {
+  const { server, connections, close } = createEndpoint(options)
+  const silent = divert ? divertPrefaces(server, divert) : []
+  await listen(server, host, port)
+  const end = () => {
+    for (const socket of silent) socket.destroy()
+    return close()
+  }
+  return { address: addressOf(server, options.tls !== undefined), connections, close: end }
+}
+
+/** Creates the server of an additional process, which gets its sockets from the main process. */
+export function createChildRpcServer(options: EndpointOptions): Endpoint & { accept(socket: Socket): void } {
+  const { server, ...endpoint } = createEndpoint(options)
+  // This event starts the timeouts for handshakes.
+  server.emit('listening')
+  const accept = (socket: Socket) => {
+    confirmPreface(socket)
+    server.emit('connection', socket)
+  }
+  return { ...endpoint, accept }
+}
+
+function createEndpoint({ tls, ...options }: EndpointOptions): Endpoint & { server: Server } {
   const sendings = randomlyNumbered(options.clock)
   const deps: ServerConnectionDeps = { limits: LIMITS, sendings, ...options }
   const connections = new Map<Socket, ServerConnection>()
@@ -61,13 +92,11 @@ export async function startRpcServer({ host, port, tls, ...options }: RpcServerO
       'the TLS handshake with a client failed; check --tls-ca, --tls-cert and --tls-key on both sides',
     )
   })
-  await listen(server, host, port)
-  const address = addressOf(server, tls !== undefined)
   const end = async () => {
     await close(server, connections)
     sendings.closeAll()
   }
-  return { address, connections: () => connections.size, close: end }
+  return { server, connections: () => connections.size, close: end }
 }
 
 // An `import` of these modules would also load their lazy exports, which slows the start.
@@ -106,7 +135,7 @@ async function close(server: Server, connections: Map<Socket, ServerConnection>)
   const deadline = setTimeout(() => {
     for (const socket of connections.keys()) socket.destroy()
   }, DRAIN_MS)
-  await Promise.race([Promise.all([...connections.values()].map(connection => connection.close())), closed])
+  await Promise.all([...connections.values()].map(connection => connection.close()))
   server.closeAllConnections()
   await closed
   clearTimeout(deadline)

@@ -25,9 +25,9 @@ export class Assignments implements Iterable<HostedPartition> {
   #taken: Promise<void> = Promise.resolve()
   #closing = false
 
-  constructor(deps: HostedDeps, isChild = false) {
+  constructor(deps: HostedDeps) {
     this.#deps = deps
-    this.#isChild = isChild
+    this.#isChild = deps.childNumber !== undefined
   }
 
   [Symbol.iterator](): Iterator<HostedPartition> {

@@ -9,6 +9,8 @@ import type { OpenReplicaDeps } from './open-replica.ts'
 export type HostedDeps = OpenReplicaDeps & {
   metadata: Metadata
   leaseKeeper: LeaseKeeper
+  /** It is set in an additional process of a node, which hosts only the partitions that it adopts. */
+  childNumber?: number
   disk: DiskHealth
   /** Logs a failure of the partition. */
   reportFailure(hosted: HostedPartition, failure: Error): void

@@ -40,8 +40,6 @@ export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies
   folder: string | undefined
   fileSystem?: FileSystem
   grace?: Grace
-  /** An additional process of a node hosts only the partitions that it adopts. */
-  isChild?: boolean
   /** The limit for copying replicas to this node, in bytes per second. */
   copyRate?: number
   /** Without these settings, replicas are not compared. */
@@ -64,7 +62,6 @@ export class PartitionHost {
   readonly #deps: HostedDeps
   readonly #publishLag: HostDeps['publishLag']
   readonly #hosted: Assignments
-  readonly #isChild: boolean
   #unwatch: (() => void)[] = []
   #started = false
   #isWhole = false
@@ -78,11 +75,9 @@ export class PartitionHost {
     reads = FORMAT,
     formats,
     publishLag,
-    isChild = false,
     ...deps
   }: HostDeps) {
     this.#publishLag = publishLag
-    this.#isChild = isChild
     const { node, metadata, nodeClient, clock, logs } = deps
     const files = new PartitionFiles(folder, metadata, node, fileSystem, reads, deps.checkpointer)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
@@ -96,7 +91,7 @@ export class PartitionHost {
     const reportFailure = (hosted: HostedPartition, failure: Error) => this.#logFailure(hosted, failure)
     const openOwn: OpenStore = (path, partition, tailBytes) => new Store(path, partition, tailBytes, reads)
     this.#deps = { ...deps, reads, openStore: deps.openStore ?? openOwn, files, followers, disk, copies, reportFailure }
-    this.#hosted = new Assignments(this.#deps, isChild)
+    this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
     this.followerProgress = followers
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => files.measure([...this.#hosted].map(({ id }) => id)))
@@ -114,7 +109,7 @@ export class PartitionHost {
    */
   async start(): Promise<void> {
     const { metadata, leaseKeeper } = this.#deps
-    const own = this.#isChild ? [] : await removeOrphans(this.#deps)
+    const own = this.#deps.childNumber ? [] : await removeOrphans(this.#deps)
     // Leader keys are watched first, because a partition reads its key once and then relies on the watch.
     this.#unwatch = [
       leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),

@@ -17,9 +17,11 @@ export class LeaderKey {
   readonly #metadata: Metadata
   readonly #node: string
   readonly #partition: string
+  readonly #process: number | undefined
   readonly #key: string
 
-  constructor(metadata: Metadata, node: string, partition: string) {
+  constructor(metadata: Metadata, node: string, partition: string, process?: number) {
+    this.#process = process
     this.#metadata = metadata
     this.#node = node
     this.#partition = partition
@@ -88,7 +90,7 @@ export class LeaderKey {
   }
 
   #put(lease: Lease, report: Report) {
-    const record: LeaderRecord = { node: this.#node, lease: lease.id, ...report }
+    const record: LeaderRecord = { node: this.#node, process: this.#process, lease: lease.id, ...report }
     return { key: this.#key, value: JSON.stringify(record), lease }
   }
 }

@@ -43,7 +43,7 @@ export class Leadership {
     this.#record = record
     this.#deps = deps
     this.#hooks = hooks
-    this.key = new LeaderKey(deps.metadata, deps.node, record.id)
+    this.key = new LeaderKey(deps.metadata, deps.node, record.id, deps.childNumber)
     this.#transfer = new LeadershipTransfer(record.id, deps)
     this.#preferred = new PreferredLeader(deps)
   }

@@ -7,9 +7,15 @@ import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
+import { systemClock } from '../../server/base/clock.ts'
+import { silent } from '../../server/base/logger.ts'
+import { untraced } from '../../server/base/tracer.ts'
 import type { TlsFiles } from '../../server/process/cluster-adapters.ts'
+import { RpcClient } from '../../server/rpc/client.ts'
+import { report } from '../../server/rpc/methods/replicas.ts'
+import { processAddress } from '../../server/rpc/process-preface.ts'
 import { eventually } from '../api/api.ts'
-import { issue } from '../helpers/certificates.ts'
+import { issue, read } from '../helpers/certificates.ts'
 import { scrape } from '../helpers/metrics.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { launchTavola } from '../helpers/process.ts'
@@ -81,8 +87,16 @@ onClusters(() => {
     const [ours, theirs] = [await issue(folder, 'ours'), await issue(folder, 'theirs')]
     const programs = await Promise.all([secureEtcd(t, folder, ours), secureNats(t, folder, ours)])
     const [etcd, nats] = programs.map(({ url }) => url)
+    const rpcPort = await freePorts(1)
     const storageArgs = (name: string, tls: string[]) => [
-      ...[`--node=${name}`, `--etcd=${etcd}`, `--nats=${nats}`, '--log-replicas=1', '--rpc-port=0', '--port=0'],
+      ...[
+        `--node=${name}`,
+        `--etcd=${etcd}`,
+        `--nats=${nats}`,
+        '--log-replicas=1',
+        `--rpc-port=${rpcPort}`,
+        '--port=0',
+      ],
       ...[`--data-dir=${join(folder, name)}`, ...tls],
     ]
     const start = (command: string[]) => {
@@ -116,6 +130,11 @@ onClusters(() => {
       return [ofNode.value('tavola_processes'), ofNode.value('tavola_partitions_led')]
     }
     t.deepEqual(await eventually(figures, [2, 4]), [2, 4])
+    const client = new RpcClient({ clock: systemClock, tracer: untraced, logger: silent, tls: await read(ours) })
+    t.teardown(() => client.close())
+    const ofChild = () => client.ask(processAddress(`https://127.0.0.1:${rpcPort}`, 1), report, '', undefined)
+    const hasPart = async () => [1, 2, 3].includes((await ofChild().catch(() => [])).length)
+    t.true(await eventually(hasPart, true), 'the second process answers for its own partitions')
     t.like(JSON.parse(storage.stdout()), { role: 'storage' })
 
     // Each mistake is reported at the start, with the address and the option.

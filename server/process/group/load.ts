@@ -19,8 +19,8 @@ export type CpuLoad = {
 /** The load of a process that handles requests. `rate` counts them per second. */
 export type Load = CpuLoad & { rate: number; connections: number }
 
-/** The load of a storage process, with the applied position of each of its partitions. */
-export type StorageLoad = CpuLoad & { positions: [partition: string, position: number][] }
+/** The load of a storage process, with the applied position and the new calls of each of its partitions. */
+export type StorageLoad = CpuLoad & { positions: [partition: string, position: number][]; calls: Map<string, number> }
 
 export function cpuMeter(): () => CpuLoad {
   const busy = ratePerSecond(() => performance.eventLoopUtilization().active / 1000)

@@ -1,7 +1,5 @@
 /** Decides which process of a storage node serves which partition. */
 
-/** Relaying a call costs the main process about this share of answering it. */
-const RELAY_COST = 0.25
 /** This rate is divided among all partitions, so that a quiet node balances them by their number. */
 const BASE_RATE = 2000
 /** Processes are balanced if they differ by less than this share of the busiest one's load. */
@@ -13,15 +11,12 @@ const MAX_SHARE_OF_GAP = 0.7
 export type PartitionLoad<P> = { partition: string; owner: P; rate: number }
 export type PartitionMove<P> = { partition: string; to: P }
 
-/** `processes` starts with the main process. A process that is not listed gives up all its partitions. */
+/** A process that is not in `processes` gives up all its partitions. */
 export function planMoves<P>(partitions: PartitionLoad<P>[], processes: P[]): PartitionMove<P>[] {
-  const main = processes[0]!
   const loads = new Map(processes.map(process => [process, 0]))
   const weightOf = (rate: number) => rate + BASE_RATE / partitions.length
   const account = (process: P, rate: number, sign: 1 | -1) => {
-    if (!loads.has(process)) return
-    loads.set(process, loads.get(process)! + sign * weightOf(rate))
-    if (process !== main) loads.set(main, loads.get(main)! + sign * rate * RELAY_COST)
+    if (loads.has(process)) loads.set(process, loads.get(process)! + sign * weightOf(rate))
   }
   for (const { owner, rate } of partitions) account(owner, rate, 1)
   const isBalanced = Math.min(...loads.values()) > (1 - TOLERANCE) * Math.max(...loads.values())
@@ -38,30 +33,41 @@ export function planMoves<P>(partitions: PartitionLoad<P>[], processes: P[]): Pa
   return moves
 }
 
+export class CallCounts {
+  #counts = new Map<string, number>()
+
+  add(partition: string, calls = 1): void {
+    this.#counts.set(partition, (this.#counts.get(partition) ?? 0) + calls)
+  }
+
+  /** Returns the calls of each partition and starts again from zero. */
+  take(): Map<string, number> {
+    const counts = this.#counts
+    this.#counts = new Map()
+    return counts
+  }
+}
+
 /** Turns the calls and log positions of partitions into smoothed rates. */
 export class PartitionRates {
   /** The calls and entries per second of all partitions, in the latest sample. */
   total = 0
-  readonly #calls = new Map<string, number>()
+  readonly calls = new CallCounts()
   #latest = new Map<string, { position: number; rate: number }>()
-
-  countCall(partition: string): void {
-    this.#calls.set(partition, (this.#calls.get(partition) ?? 0) + 1)
-  }
 
   /** Ends a sample of the given length. A position is 0 while its replica is closed. */
   sample(positions: Iterable<[partition: string, position: number]>, seconds: number): void {
+    const calls = this.calls.take()
     const previous = this.#latest
     this.#latest = new Map()
     this.total = 0
     for (const [partition, position] of positions) {
       const before = previous.get(partition)
       const entries = before?.position ? Math.max(0, position - before.position) : 0
-      const rate = (entries + (this.#calls.get(partition) ?? 0)) / seconds
+      const rate = (entries + (calls.get(partition) ?? 0)) / seconds
       this.total += rate
       this.#latest.set(partition, { position, rate: (rate + 2 * (before?.rate ?? rate)) / 3 })
     }
-    this.#calls.clear()
   }
 
   of(partition: string): number {

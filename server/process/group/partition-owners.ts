@@ -1,6 +1,6 @@
 /**
  * Records which process of a storage node owns each partition, and routes calls to it. The main process owns every
- * partition that it has not given to a child, and relays calls without decoding them.
+ * partition that it has not given to a child, and relays calls that were not sent to the child directly.
  *
  * INV-N1  A process adopts a partition only after its previous owner has closed the file or has ended.
  */

@@ -39,14 +39,16 @@ export type ChildFunctions = {
   metrics(): Promise<MetricsSnapshot>
   /** Finishes the work in progress. The child then waits until the main process ends it. */
   stop(): Promise<void>
+  accept(socket: Socket): void
 
   // Only storage processes offer these.
+  /** Serves the oldest accepted socket, which the main process has now closed. */
+  serveAccepted(): void
   storageLoad(): StorageLoad
   release(partition: string): Promise<boolean>
   adopt(partitions: string[]): Promise<void>
 
   // Only request processes offer these.
-  accept(socket: Socket): void
   shed(connections: number): void
   load(): Promise<Load>
   changed(watch: number, changes: MetadataChange[]): void

@@ -1,13 +1,15 @@
 /** Starts, replaces and stops the additional processes of a storage node, and distributes the partitions among them. */
+
 import { Periodic } from '../../base/periodic.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { Connection } from '../../rpc/connection.ts'
 import type { AnyMethod } from '../../rpc/methods.ts'
+import type { Divert } from '../../rpc/process-preface.ts'
 import type { PartitionHost } from '../../storage-node/host.ts'
 import type { MergedMetrics } from '../../telemetry/merged-metrics.ts'
 import type { Common } from '../common.ts'
 import { Child, PIPE_LIMITS } from './child.ts'
-import { cpuMeter, idleCoresMeter, type ProcessCount, processLimit, type StorageLoad } from './load.ts'
+import { cpuMeter, idleCoresMeter, type ProcessCount, processLimit } from './load.ts'
 import { type PartitionMove, PartitionRates, planMoves } from './partition-balance.ts'
 import { type Owner, PartitionOwners } from './partition-owners.ts'
 import { RESTART_MS, SAMPLE_MS, ScalingPolicy } from './scaling.ts'
@@ -19,9 +21,11 @@ const BALANCE_MS = 10_000
 export type StoragePoolOptions = { processes?: ProcessCount; childOptions?: object }
 
 /** A draining process gives up its partitions and then stops. */
-type Member = Owner & { child: Child; state: 'starting' | 'serving' | 'draining' | 'stopping' }
+type Member = Owner & { child: Child; number: number; state: 'starting' | 'serving' | 'draining' | 'stopping' }
 
 export class StoragePool {
+  /** The calls that all processes have answered. */
+  calls = 0
   readonly #base: Common
   readonly #host: PartitionHost
   readonly #childOptions: object
@@ -56,8 +60,24 @@ export class StoragePool {
 
   /** Counts a call and returns the method that answers it. */
   methodFor(name: string, partition: string): AnyMethod | undefined {
-    if (this.#sampling.isStarted) this.#rates.countCall(partition)
+    if (this.#owners.ownerOf(partition) === this.#host) this.#count(partition, 1)
     return this.#owners.methodFor(name, partition)
+  }
+
+  /** Passes a connection to the process that it asks for. It is undefined if there will be no other processes. */
+  get divert(): Divert | undefined {
+    if (this.#limit === 1) return undefined
+    return (process, socket) => {
+      const channel = this.#in('serving', 'draining').find(({ number }) => number === process)?.child.channel
+      if (!channel) return socket.destroy()
+      channel
+        .callWithSocket('accept', socket)
+        .finally(() => socket.destroy())
+        .then(
+          () => channel.notify('serveAccepted'),
+          () => {},
+        )
+    }
   }
 
   /** Resolves when the initial processes run. Errors: FatalError. */
@@ -73,6 +93,11 @@ export class StoragePool {
     this.#sampling.stop()
     this.#owners.stop()
     await Promise.all([...this.#members].map(member => this.#remove(member)))
+  }
+
+  #count(partition: string, calls: number): void {
+    this.calls += calls
+    if (this.#sampling.isStarted) this.#rates.calls.add(partition, calls)
   }
 
   get #wanted(): number {
@@ -104,7 +129,8 @@ export class StoragePool {
     const asked = this.#in('serving', 'draining').map(({ child }) => child.channel.call('storageLoad'))
     const others = await withTimeout(clock, SAMPLE_MS, Promise.all(asked)).catch(() => undefined)
     if (!others) return undefined
-    const loads: StorageLoad[] = [{ ...this.#cpu(), positions: this.#host.positions() }, ...others]
+    for (const { calls } of others) for (const [partition, count] of calls) this.#count(partition, count)
+    const loads = [{ ...this.#cpu(), positions: this.#host.positions() }, ...others]
     const positions = loads.flatMap(load => load.positions)
     const now = clock.monotonic()
     this.#rates.sample(positions, (now - this.#sampledAt) / 1000)
@@ -149,9 +175,14 @@ export class StoragePool {
 
   async #add(): Promise<void> {
     const { logger } = this.#base
-    const child = new Child('storage', { ...this.#childOptions, logger })
+    const taken = new Set([...this.#members].map(({ number }) => number))
+    let number = 1
+    while (taken.has(number)) number += 1
+    const options = { ...this.#childOptions, logger, childNumber: number }
+    const child = new Child('storage', options)
     const member: Member = {
       child,
+      number,
       state: 'starting',
       release: partition => child.channel.call('release', partition),
       adopt: partitions => child.channel.call('adopt', partitions),

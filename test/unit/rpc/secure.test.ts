@@ -1,10 +1,16 @@
 /** Both sides require a trusted certificate. */
+
 import test from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import { untraced } from '../../../server/base/tracer.ts'
 import { NotLeading } from '../../../server/replica/errors.ts'
 import { remoteLeader } from '../../../server/rpc/leader.ts'
+import { processAddress } from '../../../server/rpc/process-preface.ts'
+import { createChildRpcServer } from '../../../server/rpc/server.ts'
 import { issue, issueAnother, read } from '../../helpers/certificates.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { KEY, standin } from './standin.ts'
+import { clock } from '../replica/fakes.ts'
+import { KEY, nodeWith, standin } from './standin.ts'
 import { connect } from './wire.ts'
 
 test('nodes talk to nodes of their own authority', async t => {
@@ -57,3 +63,34 @@ test('new connections use renewed certificates on both sides', async t => {
   // Existing connections stay open.
   t.is(await old.remote().get(KEY), undefined)
 })
+
+for (const isSecure of [false, true])
+  test(`callers reach each process of a node through one port, ${isSecure ? 'with' : 'without'} TLS`, async t => {
+    const folder = await makeTempFolder()
+    t.teardown(folder.remove)
+    const tls = isSecure ? await read(await issue(folder.path, 'ours')) : undefined
+    const child = createChildRpcServer({ clock, tracer: untraced, logger: silent, tls, node: nodeWith(standin()) })
+    t.teardown(child.close)
+    const main = await connect(standin(), {
+      tls,
+      divert: (n, socket) => (n === 1 ? child.accept(socket) : socket.destroy()),
+    })
+    t.teardown(main.close)
+    const get = async (process: number, { client } = main) =>
+      remoteLeader(client, processAddress(main.server.address, process), 'p').get(KEY)
+    t.is(await get(1), undefined)
+    t.deepEqual([main.server.connections(), child.connections()], [0, 1])
+    t.is(await main.remote().get(KEY), undefined)
+    await t.throwsAsync(get(2), { instanceOf: NotLeading })
+    if (!tls) return
+    const theirs = await read(await issue(folder.path, 'theirs'))
+    for (const clientTls of [
+      { ...theirs, ca: tls.ca },
+      { ...tls, ca: theirs.ca },
+    ]) {
+      const stranger = await connect(undefined, { clientTls })
+      t.teardown(stranger.close)
+      await t.throwsAsync(get(1, stranger), { instanceOf: NotLeading })
+    }
+    t.is(child.connections(), 1)
+  })

@@ -1,4 +1,5 @@
 /** Both ends of the wire in the test's process. */
+
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import type { WholeLeader } from '../../../server/cluster/leaders.ts'
@@ -6,6 +7,7 @@ import { RpcClient } from '../../../server/rpc/client.ts'
 import { remoteLeader } from '../../../server/rpc/leader.ts'
 import { type ConnectionLimits, LIMITS } from '../../../server/rpc/limits.ts'
 import type { StorageNode } from '../../../server/rpc/method.ts'
+import type { Divert } from '../../../server/rpc/process-preface.ts'
 import { type RpcServer, startRpcServer } from '../../../server/rpc/server.ts'
 import type { Tls } from '../../../server/rpc/tls.ts'
 import { clock } from '../replica/fakes.ts'
@@ -24,6 +26,7 @@ export type WireOptions = {
   /** The client's limits, and the server's if they differ. */
   limits?: Partial<ConnectionLimits>
   serverLimits?: Partial<ConnectionLimits>
+  divert?: Divert
   port?: number
   tls?: Tls
   /** The client's certificate, if it differs from the server's. */
@@ -37,6 +40,7 @@ export async function connect(leader: WholeLeader | undefined, options: WireOpti
   const server = await startRpcServer({
     host: '127.0.0.1',
     port,
+    divert: options.divert,
     tls,
     node: { ...nodeWith(leader), ...options.node },
     limits: { ...LIMITS, ...serverLimits },

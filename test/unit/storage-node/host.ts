@@ -13,12 +13,17 @@ import { alone } from '../replica/fakes.ts'
 export const ID = '11111111-2222-4333-8444-555555555555'
 
 /** Starts a node with an empty log, as after a restart with a fully trimmed log. */
-export async function startHost(folder: string, metadata: LocalMetadata, logs = new MemoryLogStore(), isChild = false) {
+export async function startHost(
+  folder: string,
+  metadata: LocalMetadata,
+  logs = new MemoryLogStore(),
+  childNumber?: number,
+) {
   const leaseKeeper = new LeaseKeeper(metadata, systemClock, silent)
   await leaseKeeper.start()
   const host = new PartitionHost({
     node: 'local',
-    isChild,
+    childNumber,
     folder,
     logs,
     metadata,

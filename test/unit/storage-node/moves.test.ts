@@ -21,7 +21,7 @@ async function twoProcesses(t: ExecutionContext) {
   const [folder, logs] = [await tempFolder(t), new MemoryLogStore()]
   const metadata = new LocalMetadata(':memory:', systemRandom)
   await metadata.commit({ guards: [], puts: [RECORD] })
-  const [main, child] = [await startHost(folder, metadata, logs), await startHost(folder, metadata, logs, true)]
+  const [main, child] = [await startHost(folder, metadata, logs), await startHost(folder, metadata, logs, 1)]
   t.teardown(() => Promise.all([main.close(), child.close()]))
   return { folder, metadata, main: main.host, child: child.host, mainLease: main.leaseKeeper.lease! }
 }
@@ -90,7 +90,7 @@ function settle(rates: number[], processes: number[], owners = rates.map(() => 0
   throw new Error('the partitions keep moving')
 }
 
-test('busy partitions are spread, and a single one stays where it needs no relaying', t => {
+test('busy partitions are spread, and a single one stays in place', t => {
   t.deepEqual(settle([9000, 9000, 0, 0], [0, 1]).slice(0, 2), [1, 0])
   t.is(settle([9000, 0, 0, 0], [0, 1])[0], 0)
   t.deepEqual(settle([0, 0, 0], [0, 1, 2]), [1, 2, 0])
@@ -111,7 +111,7 @@ test('steady loads settle, and a removed process keeps no partition', t => {
 test('rates count calls and entries, but not the position of a replica that opens', t => {
   const rates = new PartitionRates()
   rates.sample(Object.entries({ leader: 5, follower: 5, opening: 0 }), 1)
-  for (let i = 0; i < 600; i++) rates.countCall('leader')
+  rates.calls.add('leader', 600)
   rates.sample(Object.entries({ leader: 5, follower: 605, opening: 1e6 }), 2)
   t.deepEqual([rates.total, rates.of('opening'), rates.usefulProcesses], [600, 0, 2])
 })
