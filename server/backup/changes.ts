@@ -1,6 +1,8 @@
 /** Computes the net change of each item between two times, for incremental exports. */
+
 import { rowKey } from '../codec/key.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { KeySchema } from '../model/schema.ts'
 import { TempRows } from '../store/temp-rows.ts'
 import type { SnapshotPart } from './snapshot.ts'
@@ -26,7 +28,7 @@ export async function* changesOfPart(
     await collect(moment, part, from, earlier, changed)
     for (const row of earlier.rows()) changed.remember(row.key, row.json ?? undefined)
     for await (const json of rowsOf(moment.objects, part)) {
-      const at = rowKey(key, JSON.parse(json) as Item)
+      const at = rowKey(key, parseJson<Item>(json))
       if (changed.has(at) && !earlier.has(at)) changed.remember(at, json)
     }
     for (const { json, before, time } of changed.rows()) {

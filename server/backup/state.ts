@@ -7,6 +7,7 @@ import type { Keyring } from '../encryption/keyring.ts'
 import type { TableKeys } from '../encryption/table-keys.ts'
 import type { Position } from '../log/log.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { KeySchema } from '../model/schema.ts'
 import { type PartitionSlice, schemaOf } from '../model/table.ts'
 import type { ObjectStore } from '../objects/objects.ts'
@@ -52,7 +53,7 @@ export async function* itemsOfPart(moment: Moment, part: SnapshotPart, key: KeyS
   try {
     await collectChanges(moment, part, changed)
     for await (const json of rowsOf(moment.objects, part)) {
-      if (changed.size === 0 || !changed.has(rowKey(key, JSON.parse(json) as Item))) yield json
+      if (changed.size === 0 || !changed.has(rowKey(key, parseJson<Item>(json)))) yield json
     }
     for (const { json } of changed.rows()) if (json !== null) yield json
   } finally {

@@ -1,6 +1,8 @@
 /** Decides whether a write produces a stream record, and how its old image is stored. */
+
 import { equalValues } from '../model/compare.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { StreamViewType, TableSchema } from '../model/schema.ts'
 import type { Image } from '../store/rows.ts'
 import type { Difference, Effect } from './entry.ts'
@@ -38,7 +40,7 @@ function isChange(before: Before, after: StoredItem | undefined, difference: Dif
   if (!before || !after || before.size !== after.size) return before !== after
   if (before.json === after.json) return false
   if (!haveSameCharacters(before.json, after.json, difference!)) return true
-  return !equalValues({ M: before.item ?? (JSON.parse(before.json) as Item) }, { M: after.item })
+  return !equalValues({ M: before.item ?? parseJson<Item>(before.json) }, { M: after.item })
 }
 
 /** Removes the common prefix and suffix from `old` without splitting a surrogate pair. */

@@ -9,6 +9,7 @@ import { applyUpdate, createsItem, updatedAttributes } from '../expression/updat
 import { refusals } from '../model/error-texts.ts'
 import { dynamo } from '../model/errors.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import { indexKeyProblem } from '../model/key.ts'
 import type { TableSchema } from '../model/schema.ts'
 import { itemSize } from '../model/size.ts'
@@ -131,7 +132,7 @@ function unchanged(command: WriteCommand, before: StoredItem | undefined): Evalu
 }
 
 function stored(image: Image | undefined): StoredItem | undefined {
-  return image && { json: image.json, size: image.size, item: JSON.parse(image.json) as Item }
+  return image && { json: image.json, size: image.size, item: parseJson<Item>(image.json) }
 }
 
 function checkCondition(command: WriteCommand | CheckCommand, before: StoredItem | undefined): void {

@@ -3,11 +3,13 @@
  * while writes continue. Entries hold whole rows, so replaying those logged during the reading yields one consistent
  * state.
  */
+
 import { type Clock, sleep } from '../base/clock.ts'
 import { rowKey } from '../codec/key.ts'
 import { hashRange } from '../codec/range.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../log/log.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { StoreReader } from '../store/reader.ts'
 import type { Image } from '../store/rows.ts'
 import type { Applier } from './applier.ts'
@@ -53,7 +55,7 @@ export class History {
     const { reader, applier } = this.#deps
     const page = reader.range(undefined, { ...ALL, after, maxBytes: PAGE_BYTES })
     const last = page.rows.at(-1)
-    const next = page.cut && last ? rowKey(applier.schema!.table.key, JSON.parse(last.json) as Item) : undefined
+    const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined
     return { rows: page.rows, next, position: applier.state.position }
   }
 

@@ -20,6 +20,7 @@ import type { Condition } from '../expression/bound.ts'
 import type { Metadata, MetadataEntry } from '../metadata/metadata.ts'
 import { DynamoError, internalServerError } from '../model/errors.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { KeySchema } from '../model/schema.ts'
 import { itemSize } from '../model/size.ts'
 import type { TableRecord } from '../model/table.ts'
@@ -170,7 +171,7 @@ export class IdempotencyTokens {
     for (let after: Buffer | undefined; this.#sweeper.isStarted; ) {
       const range = { ...hashRange(0, 2 ** 32), after, limit: SWEEP_ROWS, maxBytes: 1e6 }
       const page = await items.range(table, undefined, range, true)
-      const found = page.rows.map(({ json }) => JSON.parse(json) as Item)
+      const found = page.rows.map(({ json }) => parseJson<Item>(json))
       const now = clock.now()
       const over = found.filter(({ expires }) => Number(expires!.N) <= now)
       await Promise.all(over.map(item => this.#remove(table, items, item, now)))

@@ -1,9 +1,11 @@
 /** Wraps `Items` to count the accessed keys of tables and indexes with contributor insights. */
+
 import { readUnits } from '../capacity/units.ts'
 import type { Items, RangePage, RangeTarget, TransactAction, Transactions } from '../cluster/database.ts'
 import { globalIndexKey, rowKey } from '../codec/key.ts'
 import { DynamoError } from '../model/errors.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import { schemaOf, type TableRecord } from '../model/table.ts'
 import { THROTTLING_CODES, Throttled } from '../model/throttling.ts'
 import type { Image, Page, WriteCommand, WriteOutcome } from '../partition/command.ts'
@@ -63,7 +65,7 @@ export class InsightsItems implements Items {
     const units = readUnits(page.bytes, consistent)
     if (partition !== undefined) this.#insights.accessed(watched, partition, units)
     for (const { json, size } of page.rows) {
-      const key = watched.keyOf(JSON.parse(json) as Item)
+      const key = watched.keyOf(parseJson<Item>(json))
       const share = (units * size) / page.bytes
       if (partition === undefined) this.#insights.accessed(watched, key, share)
       else this.#insights.accessedItem(watched, key, share)

@@ -2,6 +2,7 @@
  * The frames between API servers and storage nodes. Each has a length, a call number, a kind and a payload. The frames
  * of one turn of the event loop are sent in one write.
  */
+import { parseJson } from '../model/json.ts'
 
 /** The name of the protocol in the HTTP upgrade. Processes with different numbers cannot communicate. */
 export const PROTOCOL = 'tavola-rpc/1'
@@ -181,7 +182,7 @@ export class FrameReader {
   }
 
   json<T>(): T {
-    return JSON.parse(this.text()) as T
+    return parseJson<T>(this.text())
   }
 
   /** Reads the length of a list. Every element takes at least one byte, which bounds the length. */

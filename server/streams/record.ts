@@ -2,6 +2,7 @@
 
 import type { StreamRecord } from '../cluster/table-streams.ts'
 import { itemOfRow } from '../codec/decode.ts'
+import { parseJson } from '../model/json.ts'
 import { keyOf } from '../model/key.ts'
 import type { KeySchema } from '../model/schema.ts'
 import { itemSize } from '../model/size.ts'
@@ -40,7 +41,7 @@ function bodyOf(row: ChangeRow, { stream, key, names, region }: RecordContext, w
   const { sequence, time, oldImage, newImage } = change
   // A hashed partition key cannot be decoded, but the streams of such tables always have an image.
   const isHashed = key.hash[0]!.salt !== undefined
-  const keys = isHashed ? keyOf(key, JSON.parse((row.newImage ?? row.oldImage)!)) : itemOfRow(key, Buffer.from(row.key))
+  const keys = isHashed ? keyOf(key, parseJson((row.newImage ?? row.oldImage)!)) : itemOfRow(key, Buffer.from(row.key))
   const event = eventNameOf(change)
   const images = `${newImage === undefined ? '' : `"NewImage":${newImage},`}${oldImage === undefined ? '' : `"OldImage":${oldImage},`}`
   return (

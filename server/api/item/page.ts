@@ -1,8 +1,10 @@
 /** Reads one page of a Query or Scan and builds the response. */
+
 import { readUnits } from '../../capacity/units.ts'
 import type { Database, RangePage } from '../../cluster/database.ts'
 import { rowKey } from '../../codec/key.ts'
 import { getOwn, type Item, setOwn } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 import type { Image, Page, Spliced } from '../../partition/command.ts'
 import { type Call, JsonText } from '../operation.ts'
 import { type CapacityReport, consumedCapacity, type Units } from './consumed.ts'
@@ -140,7 +142,7 @@ function indexUnits(source: Source, index: number, table: number): Units {
 }
 
 function itemKey(source: Source, row: Image): Buffer {
-  return rowKey(source.schema.key, JSON.parse(row.json) as Item)
+  return rowKey(source.schema.key, parseJson<Item>(row.json))
 }
 
 /** The texts of the items to return. Without filter and projection nothing is parsed. */
@@ -151,7 +153,7 @@ export function viewedTexts(images: Image[], { filter, projection }: RowView): s
       texts.push(json)
       continue
     }
-    const item = JSON.parse(json) as Item
+    const item = parseJson<Item>(json)
     if (filter !== undefined && !filter(item)) continue
     texts.push(projection === undefined ? json : JSON.stringify(projection(item)))
   }
@@ -160,7 +162,7 @@ export function viewedTexts(images: Image[], { filter, projection }: RowView): s
 
 /** Builds the LastEvaluatedKey of a row. */
 export function keyText(source: Source, row: Image): string {
-  const item = JSON.parse(row.json) as Item
+  const item = parseJson<Item>(row.json)
   const key: Item = {}
   for (const name of keyNames(source)) setOwn(key, name, getOwn(item, name)!)
   return JSON.stringify(key)

@@ -1,9 +1,11 @@
 /** Projections of reads by key: GetItem, and each table's part of BatchGetItem. */
+
 import { bindExpressions } from '../../expression/bind.ts'
 import type { ProjectionPaths } from '../../expression/bound.ts'
 import { attributesToGet } from '../../expression/legacy.ts'
 import { checkExpressionUse, type ExpressionUse } from '../../expression/use.ts'
 import type { Item } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 
 type ProjectionInput = {
   AttributesToGet?: string[]
@@ -24,7 +26,7 @@ export function bindProjection(input: ProjectionInput): ProjectionPaths | undefi
 
 /** Applies a compiled projection to an item's JSON text. */
 export function projectedText(json: string, project: ((item: Item) => Item) | undefined): string {
-  return project === undefined ? json : JSON.stringify(project(JSON.parse(json) as Item))
+  return project === undefined ? json : JSON.stringify(project(parseJson<Item>(json)))
 }
 
 /** Returns true if the request has no projection parameters to validate or bind. */

@@ -1,6 +1,8 @@
 /** Validates resource-based policy documents and converts them to canonical form. It does not evaluate them. */
+
 import { type DynamoError, invalidParameter, validation } from '../../model/errors.ts'
 import { getOwn } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 
 const MAX_BYTES = 20_480
 const VERSIONS = ['2008-10-17', '2012-10-17']
@@ -41,7 +43,7 @@ export function canonicalPolicy(text: string): string {
 function parse(text: string): Json {
   let document: unknown
   try {
-    document = JSON.parse(text)
+    document = parseJson(text)
   } catch {
     throw malformed('This policy contains invalid Json')
   }

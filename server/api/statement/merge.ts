@@ -1,9 +1,11 @@
 /** Reads one page of a SELECT that orders several partition keys by sort key, by merging their queries. */
+
 import { readUnits } from '../../capacity/units.ts'
 import type { Database } from '../../cluster/database.ts'
 import { rowKey } from '../../codec/key.ts'
 import { type KeyRange, rangeUnder } from '../../codec/range.ts'
 import type { Item } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 import type { Image, Page } from '../../partition/command.ts'
 import { evaluatePage, PAGE_SIZE, type RowView, viewedTexts } from '../item/page.ts'
 import { sourceKey } from '../item/source.ts'
@@ -100,7 +102,7 @@ async function refill(
   const { range, start, after } = stream
   const request = { ...range, after, reverse, limit: CHUNK, maxBytes: PAGE_SIZE }
   const page = await database.items.range(source.table, source.target, request, consistent, continues)
-  const items = page.rows.map(image => JSON.parse(image.json) as Item)
+  const items = page.rows.map(image => parseJson<Item>(image.json))
   stream.rows = page.rows.map((image, i) => ({
     image,
     rank: rowKey(source.key, items[i]!).subarray(start.length),

@@ -1,8 +1,10 @@
 /** Runs a SELECT as a GetItem, one or more Queries, or a Scan, depending on the WHERE clause. */
+
 import { readUnits } from '../../capacity/units.ts'
 import { rowKey } from '../../codec/key.ts'
 import { hashRange, queryRange } from '../../codec/range.ts'
 import { getOwn, type Item } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 import { keyAttributes } from '../../model/schema.ts'
 import type { Select } from '../../partiql/bind.ts'
 import { checkOrder, type ItemPlan, type Plan, planItem, planSelect } from '../../partiql/plan.ts'
@@ -58,7 +60,7 @@ function wantedItem({ index, key }: Source, { where, order }: Select): ItemPlan 
 }
 
 function placeOf(source: Source, row: Image): Place {
-  const item = JSON.parse(row.json) as Item
+  const item = parseJson<Item>(row.json)
   return { key: sourceKey(source, item), stem: rowKey(source.key, item).length }
 }
 

@@ -1,4 +1,5 @@
 /** Parses IAM policy documents. Anything unknown is an error, because ignoring it could widen access. */
+import { parseJson } from '../../model/json.ts'
 import { type Condition, compileCondition } from './conditions.ts'
 import { PolicyError, quote } from './context.ts'
 import { Pattern } from './pattern.ts'
@@ -36,14 +37,14 @@ function readDocument(source: unknown, limit: number): unknown {
   if (isText && source.length > MAX_TEXT_CHARACTERS) throw new PolicyError(tooLarge)
   let compact: string
   try {
-    compact = JSON.stringify(isText ? JSON.parse(source) : (source ?? null))
+    compact = JSON.stringify(isText ? parseJson(source) : (source ?? null))
   } catch {
     throw new PolicyError('The policy is not valid JSON')
   }
   if (compact.length > limit) throw new PolicyError(tooLarge)
   if (isText && countMembers(source) > countMembers(compact))
     throw new PolicyError('An object in the policy has the same member twice')
-  return JSON.parse(compact)
+  return parseJson(compact)
 }
 
 function countMembers(json: string): number {

@@ -3,10 +3,12 @@
  * send their own rows. The backfill reads the older rows page by page and logs each page as an entry, in order with the
  * writes. The entry includes the cursor, so a new leader continues from there.
  */
+
 import { type Clock, sleep } from '../../base/clock.ts'
 import { globalIndexKey, rowKey } from '../../codec/key.ts'
 import { hashRange } from '../../codec/range.ts'
 import type { Item } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 import type { IndexSchema, TableSchema } from '../../model/schema.ts'
 import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
 import type { EntryBody } from '../../partition/entry.ts'
@@ -45,7 +47,7 @@ export function indexBackfill(table: TableSchema, index: IndexSchema): Backfille
   return {
     id: index.id,
     keyOf: item => rowKey(table.key, item),
-    rowOf: (_, image) => indexRow(table, index, { ...image, item: JSON.parse(image.json) as Item }),
+    rowOf: (_, image) => indexRow(table, index, { ...image, item: parseJson<Item>(image.json) }),
   }
 }
 
@@ -85,7 +87,7 @@ function readPage(made: Backfilled, deps: BackfillDeps, cursor: string | undefin
   const rows: { key: Buffer; image: Image }[] = []
   let last: Buffer | undefined
   for (const applied of page.rows) {
-    last = made.keyOf(JSON.parse(applied.json) as Item)
+    last = made.keyOf(parseJson<Item>(applied.json))
     const image = deps.latest(last, applied)
     const row = image && made.rowOf(last, image)
     if (row) rows.push({ key: row.key, image: { json: row.image.json, size: row.image.size } })

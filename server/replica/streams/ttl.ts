@@ -2,10 +2,12 @@
  * Deletes expired items on the leader with ordinary log entries. Each item is checked again first: it stays if its
  * expiry time has changed or a transaction has locked it.
  */
+
 import { type Clock, sleep } from '../../base/clock.ts'
 import { rowKey } from '../../codec/key.ts'
 import { hashRange } from '../../codec/range.ts'
 import type { Item } from '../../model/item.ts'
+import { parseJson } from '../../model/json.ts'
 import { type BackfillState, EXPIRIES } from '../../partition/apply.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expired, expiryOf } from '../../partition/expiry.ts'
@@ -68,7 +70,7 @@ export class Expiries {
     // INV-S3: the item is deleted only if it is unlocked and still expired after all earlier writes.
     if (locks.holder(key)) return undefined
     const image = batches.current(key, batches.pending(key)).image()
-    const expires = image && expiryOf(JSON.parse(image.json) as Item, batches.table.timeToLive!)
+    const expires = image && expiryOf(parseJson<Item>(image.json), batches.table.timeToLive!)
     const { from, before } = expired(clock.now())
     if (expires === undefined || expires < from || expires >= before) return undefined
     const effect = imageEffect(batches.table, key, image, undefined)
@@ -104,9 +106,9 @@ export class Expiries {
     const rows: Expiry[] = []
     let last: Buffer | undefined
     for (const applied of page.rows) {
-      last = rowKey(keys, JSON.parse(applied.json) as Item)
+      last = rowKey(keys, parseJson<Item>(applied.json))
       const image = batches.latest(last, applied)
-      const expires = image && expiryOf(JSON.parse(image.json) as Item, timeToLive!)
+      const expires = image && expiryOf(parseJson<Item>(image.json), timeToLive!)
       if (expires !== undefined) rows.push({ key: last, expires })
     }
     return { rows, cursor: page.cut ? last : undefined }

@@ -1,4 +1,5 @@
 /** Parses Lambda's event filter patterns. Pure. */
+import { parseJson } from '../../model/json.ts'
 
 /** A test of one value. Numbers are tested for equality by their text, and ordered by their value. */
 export type Test =
@@ -39,7 +40,7 @@ function parse(text: string): Json {
   const keep = (_key: string, value: unknown, context?: { source: string }) =>
     typeof value === 'number' ? new NumberText(context!.source) : value
   try {
-    return JSON.parse(text, keep) as Json
+    return parseJson<Json>(text, keep)
   } catch {
     throw new InvalidPattern('a pattern is JSON')
   }

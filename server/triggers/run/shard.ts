@@ -1,8 +1,10 @@
 /** Runs the lanes of one shard and saves their checkpoint, while this process holds the shard's owner key. */
+
 import { type Clock, sleep } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { StreamRecord } from '../../cluster/table-streams.ts'
 import type { Lease, Metadata } from '../../metadata/metadata.ts'
+import { parseJson } from '../../model/json.ts'
 import { schemaOf } from '../../model/table.ts'
 import type { ChangeRow, ChangesPage } from '../../partition/command.ts'
 import { NotLeading } from '../../replica/errors.ts'
@@ -139,7 +141,7 @@ export class ShardRun {
     const recordOf = (row: ChangeRow): Delivered | undefined => {
       const record = this.#recordOf(row)
       if (filters.length === 0) return record
-      const parsed = JSON.parse(record.text) as unknown
+      const parsed = parseJson(record.text)
       return filters.some(filter => matches(filter, parsed)) ? record : undefined
     }
     const deps = {
