@@ -13,7 +13,7 @@ import { type DynamoError, service } from '../model/errors.ts'
 import type { Telemetry } from '../telemetry/telemetry.ts'
 import type { Gates } from './access/gate.ts'
 import { endsConnection, readBody } from './body.ts'
-import { parseObject, queryParameters } from './json.ts'
+import { parseObjectInSteps, queryParameters } from './json.ts'
 import { Allocation, type MemoryBudget } from './memory-budget.ts'
 import type { HttpRequest, Reply } from './message.ts'
 import { reportFailure } from './reply.ts'
@@ -62,7 +62,8 @@ export async function lambdaReply(
     const gate = gates.active
     const caller = gate?.authenticate(request, { id: requestId, operation: operation.name, body: raw }, 'lambda')
     if (!gate) parseSignature(headers, url)
-    const input = decode(operation.input, inputOf(url, id, content))
+    const members = content.length === 0 ? {} : await parseObjectInSteps(content, budget)
+    const input = decode(operation.input, inputOf(url, id, members))
     const world = await lambda(caller?.account ?? DEFAULT_ACCOUNT)
     await gate?.guard.admitTriggerOperation(caller!, input, world.triggers)
     const answer = await meter.run(operation.handle, input, { ...world, meter })
@@ -76,12 +77,11 @@ export async function lambdaReply(
   }
 }
 
-/** Merges the members from the query, the body and the path. Errors: SerializationException. */
-function inputOf(url: string, id: string | undefined, body: Buffer): JsonObject {
+/** Merges the members from the query, the body and the path. */
+function inputOf(url: string, id: string | undefined, members: JsonObject): JsonObject {
   const query = queryParameters(url)
   const { MaxItems } = query
   if (typeof MaxItems === 'string' && /^\d{1,9}$/.test(MaxItems)) query.MaxItems = Number(MaxItems)
-  const members = body.length === 0 ? {} : parseObject(body)
   return { ...query, ...members, ...(id && { UUID: idOf(id) }) }
 }
 

@@ -136,3 +136,18 @@ test('values nest at most 32 levels deep', async t => {
     '1 validation error detected: Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit',
   )
 })
+
+test('an escaped attribute name is not mistaken for a similar name of an earlier item', async t => {
+  const request = { TableName: T, Key: { pk: { S: 'escapes' } } }
+  for (const name of ['a\\', 'a\n', 'a"']) {
+    const map = { M: { beforeEscape: { N: '1' }, [name]: { N: '2' } } }
+    await db.putItem({ TableName: T, Item: { ...request.Key, map } })
+    await db.updateItem({ ...request, AttributeUpdates: { n: { Value: { N: '3' } } } })
+    // The server does the comparison, because the client's JSON.parse makes this mistake.
+    const filter = {
+      FilterExpression: 'attribute_exists(#m.#n)',
+      ExpressionAttributeNames: { '#m': 'map', '#n': name },
+    }
+    t.is((await db.scan({ TableName: T, ConsistentRead: true, Select: 'COUNT', ...filter })).Count, 1)
+  }
+})
