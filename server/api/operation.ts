@@ -1,6 +1,7 @@
 /** An operation consists of its wire name, its input shape and its handler. Each operation has its own file. */
 import type { BackupServices } from '../backup/services.ts'
 import type { Database } from '../cluster/database.ts'
+import type { ExplainFailure } from '../cluster/full-etcd.ts'
 import type { Streams } from '../streams/streams.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
 import type { Infer, Structure } from './shape/shape.ts'
@@ -27,6 +28,7 @@ export type Call = {
   meter: RequestMeter
   /** The Host header of the request. */
   host?: string
+  explainFailure?: ExplainFailure
 }
 
 export type Operation<S extends Structure = Structure> = {

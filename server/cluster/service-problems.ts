@@ -4,6 +4,7 @@
  */
 import { type EtcdSpace, FREE_ETCD_SPACE, usedShare } from '../etcd/space.ts'
 import type { Metadata } from '../metadata/metadata.ts'
+import { isLogFull } from './full-etcd.ts'
 
 export type ServiceProblem = {
   reason:
@@ -30,6 +31,12 @@ export type ProblemRecord = ServiceProblem & { expiresAt?: number }
 export const PROBLEMS = 'problems/'
 export const ENCRYPTION_PROBLEMS = `${PROBLEMS}Encryption`
 const ALMOST_FULL = 0.8
+const LOG_FULL: ServiceProblem = {
+  reason: 'EtcdFull',
+  level: 'down',
+  what: 'the etcd of the logs is full (alarm NOSPACE): items cannot be written and leaders cannot be elected',
+  doing: FREE_ETCD_SPACE,
+}
 
 /** Returns the metadata entry that records a problem. There is at most one per reason and table. */
 export function problemEntry(record: ProblemRecord): { key: string; value: string } {
@@ -39,11 +46,12 @@ export function problemEntry(record: ProblemRecord): { key: string; value: strin
 /** Errors: MetadataUnavailable. */
 export async function readServiceProblems(metadata: Metadata, now: number): Promise<ServiceProblem[]> {
   const [space, entries] = await Promise.all([metadata.space?.(), metadata.list(PROBLEMS)])
+  const ofLogs = space && !space.isFull && (await isLogFull(metadata, now)) ? [LOG_FULL] : []
   const recorded = entries.flatMap(({ value }) => {
     const { expiresAt, ...problem } = JSON.parse(value) as ProblemRecord
     return expiresAt === undefined || expiresAt > now ? problem : []
   })
-  return [...(space ? etcdProblems(space) : []), ...recorded]
+  return [...(space ? etcdProblems(space) : []), ...ofLogs, ...recorded]
 }
 
 function etcdProblems(space: EtcdSpace): ServiceProblem[] {

@@ -15,6 +15,8 @@ export type EtcdOptions = {
   endpoints: string[]
   /** The CA and the optional client certificate, in PEM. The fields are replaced when certificates are renewed. */
   tls?: { ca: Buffer; certificate?: Buffer; key?: Buffer }
+  /** This is called whenever etcd refuses a write because it is full. */
+  onFull?: () => void
 }
 
 /** No member completed the request. Unless `unsent` is true, it may still take effect. */
@@ -82,7 +84,10 @@ export class EtcdClient {
     try {
       return await request(member)
     } catch (error) {
-      if ((error as Error).message.includes('database space exceeded')) throw new EtcdFull()
+      if ((error as Error).message.includes('database space exceeded')) {
+        this.#options.onFull?.()
+        throw new EtcdFull()
+      }
       if (isRefusal(error)) throw error
       this.moveFrom(member)
       const { message } = error as Error

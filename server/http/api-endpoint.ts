@@ -6,6 +6,7 @@ import { decode } from '../api/shape/decode.ts'
 import type { JsonObject } from '../api/shape/scalar.ts'
 import { knowingTables } from '../api/table/find.ts'
 import { parseSignature } from '../auth/signature.ts'
+import type { ExplainFailure } from '../cluster/full-etcd.ts'
 import { DynamoError, service } from '../model/errors.ts'
 import { overloaded } from '../model/throttling.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
@@ -13,7 +14,7 @@ import type { Telemetry } from '../telemetry/telemetry.ts'
 import type { Gates } from './access/gate.ts'
 import type { AutoScalingDeps } from './autoscaling.ts'
 import { type Body, endsConnection, hasBody, readBody, receiveBody } from './body.ts'
-import { parseObject, queryParameters } from './json.ts'
+import { parseObject, parseObjectInSteps, queryParameters } from './json.ts'
 import { SMALL_BODY_BYTES } from './limits.ts'
 import { Allocation, type MemoryBudget } from './memory-budget.ts'
 import { type HttpRequest, NOT_FOUND, type Reply } from './message.ts'
@@ -26,6 +27,7 @@ export type ApiDeps = {
   call(account: string, requestId: string, meter: RequestMeter, host: string | undefined): Call | Promise<Call>
   gates: Gates
   telemetry: Telemetry
+  explainFailure?: ExplainFailure
   autoScaling?: AutoScalingDeps
 }
 
@@ -91,7 +93,9 @@ export class ApiEndpoint {
       meter.succeeded()
       reply = { status: 200, type, body: text }
     } catch (error) {
-      reply = errorReply(request, reportFailure(error, meter), type)
+      const refusal = reportFailure(error, meter)
+      if (refusal.status === 500) await this.#deps.explainFailure?.(refusal, error)
+      reply = errorReply(request, refusal, type)
     } finally {
       memory.release()
     }
@@ -103,7 +107,9 @@ export class ApiEndpoint {
 
   readonly #dispatchInSteps = async (request: HttpRequest, invocation: Invocation): Promise<Answer> => {
     await this.#budget.nextStep()
-    const json = inputOf(request, invocation.body)
+    const { method, url } = request
+    const json =
+      method === 'GET' ? queryParameters(url) : await parseObjectInSteps(invocation.body.content, this.#budget)
     await this.#budget.nextStep()
     return this.#invoke(request, invocation, json)
   }

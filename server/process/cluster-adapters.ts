@@ -6,6 +6,7 @@ import { systemClock } from '../base/clock.ts'
 import { FatalError } from '../base/fatal-error.ts'
 import type { Logger } from '../base/logger.ts'
 import { Periodic } from '../base/periodic.ts'
+import { fullLogReporter } from '../cluster/full-etcd.ts'
 import { FILE_MADE, MADE } from '../cluster/records.ts'
 import { EtcdLogStore } from '../log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../log/jetstream/jetstream.ts'
@@ -123,7 +124,12 @@ async function openLogs(
     (await metadata.list(MADE + partition)).some(({ value }) => value === FILE_MADE)
   try {
     if (log === 'etcd')
-      return await EtcdLogStore.open({ ...etcdOptions({ etcd }, tls), prefix: `${prefix}-log/`, made })
+      return await EtcdLogStore.open({
+        ...etcdOptions({ etcd }, tls),
+        prefix: `${prefix}-log/`,
+        made,
+        onFull: fullLogReporter(metadata, systemClock),
+      })
     return await JetStreamLogStore.open({
       servers: nats,
       ...natsTls(nats, files),

@@ -7,6 +7,7 @@ import { contributorInsightsReport } from '../api/insights/report.ts'
 import { operations, streamsOperations } from '../api/operations.ts'
 import { tableArn } from '../api/table/arn.ts'
 import type { ServiceDeps } from '../backup/services.ts'
+import { failureExplainer } from '../cluster/full-etcd.ts'
 import type { ApiDeps } from '../http/api-endpoint.ts'
 import { createApp } from '../http/app.ts'
 import type { ConsoleOptions } from '../http/console.ts'
@@ -102,9 +103,10 @@ export async function buildRequestPath(
     ...routing.metrics(tables),
   ]
 
+  const explainFailure = failureExplainer(base.metadata, clock)
   const call: ApiDeps['call'] = (account, requestId, meter, host) => {
     const { database, streams, backup } = accounts.servicesOf(account)
-    return { database, streams, backup, region, account, requestId, meter, host }
+    return { database, streams, backup, region, account, requestId, meter, host, explainFailure }
   }
   const scaling = await startScaling(base, options, { call, tables, telemetry }, shutdown)
 
@@ -114,6 +116,7 @@ export async function buildRequestPath(
     gates,
     metricsTokenFile: options.metricsTokenFile,
     call,
+    explainFailure,
     autoScaling: { metadata: base.metadata, clock },
     adminPages: { '/admin/usage': scaling.usagePage },
     lambda: accounts.servicesOf,

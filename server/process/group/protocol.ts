@@ -1,5 +1,6 @@
 /** The functions that the main process and its children call on each other. Both always run the same version. */
 import type { Socket } from 'node:net'
+import type { EtcdSpace } from '../../etcd/space.ts'
 import type { Commit, MetadataChange, MetadataEntry } from '../../metadata/metadata.ts'
 import type { ObjectEntry } from '../../objects/objects.ts'
 import type { InsightsEvent, InsightsTarget, InsightsWindow } from '../../router/contributor-insights.ts'
@@ -20,6 +21,7 @@ export type MainFunctions = {
   get(key: string): Promise<MetadataEntry | undefined>
   list(prefix: string): Promise<MetadataEntry[]>
   commit(commit: Commit): Promise<boolean>
+  space(): Promise<EtcdSpace | undefined>
   watch(id: number, prefix: string): Promise<void>
   unwatch(id: number): void
   synchronize(): Promise<void>

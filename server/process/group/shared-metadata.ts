@@ -2,6 +2,7 @@
  * One view of the metadata for all processes behind a port. The main process has one watch per prefix and passes each
  * change to its own caches and to the request processes in the same step.
  */
+import type { EtcdSpace } from '../../etcd/space.ts'
 import type { Commit, Lease, Metadata, MetadataChange, MetadataEntry } from '../../metadata/metadata.ts'
 import type { Child } from './child.ts'
 import type { ChannelToMain } from './protocol.ts'
@@ -60,6 +61,10 @@ export class SharedMetadata implements Metadata {
     return this.#source.lease()
   }
 
+  async space(): Promise<EtcdSpace | undefined> {
+    return this.#source.space?.()
+  }
+
   /** The source is closed by whoever opened it. */
   async close(): Promise<void> {}
 
@@ -76,6 +81,7 @@ export class SharedMetadata implements Metadata {
       get: key => this.get(key),
       list: prefix => this.list(prefix),
       commit: commit => this.commit(commit),
+      space: () => this.space(),
       synchronize: () => this.synchronize(),
       watch: async (id, prefix) => {
         watches.set(
@@ -134,6 +140,7 @@ export function metadataOfMain(channel: ChannelToMain): Metadata {
       })
       return cancel
     },
+    space: () => channel.call('space'),
     lease: () => Promise.reject(new Error('a request process holds no lease')),
     close: async () => listeners.clear(),
   }

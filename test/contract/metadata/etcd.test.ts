@@ -4,12 +4,20 @@ import { binariesHere } from '../../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { systemClock } from '../../../server/base/clock.ts'
+import { silent } from '../../../server/base/logger.ts'
+import { failureExplainer } from '../../../server/cluster/full-etcd.ts'
 import { readServiceProblems } from '../../../server/cluster/service-problems.ts'
 import { EtcdClient } from '../../../server/etcd/client.ts'
 import { listPrefix } from '../../../server/etcd/range.ts'
 import { EtcdLogStore } from '../../../server/log/etcd/etcd.ts'
 import { EtcdMetadata } from '../../../server/metadata/etcd/etcd.ts'
+import { internalServerError } from '../../../server/model/errors.ts'
+import { openMetadata, openStorageBackend } from '../../../server/process/cluster-adapters.ts'
+import { SharedMetadata } from '../../../server/process/group/shared-metadata.ts'
+import { startServer } from '../../../server/process/server.ts'
+import { startStorage } from '../../../server/process/storage-node.ts'
 import { etcdMetrics } from '../../../server/telemetry/service-metrics.ts'
+import { connect as connectApi, eventually, makeTable, refusal } from '../../api/api.ts'
 import { startEtcd, type TestCluster } from '../../helpers/cluster.ts'
 import { onClusters } from '../../helpers/on-clusters.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -39,6 +47,25 @@ async function smallEtcd(t: ExecutionContext) {
   return { endpoints: etcd.urls, admin, connect, compact, patient }
 }
 
+/** Starts an API server and a storage node with `--log etcd`. */
+async function startTavola(t: ExecutionContext, etcd: string[], logEtcd: string[]) {
+  const common = { host: '127.0.0.1', port: 0, region: 'us-east-1', zone: 'a', logger: silent }
+  const options = { ...common, etcd, prefix: 'tavola', leaseSeconds: 20, tls: undefined, dataDir: await tempFolder(t) }
+  const metadata = await openMetadata(options, undefined)
+  const backend = await openStorageBackend({ ...options, log: 'etcd', logEtcd, logReplicas: 1 }, metadata, undefined)
+  const storage = await startStorage(
+    { ...common, node: 'a', rpcHost: '127.0.0.1', rpcPort: 0 },
+    { ...backend, metadata },
+  )
+  t.teardown(storage.close)
+  const layout = { partitions: 1, replicas: 1, splitBytes: Number.POSITIVE_INFINITY, splitRate: 0 }
+  const server = await startServer({ ...options, ...layout }, await openMetadata(options, undefined))
+  t.teardown(server.close)
+  const { db } = connectApi(server.endpoint)
+  t.teardown(() => db.destroy())
+  return { db, metadata }
+}
+
 onClusters(() => {
   test.serial('a filling etcd warns before writes fail, names its alarm, and works again after the fix', async t => {
     const { endpoints, admin, connect, compact, patient } = await smallEtcd(t)
@@ -63,6 +90,12 @@ onClusters(() => {
     await untilProblems('EtcdFull')
     await t.throwsAsync(metadata.lease(), { name: 'MetadataFull', message })
     await t.throwsAsync(log.append(Buffer.of(1), 0), { name: 'LogUnavailable', message })
+    const explained = async () => {
+      const error = internalServerError()
+      await failureExplainer(new SharedMetadata(connect()), systemClock)(error, error)
+      return message.test(error.message)
+    }
+    t.true(await eventually(explained, true))
     let values: unknown[] = []
     while (values.length < 3) {
       const readings = await Promise.all(etcdMetrics('metadata', connect()).map(metric => metric.read()))
@@ -79,6 +112,33 @@ onClusters(() => {
     await log.refresh()
     await log.append(Buffer.of(1), 0)
     await untilProblems('')
+  })
+
+  test.serial('item requests name the fix while a separate etcd for logs is full', async t => {
+    const { endpoints, admin, patient } = await smallEtcd(t)
+    const { db, metadata } = await startTavola(t, (await smallEtcd(t)).endpoints, endpoints)
+    const TableName = await makeTable(db, { key: 'pk:S' })
+    const Item = { pk: { S: 'a' } }
+    const put = () => refusal(db.putItem({ TableName, Item }))
+    t.is(await put(), 'done')
+    const { maintenance } = admin.member
+    const alarm = { memberID: (await maintenance.status(patient)).header.member_id, alarm: 'Nospace' as const }
+    await maintenance.alarm({ ...alarm, action: 'Activate' }, patient)
+    const namesFix = async (answer: Promise<string>) => /InternalServerError.*NOSPACE.*alarm disarm/.test(await answer)
+    // After the first write, the partition has no leader.
+    t.true(await eventually(() => namesFix(put()), true))
+    const Statements = [{ Statement: `DELETE FROM "${TableName}" WHERE pk = 'a'` }]
+    const requests = [
+      put,
+      () => refusal(db.batchWriteItem({ RequestItems: { [TableName]: [{ PutRequest: { Item } }] } })),
+      () => refusal(db.transactWriteItems({ TransactItems: [{ Put: { TableName, Item } }] })),
+      () => db.batchExecuteStatement({ Statements }).then(answer => JSON.stringify(answer)),
+    ]
+    for (const named of requests.map(send => eventually(() => namesFix(send()), true))) t.true(await named)
+    const problem = async () => (await readServiceProblems(metadata, Date.now()))[0]?.reason
+    t.is(await eventually(problem, 'EtcdFull'), 'EtcdFull')
+    await maintenance.alarm({ ...alarm, action: 'Deactivate' }, patient)
+    t.is(await eventually(put, 'done'), 'done')
   })
 
   test.serial('a listing starts again when etcd compacts between its pages', async t => {
