@@ -3,7 +3,7 @@ import { readUnits } from '../capacity/units.ts'
 import { DynamoError, validation } from '../model/errors.ts'
 import type { Item } from '../model/item.ts'
 import type { TableRecord } from '../model/table.ts'
-import { type BoundStatement, bindStatement, type Select, type Write } from '../partiql/bind.ts'
+import type { BoundStatement, Select, Write } from '../partiql/bind.ts'
 import type { Access } from '../telemetry/errors.ts'
 import { batchCapacity, DUPLICATE_KEYS, refusalOf } from './item/batch.ts'
 import { noUnits } from './item/consumed.ts'
@@ -11,6 +11,7 @@ import { spliceList, spliceObject } from './item/splice.ts'
 import { type Call, operation } from './operation.ts'
 import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from './shape/common.ts'
 import { boolean, type Infer, list, required, structure } from './shape/shape.ts'
+import { bindEntry } from './statement/batch-entry.ts'
 import { type Consumption, parameters, sharesOf, statement } from './statement/common.ts'
 import { type PointRead, pointReadOf, viewedItem } from './statement/point.ts'
 import { performWrite, type TableWrite, writeOf } from './statement/write.ts'
@@ -42,7 +43,7 @@ export const batchExecuteStatement = operation({
     Statements: required(list(entryShape, { min: 1, max: 25 })),
   }),
   async handle(input, call) {
-    const bounds = input.Statements.map(entry => attempt(() => bindStatement(entry.Statement, entry.Parameters)))
+    const bounds = input.Statements.map(bindEntry)
     checkMixing(bounds)
     const tasks = await Promise.all(bounds.map((bound, i) => foundTask(call, bound, input.Statements[i]!)))
     checkDistinct(tasks)
@@ -56,14 +57,6 @@ export const batchExecuteStatement = operation({
 })
 
 /** Returns an API error instead of throwing it, because entries fail independently. */
-function attempt<T>(work: () => T): T | DynamoError {
-  try {
-    return work()
-  } catch (error) {
-    return asAnswer(error)
-  }
-}
-
 function asAnswer(error: unknown): DynamoError {
   if (error instanceof DynamoError) return error
   throw error
@@ -115,6 +108,7 @@ async function answerEntry(
   } catch (error) {
     const refusal = refusalOf(error)
     call.meter.refusedPart(...refusedItem(task), refusal)
+    if (refusal.status === 500) await call.explainFailure?.(refusal, error)
     return { text: failure(refusal, table) }
   }
 }

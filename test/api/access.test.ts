@@ -217,6 +217,15 @@ for (const [user, [allowed, denied], requests] of RULES)
         t.is(await outcome(user, operation, { TableName, ...input }), expected, `${operation} ${JSON.stringify(input)}`)
   })
 
+test('an invalid statement fails alone under a fine-grained policy, and the others are still checked', async t => {
+  const select = (...Parameters: object[]) => ({ Statement: `${ALL} WHERE pk = ?`, Parameters })
+  const invalid = [sql(`${ALL} WHERE pk = ?`), select(Key.pk, Key.pk), select({ N: 'x' }), select({ SS: [] })]
+  const batch = (S: string) => ({ Statements: [...invalid, select({ S })] })
+  const answer = await call('ann', 'BatchExecuteStatement', batch('ann'))
+  t.like(answer.Responses, [...invalid.map(() => ({ Error: { Code: 'ValidationError' } })), { Item: Key }])
+  t.is(await outcome('ann', 'BatchExecuteStatement', batch('bob')), 'AccessDenied')
+})
+
 test('one denied item stops the whole batch', async t => {
   const orders = ['ann', 'eve'].map(name => ({ PutRequest: { Item: { ...key(name), batch: { S: 'v' } } } }))
   t.is(await outcome('ann', 'BatchWriteItem', { RequestItems: { orders } }), 'AccessDenied')

@@ -6,7 +6,7 @@ import type { Tag } from '../../model/table.ts'
 import { parseIterator } from '../../streams/iterator.ts'
 import { batchGet, batchWrite, singleRequest, transaction } from './items.ts'
 import type { Resources } from './resources.ts'
-import { type StatementInput, statements } from './statements.ts'
+import { batchStatements, type StatementInput, statements } from './statements.ts'
 
 /** `action` is the action with the operation's name. Each mapping declares the members of the input that it reads. */
 type Mapping = (input: never, resources: Resources, action: string) => Permission[]
@@ -39,8 +39,7 @@ const MAPPINGS: Record<string, Mapping> = {
   TransactGetItems: transaction('TransactGetItems', 'read'),
   TransactWriteItems: transaction('TransactWriteItems', 'write'),
   ExecuteStatement: (input: StatementInput, resources) => statements([input], resources),
-  BatchExecuteStatement: (input: { Statements: StatementInput[] }, resources) =>
-    statements(input.Statements, resources),
+  BatchExecuteStatement: batchStatements,
   ExecuteTransaction: (input: { TransactStatements: StatementInput[] }, resources) =>
     statements(input.TransactStatements, resources, 'ExecuteTransaction'),
   SearchVectors: on(table),

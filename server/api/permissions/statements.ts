@@ -7,6 +7,7 @@ import type { KeySchema } from '../../model/schema.ts'
 import { type BoundStatement, bindStatement } from '../../partiql/bind.ts'
 import { parseStatement } from '../../partiql/parser.ts'
 import { planItem, planSelect } from '../../partiql/plan.ts'
+import { bindEntry } from '../statement/batch-entry.ts'
 import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from './item-keys.ts'
 import type { Resources } from './resources.ts'
 
@@ -34,6 +35,12 @@ export function statements(inputs: StatementInput[], resources: Resources, enclo
     const keys = new ItemKeys(resource, () => ({ ...useOf(input, resource.key), enclosingOperation }))
     return { action: ACTIONS[kind], resource, keys }
   })
+}
+
+/** An invalid entry of a batch fails on its own before it reaches a table, so it needs no permission. */
+export function batchStatements({ Statements }: { Statements: StatementInput[] }, resources: Resources): Permission[] {
+  const valid = Statements.filter(entry => !(bindEntry(entry) instanceof DynamoError))
+  return statements(valid, resources)
 }
 
 function useOf(input: StatementInput, key: KeySchema | undefined): ItemUse {
