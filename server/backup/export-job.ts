@@ -5,6 +5,7 @@ import { inRegion, type Realm } from '../cluster/records.ts'
 import type { TableKeys } from '../encryption/table-keys.ts'
 import type { Metadata, MetadataEntry } from '../metadata/metadata.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import { keyOf } from '../model/key.ts'
 import type { KeySchema } from '../model/schema.ts'
 import { itemSize } from '../model/size.ts'
@@ -18,6 +19,7 @@ import { ExportFiles } from './export-files.ts'
 import { EXPORTS, type ExportRecord, type ExportRequest } from './exports.ts'
 import { ionChange, ionItem } from './ion-writer.ts'
 import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { RetryLimit } from './retry-limit.ts'
 import { Damaged } from './sealed.ts'
 import { itemsOfPart, withKeyring } from './state.ts'
 
@@ -34,9 +36,11 @@ type Failure = NonNullable<ExportRecord['failure']>
 
 export class ExportJob implements JobSource {
   readonly #deps: ExportJobDeps
+  readonly #retries: RetryLimit
 
   constructor(deps: ExportJobDeps) {
     this.#deps = deps
+    this.#retries = new RetryLimit(deps.clock)
   }
 
   async tasks(): Promise<Task[]> {
@@ -56,12 +60,22 @@ export class ExportJob implements JobSource {
 
   async #export(entry: MetadataEntry, record: ExportRecord, stopped: Stopped, count: Count): Promise<void> {
     const { metadata, clock } = this.#deps
-    const outcome = await this.#write(record, stopped, count).then(
+    let written = 0
+    const counting: Count = items => {
+      written += items
+      count(items)
+    }
+    const outcome = await this.#write(record, stopped, counting).then(
       result => ({ status: 'COMPLETED' as const, result }),
-      error => ({ status: 'FAILED' as const, failure: failureOf(error) }),
+      error => {
+        throwIfStopped(stopped)
+        const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, written)
+        return { status: 'FAILED' as const, failure }
+      },
     )
     const value = JSON.stringify({ ...record, ...outcome, endedAt: clock.now() } satisfies ExportRecord)
     await metadata.commit({ guards: [{ key: entry.key, version: entry.version }], puts: [{ key: entry.key, value }] })
+    this.#retries.forget(record.id)
   }
 
   async #write(record: ExportRecord, stopped: Stopped, count: Count): Promise<NonNullable<ExportRecord['result']>> {
@@ -81,7 +95,7 @@ export class ExportJob implements JobSource {
       if (request.from === undefined) {
         for await (const json of itemsOfPart(moment, part, key)) {
           throwIfStopped(stopped)
-          const item = JSON.parse(json) as Item
+          const item = parseJson<Item>(json)
           await files.write(request.format === 'ION' ? ionItem(item) : `{"Item":${json}}`)
           count(1)
           bytes += itemSize(item)
@@ -102,22 +116,25 @@ export class ExportJob implements JobSource {
 }
 
 function changeLine({ before, after, time }: Change, key: KeySchema, { view, format }: ExportRequest): string {
-  const keys = keyOf(key, JSON.parse((after ?? before)!) as Item)
+  const keys = keyOf(key, parseJson<Item>((after ?? before)!))
   const old = view === 'NEW_AND_OLD_IMAGES' ? before : undefined
-  if (format === 'ION')
-    return ionChange({ keys, time, before: old && JSON.parse(old), after: after && JSON.parse(after) })
+  if (format === 'ION') return ionChange({ keys, time, before: itemOf(old), after: itemOf(after) })
   const metadata = `{"WriteTimestampMicros":{"N":"${time * 1000}"}}`
   const images = (after ? `,"NewImage":${after}` : '') + (old ? `,"OldImage":${old}` : '')
   return `{"Metadata":${metadata},"Keys":${JSON.stringify(keys)}${images}}`
 }
 
-/** Converts a permanent error to the export's failure. Other errors are thrown, so that the export is retried. */
-function failureOf(error: Error): Failure {
+function itemOf(json: string | undefined): Item | undefined {
+  return json === undefined ? undefined : parseJson<Item>(json)
+}
+
+/** Returns the export's failure if a retry cannot help. */
+function permanentFailure(error: Error): Failure | undefined {
   const { message } = error
   if (error instanceof BucketMissing) return { code: 'S3NoSuchBucket', message }
   if (error instanceof BucketDenied) return { code: 'S3AccessDenied', message }
   if (error instanceof NameRefused) return { code: 'S3InvalidPrefix', message }
   if (error instanceof NoExportKey) return { code: 'KmsNotFoundException', message }
   if (error instanceof Damaged) return { code: 'InternalServerError', message }
-  throw error
+  return undefined
 }

@@ -15,7 +15,7 @@ import { type Stopped, throwIfStopped } from './job-runner.ts'
 export type FillDeps = { items: Items; clock: Clock }
 
 const PARALLEL = 256
-/** Writes are retried while a partition has no leader or is throttling. */
+/** Calls are retried while a partition has no leader or is throttling. */
 const ATTEMPTS = 20
 const RETRY_MS = 250
 
@@ -43,7 +43,7 @@ export class Fill {
   async put(item: Item, restored: boolean, refused?: (error: DynamoError) => void): Promise<void> {
     const command: WriteCommand = { kind: 'put', key: rowKey(this.#key, item), item, size: itemSize(item), restored }
     this.#inFlight += 1
-    void this.#write(command)
+    void withRetries(this.#deps.clock, this.#stopped, () => this.#deps.items.write(this.#table, command))
       .catch(error => {
         if (refused && error instanceof DynamoError && !isTransient(error)) refused(error)
         else this.#failure ??= error
@@ -64,23 +64,23 @@ export class Fill {
     while (this.#inFlight >= count) await new Promise<void>(resolve => (this.#wake = resolve))
     if (this.#failure) throw this.#failure
   }
+}
 
-  async #write(command: WriteCommand): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      throwIfStopped(this.#stopped)
-      try {
-        await this.#deps.items.write(this.#table, command)
-        return
-      } catch (error) {
-        if (attempt === ATTEMPTS || !isTransient(error)) throw error
-        await sleep(this.#deps.clock, RETRY_MS)
-      }
+/** Repeats a call to a partition after transient errors. Errors: JobSuspended, and those of `call`. */
+export async function withRetries<T>(clock: Clock, stopped: Stopped, call: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    throwIfStopped(stopped)
+    try {
+      return await call()
+    } catch (error) {
+      if (attempt === ATTEMPTS || !isTransient(error)) throw error
+      await sleep(clock, RETRY_MS)
     }
   }
 }
 
 /** Writing an item twice is harmless, so writes with an unknown outcome are retried too. */
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof NotLeading || error instanceof LogUnavailable) return true
   return error instanceof DynamoError && (error.status >= 500 || error.code === 'ThrottlingException')
 }

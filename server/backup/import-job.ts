@@ -12,6 +12,7 @@ import type { Metadata, MetadataEntry } from '../metadata/metadata.ts'
 import { inAccount, qualifiedName } from '../model/account.ts'
 import { DynamoError } from '../model/errors.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import { validateItemKey } from '../model/key.ts'
 import { schemaOf, type TableRecord } from '../model/table.ts'
 import { validateItemToWrite } from '../model/value.ts'
@@ -25,6 +26,7 @@ import { loadIon } from './ion-reader.ts'
 import type { Count, JobSource, Stopped, Task } from './job-runner.ts'
 import { FileRefused, type Line, linesOf } from './lines.ts'
 import { same } from './restore-job.ts'
+import { RetryLimit } from './retry-limit.ts'
 
 export type ImportJobDeps = {
   metadata: Metadata
@@ -52,9 +54,11 @@ const SOME_FAILED: Failure = {
 
 export class ImportJob implements JobSource {
   readonly #deps: ImportJobDeps
+  readonly #retries: RetryLimit
 
   constructor(deps: ImportJobDeps) {
     this.#deps = deps
+    this.#retries = new RetryLimit(deps.clock)
   }
 
   async tasks(): Promise<Task[]> {
@@ -85,15 +89,17 @@ export class ImportJob implements JobSource {
     const value = JSON.stringify({ ...record, ...outcome, counts, endedAt: clock.now() } satisfies ImportRecord)
     // No guard is needed, because only this job changes a record that is IN_PROGRESS.
     await metadata.commit({ guards: [], puts: [{ key, value }] })
+    this.#retries.forget(record.id)
   }
 
   async #run(record: ImportRecord, counts: ImportCounts, stopped: Stopped): Promise<Failure | undefined> {
     try {
       return await this.#createAndFill(record, counts, stopped)
     } catch (error) {
-      if (!(error instanceof BucketDenied) || stopped()) throw error
+      if (stopped()) throw error
+      const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, counts.processed)
       await this.#deleteUnfilled(record.table)
-      return { code: error instanceof BucketMissing ? 'S3NoSuchBucket' : 'S3AccessDenied', message: error.message }
+      return failure
     }
   }
 
@@ -218,13 +224,19 @@ export class ImportJob implements JobSource {
   }
 }
 
+/** Returns the import's failure if a retry cannot help. */
+function permanentFailure(error: unknown): Failure | undefined {
+  if (!(error instanceof BucketDenied)) return undefined
+  return { code: error instanceof BucketMissing ? 'S3NoSuchBucket' : 'S3AccessDenied', message: error.message }
+}
+
 function textOf(line: Line): string {
   if (line.text === undefined) throw new RowRefused(line.problem)
   return line.text
 }
 
 function itemOfJson(text: string): Item {
-  const line: unknown = JSON.parse(text)
+  const line = parseJson(text)
   const item =
     typeof line === 'object' && line !== null && Object.hasOwn(line, 'Item')
       ? (line as { Item: unknown }).Item

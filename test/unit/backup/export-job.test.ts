@@ -1,20 +1,24 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { ExportJob } from '../../../server/backup/export-job.ts'
 import { type ExportRecord, type ExportRequest, exportsPrefix } from '../../../server/backup/exports.ts'
 import { MemoryBuckets } from '../../../server/objects/memory.ts'
-import { getWhole, type ObjectStore } from '../../../server/objects/objects.ts'
+import { type Buckets, getWhole, type ObjectStore } from '../../../server/objects/objects.ts'
+import { S3Buckets, S3Connection } from '../../../server/objects/s3/s3.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
 import { all } from './fixtures.ts'
 
-/** Exports as the request says; resolves with the record and the bucket. */
+/** Runs an export, with a retry every minute, and returns its record and bucket. */
 async function exported(
   { metadata, objects, clock }: Awaited<ReturnType<typeof archived>>,
   request: Partial<ExportRequest>,
+  destination?: Buckets,
 ): Promise<{ record: ExportRecord; bucket: ObjectStore }> {
   const buckets = new MemoryBuckets()
-  const job = new ExportJob({ metadata, objects, buckets, clock, realm })
+  const job = new ExportJob({ metadata, objects, buckets: destination ?? buckets, clock, realm })
   const record: ExportRecord = {
     id: '01700000000000-1a2b3c4d',
     tableName: 'Plain',
@@ -35,11 +39,14 @@ async function exported(
   }
   const name = `${exportsPrefix(realm, 'Plain')}${record.id}`
   await metadata.commit({ guards: [], puts: [{ key: name, value: JSON.stringify(record) }] })
-  for (const task of await job.tasks())
-    await task.run(
-      () => false,
-      () => {},
-    )
+  for (let minute = 0; minute < 20; minute++)
+    for (const task of await job.tasks())
+      await task
+        .run(
+          () => false,
+          () => {},
+        )
+        .catch(() => (clock.time += 60_000))
   return { record: JSON.parse((await metadata.get(name))!.value), bucket: await buckets.open('b') }
 }
 
@@ -133,4 +140,18 @@ test('an export from a damaged archive fails', async t => {
   for (const name of await world.names()) if (name.includes('rows-')) await world.objects.put(name, Buffer.of(1))
   const { record } = await exported(world, {})
   t.is(record.status, 'FAILED')
+})
+
+test('an export to an unreachable S3 fails with the cause after 15 minutes', async t => {
+  const server = createServer(socket => socket.on('data', () => socket.destroy())).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b', AWS_EC2_METADATA_DISABLED: 'true' })
+  delete process.env.AWS_PROFILE
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const s3 = new S3Connection({ endpoint, region: 'us-east-1', attempts: 1 })
+  t.teardown(() => s3.close().then(() => void server.close()))
+  const { record } = await exported(await archived(), {}, new S3Buckets(s3))
+  t.like(record, { status: 'FAILED', failure: { code: 'InternalServerError' } })
+  t.regex(record.failure!.message, /socket hang up|ECONNRESET/)
+  t.is(Math.floor((record.endedAt! - record.startedAt) / 60_000), 15)
 })

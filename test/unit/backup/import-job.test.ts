@@ -9,6 +9,7 @@ import { LocalMetadata } from '../../../server/metadata/local/local.ts'
 import type { TableRecord } from '../../../server/model/table.ts'
 import { MemoryBuckets } from '../../../server/objects/memory.ts'
 import { BucketDenied, type Buckets } from '../../../server/objects/objects.ts'
+import { NotLeading } from '../../../server/replica/errors.ts'
 import { item } from '../partition/fixtures.ts'
 import { realm } from './archived.ts'
 import { given as led, tableRecord } from './fixtures.ts'
@@ -50,7 +51,7 @@ async function given(
       )
   }
   const rows = async () => [...(await was(() => true)).values()].map(json => JSON.parse(json))
-  return { world, round, rows, record: () => imports.find('Plain', id) }
+  return { world, clock, round, rows, record: () => imports.find('Plain', id) }
 }
 
 test('an import waits until its table is in the catalog', async t => {
@@ -85,6 +86,29 @@ test('an import whose objects are denied fails, and leaves no table', async t =>
   }
   await round()
   t.like(await record(), { status: 'FAILED', failure: { code: 'S3AccessDenied', message: 'not for you' } })
+  t.is(world.made, undefined)
+})
+
+test('an import is abandoned after 15 minutes without progress, and leaves no table', async t => {
+  const buckets = new MemoryBuckets()
+  const { world, clock, round, record } = await given(buckets)
+  const objects = await buckets.open('b')
+  const failAfter = (minutes: number, lines: number, error = new Error('socket hang up')) => {
+    clock.time += minutes * 60_000
+    objects.get = async function* () {
+      const line = `${JSON.stringify({ Item: item('a', 1) })}\n`
+      yield Buffer.from(line.repeat(lines))
+      throw error
+    }
+    return round()
+  }
+  for (const lines of [100, 100, 200, 200]) await t.throwsAsync(failAfter(lines === 100 ? 60 : 7, lines))
+  await t.throwsAsync(failAfter(7, 100))
+  await t.throwsAsync(failAfter(1, 0, new NotLeading('no leader')))
+  t.is((await record())!.status, 'IN_PROGRESS')
+  await failAfter(0, 0)
+  t.like(await record(), { status: 'FAILED', failure: { code: 'InternalServerError' } })
+  t.regex((await record())!.failure!.message, /15 minutes.*socket hang up/)
   t.is(world.made, undefined)
 })
 
