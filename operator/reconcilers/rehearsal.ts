@@ -95,7 +95,7 @@ async function examine(
   { metadata, spec }: RestoreRehearsal,
   run: RehearsalRun,
   table: Table,
-  { api, caches, clock }: Context,
+  { api, caches, clock, records }: Context,
 ): Promise<Verdict | undefined> {
   const BackupArn = caches.backups.get(`${metadata.namespace}/${run.backup}`)?.status?.backupArn
   if (BackupArn === undefined) return BACKUP_GONE
@@ -110,7 +110,8 @@ async function examine(
   try {
     const { BackupDescription: backup } = await api.call('DescribeBackup', { BackupArn })
     const source = { ...backup.SourceTableDetails, ...backup.SourceTableFeatureDetails }
-    return compareRestored(source, restored, spec.tolerancePercent)
+    const matchedSource = records.table(records.qualify(table, run.table))?.matchedSource
+    return compareRestored(source, { ...restored, matchedSource }, spec.tolerancePercent)
   } catch (error) {
     if (!isMissing(error)) throw error
     return BACKUP_GONE

@@ -13,18 +13,23 @@ export type Description = {
   GlobalSecondaryIndexes?: Index[]
 }
 
+/** `matchedSource` is the server's comparison of the items. Servers of earlier versions make none. */
+type Restored = Description & { matchedSource: boolean | undefined }
+
 /** A backup counts its items just before its snapshot, so the totals of a busy table need a tolerance. */
-export function compareRestored(source: Description, restored: Description, tolerancePercent: number): Verdict {
+export function compareRestored(source: Description, restored: Restored, tolerancePercent: number): Verdict {
   const differs = (total: 'ItemCount' | 'TableSizeBytes') =>
     !(Math.abs(restored[total] - source[total]) <= (source[total] * tolerancePercent) / 100)
   const differences = [
     !isDeepStrictEqual(source.KeySchema, restored.KeySchema) && 'other keys',
     !isDeepStrictEqual(indexesOf(source), indexesOf(restored)) && 'other indexes',
+    restored.matchedSource === false && 'items that differ from those in the backup',
     differs('ItemCount') && `${restored.ItemCount} items instead of ${source.ItemCount}`,
     differs('TableSizeBytes') && `${restored.TableSizeBytes} bytes instead of ${source.TableSizeBytes}`,
   ].filter(Boolean)
   const passed = differences.length === 0
-  const message = `The restored table ${passed ? 'matches the backup' : `has ${differences.join(', ')}`}.`
+  const scope = restored.matchedSource ? ', including all items' : ', but the server is too old to compare items'
+  const message = `The restored table ${passed ? `matches the backup${scope}` : `has ${differences.join(', ')}`}.`
   return { passed, message, expectedItems: source.ItemCount, restoredItems: restored.ItemCount }
 }
 

@@ -1,4 +1,4 @@
-/** Fills restored tables from a backup or an archive, and then activates them. */
+/** Fills restored tables from a backup or an archive, verifies their items, and then activates them. */
 
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
@@ -7,10 +7,12 @@ import type { TableKeys } from '../encryption/table-keys.ts'
 import type { Metadata } from '../metadata/metadata.ts'
 import { qualifiedName } from '../model/account.ts'
 import type { Item } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
 import type { Filling, TableRecord } from '../model/table.ts'
 import type { ObjectStore } from '../objects/objects.ts'
 import { momentOfArchive } from './archives.ts'
 import { cancellableStore } from './cancellable-store.ts'
+import { itemDigest, tableDigest } from './digest.ts'
 import { Fill } from './fill.ts'
 import type { Count, JobSource, Stopped, Task } from './job-runner.ts'
 import type { BackupRecord } from './records.ts'
@@ -60,12 +62,14 @@ export class RestoreJob implements JobSource {
     const current = await tables.latest(qualifiedName(table))
     // Another process has filled it, and its users may have changed it since.
     if (current?.id !== table.id || !current.filling) return
+    let digest = 0n
     try {
       const fill = new Fill(this.#deps, table, stopped)
       const moment = await withKeyring(await this.#moment(filling, stopped), this.#deps.encryption)
       for await (const json of itemsAt(moment)) {
         if (stopped()) return
-        await fill.put(JSON.parse(json) as Item, true)
+        await fill.put(parseJson<Item>(json), true)
+        digest += itemDigest(json)
         count(1)
       }
       await fill.done()
@@ -78,10 +82,17 @@ export class RestoreJob implements JobSource {
       await tables.delete(qualifiedName(table), current => same(current, table))
       return
     }
+    await this.#activate(table, digest === (await tableDigest(this.#deps, table, stopped)))
+  }
+
+  async #activate(table: TableRecord, matchedSource: boolean): Promise<void> {
+    const { tables, logger } = this.#deps
+    if (!matchedSource)
+      logger.error({ table: qualifiedName(table) }, 'a restored table differs from its source; restore it again')
     await tables.change(qualifiedName(table), current => {
       same(current, table)
       const { filling: _, ...filled } = current
-      return filled
+      return current.filling ? { ...filled, matchedSource } : current
     })
   }
 

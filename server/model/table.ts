@@ -153,6 +153,8 @@ export type TableRecord = {
   pointInTimeRecovery?: { id: string; since: number; days: number }
   /** The source of the items, until the restore or import is complete. */
   filling?: Filling
+  /** Whether a restored table had exactly the items of its source. Earlier versions did not compare them. */
+  matchedSource?: boolean
   /** The final backup of a DELETING table. It is taken before anything is removed. */
   farewell?: { backup: string; time: number }
   resourcePolicy?: ResourcePolicy

@@ -204,6 +204,11 @@ test('only the command knows the operator', t => {
   )
 })
 
+test('items are parsed with parseJson, because JSON.parse can alter attribute names', t => {
+  const wrong = sources.filter(({ text }) => /JSON\.parse\(.*\) as Item\b/.test(text)).map(({ file }) => file)
+  t.deepEqual(wrong, [])
+})
+
 test('files stay small', t => {
   const long = [...sources, ...operatorSources]
     .filter(source => source.text.split('\n').length > MAX_LINES)

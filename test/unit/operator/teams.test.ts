@@ -279,7 +279,7 @@ test('a schedule is late from a missed deadline until a newer backup is availabl
   t.is(reason(), 'OnTime')
 })
 
-test('a rehearsal reports missing items and timeouts, and always deletes its table', async t => {
+test('a rehearsal reports missing or altered items and timeouts, and always deletes its table', async t => {
   const stage = await start(t)
   const status = () => stage.kubernetes.get<RestoreRehearsal>('restorerehearsals', 'shop/check')!.status!
   const source = { KeySchema: [], ItemCount: 100, TableSizeBytes: 900 }
@@ -287,23 +287,24 @@ test('a rehearsal reports missing items and timeouts, and always deletes its tab
   const spec = { scheduledBackup: 'nightly', intervalHours: 1, timeoutMinutes: 1, tolerancePercent: 1 }
   await stage.apply(RESTORE_REHEARSALS, 'shop/check', spec)
   const runs = [
-    ['ACTIVE', 98, /98 items instead of 100/],
-    ['CREATING', 0, /did not finish/],
-    ['ACTIVE', 99, /matches/],
+    ['ACTIVE', 98, true, /98 items instead of 100/],
+    ['CREATING', 0, undefined, /did not finish/],
+    ['ACTIVE', 100, false, /items that differ/],
+    ['ACTIVE', 99, true, /matches the backup, including all items/],
   ] as const
-  for (const [i, [state, ItemCount, message]] of runs.entries()) {
+  for (const [i, [state, ItemCount, matchedSource, message]] of runs.entries()) {
     stage.answers.DescribeTable = { Table: { ...source, ItemCount } }
     await stage.addBackup(`nightly-${i}`, 'AVAILABLE')
     const { table } = status().current!
-    await stage.restart(() => stage.become(table, { status: state }))
+    await stage.restart(() => stage.become(table, { status: state, matchedSource }))
     await stage.pass(60_000)
     t.regex(status().last!.message, message)
-    t.is(stage.reason(RESTORE_REHEARSALS, 'shop/check'), i === 2 ? 'RehearsalPassed' : 'RehearsalFailed')
+    t.is(stage.reason(RESTORE_REHEARSALS, 'shop/check'), i === 3 ? 'RehearsalPassed' : 'RehearsalFailed')
     t.is(stage.calls.at(-1), 'DeleteTable')
     await stage.become(table, undefined)
     await stage.pass()
     t.deepEqual(stage.kubernetes.list('tables'), [])
   }
-  await stage.addBackup('nightly-3', 'AVAILABLE')
+  await stage.addBackup('nightly-4', 'AVAILABLE')
   t.is(status().current, undefined, 'the interval has not passed')
 })
