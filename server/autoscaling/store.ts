@@ -37,6 +37,10 @@ export class TargetStore {
     return this.#read(this.#targets, digests)
   }
 
+  async count(): Promise<number> {
+    return (await this.#metadata.list(this.#targets)).length
+  }
+
   activities(digests?: string[]): Promise<ActivityLog[]> {
     return this.#read(this.#activities, digests)
   }

@@ -7,9 +7,12 @@ import { promisify } from 'node:util'
 import { ApplicationAutoScaling, paginateDescribeScheduledActions } from '@aws-sdk/client-application-auto-scaling'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { digestOf, TARGETS } from '../../server/autoscaling/records.ts'
+import { TargetStore } from '../../server/autoscaling/store.ts'
 import { AWS, missingTools, run, testUnless, toolEnvironment } from '../clients/tools.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
+import { makeWorld } from '../helpers/world.ts'
 import { BANK, keyOf, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 
 const toolTest = testUnless(await missingTools())
@@ -209,6 +212,44 @@ test('invalid requests are refused with their reason', async t => {
   ]
   for (const [send, input, message] of cases) await t.throwsAsync(send(input), { name: 'ValidationException', message })
   await t.throwsAsync(scaling.describeScalingPolicies({ ...id, NextToken: 'x' }), { name: 'InvalidNextTokenException' })
+})
+
+test.serial('an account holds 5,000 targets, and a target 200 scheduled actions and 50 tags', async t => {
+  const world = makeWorld()
+  t.teardown(world.close)
+  const store = new TargetStore(world.metadata, { account: SHOP, region: 'us-east-1' })
+  await world.storage('one')
+  const config = configOf('shop', (await world.server({ credentials, replicas: 1 })).endpoint)
+  const scaling = new ApplicationAutoScaling(config)
+  const id = await provision('full', new DynamoDB(config))
+  const Tags = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`${i}`.padEnd(128, 'k'), 'v'.repeat(256)]))
+  const { ScalableTargetARN: ResourceARN } = await scaling.registerScalableTarget({ ...id, ...BOUNDS, Tags })
+  await t.throwsAsync(scaling.tagResource({ ResourceARN, Tags: { one: 'more' } }), { message: /more than 50/ })
+
+  const action = { ...id, Schedule: 'at(2100-01-01T00:00:00)', ScalableTargetAction: BOUNDS }
+  const schedule = (n: number) => scaling.putScheduledAction({ ...action, ScheduledActionName: `${n}` })
+  for (let n = 0; n < 200; n++) await schedule(n)
+  await t.throwsAsync(schedule(200), { name: 'LimitExceededException' })
+  await t.notThrowsAsync(schedule(0))
+  const pages = []
+  for await (const page of paginateDescribeScheduledActions({ client: scaling }, { ...id })) pages.push(page)
+  t.is(new Set(pages.flatMap(page => page.ScheduledActions!.map(each => each.ScheduledActionName))).size, 200)
+
+  // Targets outlive their tables, so these need none.
+  const [first] = await store.targets()
+  const puts = Array.from({ length: 4998 }, (_, n) => {
+    const target = { ...first!, table: `gone-${n}`, uuid: `${n}`, actions: [], tags: [] }
+    return { key: `${TARGETS}${SHOP}/us-east-1/${digestOf(target)}`, value: JSON.stringify(target) }
+  })
+  await world.metadata.commit({ guards: [], puts })
+  const register = (more: object) => scaling.registerScalableTarget({ ...id, ...BOUNDS, ...more })
+  const index = { ResourceId: 'table/full/index/copy', ScalableDimension: 'dynamodb:index:ReadCapacityUnits' }
+  await register({ ScalableDimension: 'dynamodb:table:ReadCapacityUnits' })
+  await t.throwsAsync(register(index), { name: 'LimitExceededException', message: /5000/ })
+  await register({ MinCapacity: 7 })
+  await until(async () => (await writeUnits('full', new DynamoDB(config))) === '7,5')
+  await scaling.deregisterScalableTarget(id)
+  await t.notThrowsAsync(register(index))
 })
 
 test('targets belong to one account and need permissions', async t => {

@@ -1,5 +1,6 @@
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { tempFolder } from '../helpers/temp.ts'
 import { active, drop, eventually, makeTable, refusal, startApi, startOwnApi, tableRequest } from './api.ts'
 import { apiHeaders } from './http.ts'
 
@@ -165,6 +166,29 @@ test('the quota of tables holds for simultaneous requests and for imports', asyn
   t.regex(await create(db, first), /^ResourceInUseException/)
   await drop(db, first)
   t.is(await create(db, 'eee'), 'done')
+})
+
+test('an account at its quota of bytes, which counts indexes, can only read and delete', async t => {
+  const dataDir = await tempFolder(t)
+  const first = await startOwnApi(t, { dataDir })
+  const TableName = await makeTable(first.db, { key: 'pk:S | sk:N', local: { byL: { key: 'pk:S | l:N' } } })
+  const Item = { ...Key, sk: 1 }
+  await first.docs.put({ TableName, Item: { ...Item, l: 1, text: 'x'.repeat(40_000) } })
+  // A restart measures the size without the usual delay.
+  await first.node.close()
+  const { db, docs } = await startOwnApi(t, { dataDir, quotaBytes: 50_000, processes: 1 })
+  const full = /^LimitExceededException: .* stores 80\d{3} bytes, and its quota is 50000/
+  t.regex(await create(db, 'more'), full)
+  const writes = [
+    docs.put({ TableName, Item }),
+    docs.update({ TableName, Key: Item }),
+    docs.batchWrite({ RequestItems: { [TableName]: [{ PutRequest: { Item } }] } }),
+    docs.transactWrite({ TransactItems: [{ Put: { TableName, Item } }] }),
+    db.executeStatement({ Statement: `INSERT INTO "${TableName}" VALUE {'pk': 'b', 'sk': 1}` }),
+  ]
+  for (const answer of await Promise.all(writes.map(refusal))) t.regex(answer, full)
+  t.like((await docs.get({ TableName, Key: Item })).Item, { l: 1 })
+  t.is(await refusal(docs.delete({ TableName, Key: Item })), 'done')
 })
 
 test('the quotas of units limit provisioning and the on-demand tables together', async t => {

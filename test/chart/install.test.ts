@@ -8,7 +8,7 @@ import test from 'ava'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { onKubernetes } from '../kubernetes/on-kubernetes.ts'
 import { CHART, OWN_SECRETS, render } from './chart.ts'
-import { Installation, KEYS, NAMESPACE, RELEASE, SMALL, until } from './installation.ts'
+import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL, until } from './installation.ts'
 import { Writer } from './writer.ts'
 
 const TableName = 'Orders'
@@ -229,4 +229,26 @@ function testMaintenance(): void {
     await tavola.rolledOut()
     t.deepEqual(await writer.lost(), [])
   })
+
+  withPods(
+    'a reinstall under another release name takes over the resources, the running pool and the data',
+    async t => {
+      const table = `${NAMESPACE}/kept`
+      await tavola.apply('Table', table, KEYS)
+      await tavola.condition('Table', table)
+      const volumes = () => kubectl(`get pvc -n ${NAMESPACE} -o jsonpath={.items[*].metadata.uid}`)
+      const before = await volumes()
+      await kubernetes.helm(['uninstall', RELEASE, '--namespace', NAMESPACE, '--wait'])
+      await tavola.condition('Table', table, { status: 'False', reason: 'Uninstalled' })
+      const renamed = new Installation(kubernetes, 'renamed')
+      const values = [...SMALL, `fullnameOverride=${SERVICE}`]
+      await t.throwsAsync(renamed.helm(values), { message: /invalid ownership metadata/ })
+      await renamed.helm(values, ['--take-ownership'])
+      await renamed.condition('Table', table)
+      await renamed.rolledOut()
+      t.deepEqual((await harmDuring(() => writer.progress())).lost, [])
+      t.is(await volumes(), before)
+      await t.notThrowsAsync(renamed.helm(values), 'later upgrades need no flag')
+    },
+  )
 }

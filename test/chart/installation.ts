@@ -35,14 +35,25 @@ type Workload = {
 
 export class Installation {
   readonly kubernetes: Kubernetes
+  readonly #release: string
 
-  constructor(kubernetes: Kubernetes) {
+  constructor(kubernetes: Kubernetes, release = RELEASE) {
+    this.#release = release
     this.kubernetes = kubernetes
   }
 
   /** Installs or upgrades the release, and returns Helm's output with the notes. */
   async helm(values: string[], flags: string[] = [], chart = CHART): Promise<string> {
-    const command = ['upgrade', '--install', RELEASE, chart, '--namespace', NAMESPACE, '--create-namespace', ...flags]
+    const command = [
+      'upgrade',
+      '--install',
+      this.#release,
+      chart,
+      '--namespace',
+      NAMESPACE,
+      '--create-namespace',
+      ...flags,
+    ]
     return (await this.kubernetes.helm([...command, ...values.flatMap(value => ['--set', value])])).stdout
   }
 

@@ -101,6 +101,7 @@ if (process.env.TAVOLA_TEST_E2E === '1')
       await apply('shop', 'Backup', 'first', { table: 'orders' })
       const { last } = await apply('shop', 'RestoreRehearsal', 'check', { backup: 'first', tolerancePercent: 0 })
       t.like(last, { passed: true, expectedItems: 1, restoredItems: 1 })
+      t.regex(last.message, /including all items/)
       await until(
         () => get('shop', 'restorerehearsal', 'check'),
         ({ status }) => !status.current,
@@ -114,6 +115,27 @@ if (process.env.TAVOLA_TEST_E2E === '1')
       await apply('shop', 'Table', 'second', TABLE)
       await apply(NAMESPACE, 'TableQuota', 'bank', { namespaces: ['bank'], tables: 2 })
       await apply('bank', 'Table', 'second', TABLE)
+    })
+
+    test.serial('a quota of bytes refuses the puts of one namespace until it deletes items', async t => {
+      const [bank, shop] = [await clientOf('bank'), await clientOf('shop')]
+      const [TableName, Key] = ['orders', { id: { S: 'large' } }]
+      const put = (db: DynamoDB) => db.putItem({ TableName, Item: { id: { S: 'small' } } }).then(() => 'OK', String)
+      for (const db of [bank, shop]) await db.putItem({ TableName, Item: { ...Key, text: { S: 'x'.repeat(2000) } } })
+      await apply(NAMESPACE, 'TableQuota', 'bank', { namespaces: ['bank'], size: '1Ki' })
+      t.regex(
+        await until(
+          () => put(bank),
+          answer => answer !== 'OK',
+        ),
+        /^LimitExceededException.*quota is 1024/,
+      )
+      t.is(await put(shop), 'OK')
+      await bank.deleteItem({ TableName, Key })
+      await until(
+        () => put(bank),
+        answer => answer === 'OK',
+      )
     })
 
     test.serial('the server follows the rotation, restriction and deletion of a key', async t => {

@@ -37,7 +37,7 @@ export const registerScalableTarget = scalingOperation({
   async handle(input, call) {
     const id = parseId(input, call)
     await checkScalable(id, call)
-    if (!(await findTarget(id, call)) && (await call.store.targets()).length >= MAX_TARGETS)
+    if (!(await findTarget(id, call)) && (await call.store.count()) >= MAX_TARGETS)
       throw service('LimitExceededException', `An account can have at most ${MAX_TARGETS} scalable targets`)
     await call.store.change(id, current => {
       const { MinCapacity: min = current?.min, MaxCapacity: max = current?.max, Tags = {} } = input
