@@ -45,8 +45,9 @@ groups:
           problem: ReplicaStopped
           summary: 'Replicas have stopped on {{ $labels.instance }}.'
           action: >-
-            The node's log names the file. If other replicas are healthy, remove that file and restart the node, which
-            then rebuilds it. If none is healthy, the log has lost entries; do not remove anything.
+            Run `tavola status`, which says whether the replica is being rebuilt. If not, and other replicas are
+            healthy, move away the file that the node's log names and restart the node. If none is healthy,
+            the log has lost entries; do not remove anything.
 
       - alert: TavolaReplicasDiffer
         expr: increase(tavola_scrub_differences_total[1h]) > 0
