@@ -1,4 +1,5 @@
 /** The API client of the administrative commands. It signs with the administrator key in the cluster's metadata. */
+
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
@@ -9,6 +10,7 @@ import { ACCOUNT_HEADER } from '../../access/records.ts'
 import { type Credentials, type OutgoingRequest, signRequest } from '../../auth/sign.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Metadata } from '../../metadata/metadata.ts'
+import { parseJson } from '../../model/json.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -44,7 +46,7 @@ export function apiClient(options: ApiOptions, keys: Credentials | Pick<Metadata
   return {
     async call(account, operation, input) {
       const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `DynamoDB_20120810.${operation}` }
-      return JSON.parse(await send(account, { method: 'POST', url: options.api, headers, body: JSON.stringify(input) }))
+      return parseJson(await send(account, { method: 'POST', url: options.api, headers, body: JSON.stringify(input) }))
     },
     get: (account, path) => send(account, { method: 'GET', url: new URL(path, options.api).href }),
   }
