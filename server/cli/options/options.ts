@@ -1,6 +1,6 @@
 /** The options of the commands and the parsers of their values. `npm run docs` lists them in docs/configuration.md. */
 import { fileURLToPath } from 'node:url'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Help, InvalidArgumentError, Option } from 'commander'
 import { LOG_LEVELS } from '../logger.ts'
 
 const MAX_PROCESSES = 256
@@ -18,7 +18,7 @@ export function commonOptions(command: Command): Command {
       option('--config <file>', 'YAML or JSON file with options; flags and environment variables take precedence'),
     )
     .addOption(
-      option('--region <region>', 'region in ARNs; each region has its own tables')
+      option('--region <region>', 'region in ARNs; tables created under another --region are not served')
         .argParser(region)
         .default('us-east-1'),
     )
@@ -26,7 +26,14 @@ export function commonOptions(command: Command): Command {
       option('--log-level <level>', 'lowest level of the JSON log lines on stderr').choices(LOG_LEVELS).default('warn'),
     )
     .addHelpText('after', '\nEach option is also an environment variable, such as TAVOLA_PORT or TAVOLA_DATA_DIR.')
+    .configureHelp({ optionDescription })
     .allowExcessArguments(false)
+}
+
+/** Commander omits a default that has a description but no value. */
+function optionDescription(described: Option): string {
+  const value = described.defaultValue ?? described.defaultValueDescription
+  return new Help().optionDescription(Object.create(described, { defaultValue: { value } }))
 }
 
 export function listenOptions(command: Command, port: number, what: string): Command {
@@ -288,7 +295,7 @@ export function triggerOptions(command: Command, hosts: string[]): Command {
     .addOption(
       option(
         '--trigger-hosts <hosts>',
-        'other hosts that triggers may call, comma-separated: host, host:port or *.domain',
+        'hosts that triggers may call by URL, comma-separated: host, host:port or *.domain',
       )
         .argParser(words)
         .default(hosts, hosts.length === 0 ? 'none' : hosts.join()),
