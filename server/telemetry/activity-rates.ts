@@ -9,6 +9,7 @@ const COUNTERS: Record<string, string> = {
 }
 const LATENCY = 'tavola_successful_request_latency_seconds'
 const TRIGGER_LAG = 'tavola_trigger_iterator_age_seconds'
+const THROTTLE_CAUSES = 'tavola_throttle_causes_total'
 const LAG = 'lag:'
 const OPERATION_KINDS = Object.entries({
   read: /GetItem|^Query$|^Scan$/,
@@ -18,7 +19,8 @@ const OPERATION_KINDS = Object.entries({
 
 /**
  * The figures of one table. They are the names in COUNTERS, `<kind>Requests` and `<kind>Seconds` for each kind of
- * operation, and `lag:<function>` in seconds for each trigger. All but the lags are per second. A missing figure is 0.
+ * operation, `throttled:<cause>` for each cause, and `lag:<function>` in seconds for each trigger. All but the lags
+ * are per second. A missing figure is 0.
  */
 export type Figures = Record<string, number>
 
@@ -31,10 +33,10 @@ export type Sample = { at: number; totals: Activity }
 export async function sampleOf(definitions: Definition[], at: number): Promise<Sample> {
   const totals: Activity = new Map()
   for (const { name, read } of definitions) {
-    if (!(name in COUNTERS) && name !== LATENCY && name !== TRIGGER_LAG) continue
+    if (!(name in COUNTERS) && ![LATENCY, TRIGGER_LAG, THROTTLE_CAUSES].includes(name)) continue
     for (const { labels, value } of await read()) {
       if (!labels?.table) continue
-      if (typeof value === 'number') add(totals, labels.table, COUNTERS[name] ?? LAG + labels.function, value)
+      if (typeof value === 'number') add(totals, labels.table, figureName(name, labels), value)
       else {
         const kind = OPERATION_KINDS.find(([, pattern]) => pattern.test(labels.operation ?? ''))?.[0]
         if (!kind) continue
@@ -44,6 +46,10 @@ export async function sampleOf(definitions: Definition[], at: number): Promise<S
     }
   }
   return { at, totals }
+}
+
+function figureName(metric: string, labels: Record<string, string | undefined>): string {
+  return COUNTERS[metric] ?? (metric === THROTTLE_CAUSES ? `throttled:${labels.cause}` : LAG + labels.function)
 }
 
 export function ratesBetween(before: Sample, after: Sample): Activity {

@@ -20,7 +20,9 @@ type Contributor = { Keys: Item; ConsumedThroughputUnits?: number; ThrottleCount
 type Period = { From: string } & Record<Ranking, Contributor[]>
 type Report = { ContributorInsightsStatus: string; Windows: Period[] }
 
-export function HotKeys({ table, isOnlyServer }: { table: Table; isOnlyServer: boolean }) {
+type Props = { table: Table; isOnlyServer: boolean; intervalMs: number | false }
+
+export function HotKeys({ table, isOnlyServer, intervalMs }: Props) {
   const client = useClient()
   const action = useAction()
   const [index, setIndex] = useState('')
@@ -28,6 +30,7 @@ export function HotKeys({ table, isOnlyServer }: { table: Table; isOnlyServer: b
   const report = useLoad(
     () => client.request<Report>('/contributor-insights', { query: { table: table.TableName, index } }),
     [index],
+    latest => latest.ContributorInsightsStatus === 'ENABLED' && intervalMs,
   )
   const isOn = report.data?.ContributorInsightsStatus === 'ENABLED'
   async function toggle(): Promise<void> {

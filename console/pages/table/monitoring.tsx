@@ -1,6 +1,6 @@
 /** Charts of a table's capacity, latency and throttling. The browser collects the points while the tab is open. */
 import { useRef, useState } from 'preact/hooks'
-import { type Figures, figuresOf, readActivity, untilMeasured } from '../../api/activity.ts'
+import { type Figures, figuresOf, type Point, readActivity, untilMeasured } from '../../api/activity.ts'
 import { plural } from '../../model/format.ts'
 import { Chart } from '../../ui/chart.tsx'
 import { LiveSwitch } from '../../ui/controls.tsx'
@@ -8,13 +8,12 @@ import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
 import { HotKeys } from './hot-keys.tsx'
 import type { TabProps } from './page.tsx'
+import { ThrottleCauses } from './throttle-causes.tsx'
 
 const INTERVAL_MS = 5000
 const KEPT_SECONDS = 3600
 const GAP_SECONDS = 20
 
-/** A point without figures marks a time in which nothing was measured. */
-type Point = { time: number; figures?: Figures }
 type Line = (figures: Figures) => number | null
 
 const rate =
@@ -75,11 +74,12 @@ export function MonitoringTab({ table }: TabProps) {
                 <LiveSwitch isLive={isLive} onChange={setLive} />
               </div>
             </div>
+            <ThrottleCauses points={points.current} />
             <Charts points={points.current} />
           </>
         )}
       </Await>
-      <HotKeys table={table} isOnlyServer={activity.data?.servers === 1} />
+      <HotKeys table={table} isOnlyServer={activity.data?.servers === 1} intervalMs={isLive && INTERVAL_MS} />
     </>
   )
 }
