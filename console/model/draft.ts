@@ -19,9 +19,18 @@ export function hasMembers(type: ValueType): boolean {
   return type === 'M' || type === 'L' || memberType(type) !== undefined
 }
 
+/** The members stay in the draft, so that passing over other types with the arrow keys loses none of them. */
 export function withType(draft: Draft, type: ValueType): Draft {
-  const members = memberType(type) ? [newDraft(memberType(type)!)] : []
+  const isNewSet = memberType(type) && draft.members.length === 0
+  const members = isNewSet ? [{ ...newDraft(memberType(type)!), text: draft.text }] : draft.members
   return { ...draft, type, members, text: type === 'BOOL' ? String(draft.text !== 'false') : draft.text }
+}
+
+/** A text area reports every line break as LF. This restores the draft's own; an added break is like the first. */
+export function withText(draft: Draft, typed: string): Draft {
+  const breaks = draft.text.match(/\r\n?|\n/g) ?? []
+  let i = 0
+  return { ...draft, text: typed.replace(/\n/g, () => breaks[i++] ?? breaks[0] ?? '\n') }
 }
 
 export function toDrafts(item: Item, first: string[] = []): Draft[] {
@@ -49,7 +58,8 @@ function toDraft(value: Value, name = ''): Draft {
 }
 
 function toValue({ type, text, members }: Draft): Value {
+  const member = memberType(type)
   if (type === 'M') return { M: toItem(members) }
   if (type === 'L') return { L: members.map(toValue) }
-  return memberType(type) ? { [type]: members.map(member => toValue(member)[member.type]) } : scalar(type, text)
+  return member ? { [type]: members.map(draft => scalar(member, draft.text)[member]) } : scalar(type, text)
 }

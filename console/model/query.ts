@@ -56,9 +56,18 @@ export function buildQuery(table: Table, mode: QueryMode, values: FormValues): A
   return { operation: mode, input }
 }
 
+export function isSelect(statement: string): boolean {
+  return /^select\b/i.test(withoutLeadingComments(statement))
+}
+
+function withoutLeadingComments(statement: string): string {
+  return statement.replace(/^(\s|--[^\n]*|\/\*[\s\S]*?\*\/)*/, '')
+}
+
 /** Returns the table that a SELECT reads, or undefined if that is not certain. */
 export function selectedTable(statement: string): string | undefined {
-  const [, quoted, plain] = /^\s*select\s+(?:\*|[\w\s,]+?)\s+from\s+(?:"([^"]+)"|(\w+))/i.exec(statement) ?? []
+  const [, quoted, plain] =
+    /^select\s+(?:\*|[\w\s,]+?)\s+from\s+(?:"([^"]+)"|(\w+))/i.exec(withoutLeadingComments(statement)) ?? []
   return quoted ?? plain
 }
 

@@ -1,4 +1,5 @@
 /** Reads, compares and prints attribute values without converting their numbers. */
+import { shortened } from './format.ts'
 import type { Item, Value, ValueType } from './types.ts'
 
 export const KEY_TYPES = { S: 'String', N: 'Number', B: 'Binary' }
@@ -13,6 +14,9 @@ export const TYPE_NAMES: Record<ValueType, string> = {
   BS: 'Binary set',
 }
 
+/** These characters have no width or reverse the text around them. Joiners are left out, because emoji need them. */
+const INVISIBLE = /[\u007f-\u009f\u00ad\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g
+
 export function typeOf(value: Value): ValueType {
   return Object.keys(value)[0] as ValueType
 }
@@ -24,9 +28,19 @@ export function attribute(item: Item, name: string): Value | undefined {
 
 export function scalar(type: ValueType, text: string): Value {
   if (type === 'NULL') return { NULL: true }
+  if (type === 'B') return { B: base64(text) }
   if (type !== 'BOOL') return { [type]: type === 'S' ? text : text.trim() }
   if (text !== 'true' && text !== 'false') throw new Error('A Boolean must be true or false.')
   return { BOOL: text === 'true' }
+}
+
+/** The server's error for invalid base64 has no message. Line breaks and missing padding are accepted. */
+function base64(text: string): string {
+  try {
+    return btoa(atob(text))
+  } catch {
+    throw new Error(`"${shortened(text, 40)}" is not base64. Encode binary values, as in aGVsbG8= for "hello".`)
+  }
 }
 
 /** Returns the members of a set as values, or undefined for any other type. */
@@ -37,14 +51,32 @@ export function setMembers(value: Value): Value[] | undefined {
 /** Prints a value so that its type is evident. The order within maps and sets does not affect the result. */
 export function literal(value: Value): string {
   const members = setMembers(value)
+  if (value.NS) return `<<${value.NS.toSorted(compareNumbers).join(', ')}>>`
   if (members) return `<<${members.map(literal).sort().join(', ')}>>`
   if (value.L) return `[${value.L.map(literal).join(', ')}]`
   if (value.M) {
-    const entries = Object.entries(value.M).map(([name, member]) => `${JSON.stringify(name)}: ${literal(member)}`)
+    const entries = Object.entries(value.M).map(([name, member]) => `${quoted(name)}: ${literal(member)}`)
     return `{${entries.sort().join(', ')}}`
   }
   if (value.B !== undefined) return `base64(${value.B})`
-  return value.N ?? JSON.stringify(value.S ?? value.BOOL ?? null)
+  return value.S === undefined ? (value.N ?? String(value.BOOL ?? null)) : quoted(value.S)
+}
+
+/** Prints a string without quotes, unless it could be taken for another type or a part of it would be invisible. */
+export function cellText(value: Value): string {
+  const { S = '' } = value
+  const isUnclear =
+    /^(-?[\d.]*|true|false|null)$|^[\s"[{]|^<<|^base64\(|\s$|\p{Cc}/u.test(S) || S.search(INVISIBLE) >= 0
+  return isUnclear ? literal(value) : S
+}
+
+/** Numbers that differ only beyond the precision of a double are ordered as text. */
+function compareNumbers(a: string, b: string): number {
+  return Number(a) - Number(b) || (a < b ? -1 : 1)
+}
+
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(INVISIBLE, found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 export function keyText(key: Item): string {
@@ -84,7 +116,7 @@ export function asItem(json: unknown): Item {
   return json as Item
 }
 
-function isValue(json: unknown): boolean {
+export function isValue(json: unknown): boolean {
   if (!isObject(json) || Object.keys(json).length !== 1) return false
   const [type, content] = Object.entries(json)[0]!
   if (type === 'M') return isObject(content) && Object.values(content).every(isValue)

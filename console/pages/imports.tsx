@@ -22,6 +22,7 @@ type Import = {
 
 export const EXPORT_FORMATS = { DYNAMODB_JSON: 'DynamoDB JSON', ION: 'Ion' }
 export const SHOWN_JOBS = 25
+const DELIMITERS = { ',': 'Comma', ';': 'Semicolon', '\t': 'Tab', '|': 'Vertical bar', ':': 'Colon', ' ': 'Space' }
 
 export function ImportsPage() {
   const client = useClient()
@@ -51,13 +52,7 @@ export function ImportsPage() {
           input={importInput}
           onDone={imports.reload}
         >
-          <BucketFields />
-          <Row>
-            <Select label="Format" name="format" options={{ ...EXPORT_FORMATS, CSV: 'CSV' }} />
-            <Select label="Compression" name="compression" options={{ NONE: 'None', GZIP: 'gzip', ZSTD: 'zstd' }} />
-          </Row>
-          <NameField label="Name of the new table" />
-          <KeyFields initial="id" />
+          {values => <ImportFields isCsv={values.format === 'CSV'} />}
         </RequestButton>
       </PageHeader>
       <div class="card">
@@ -87,12 +82,31 @@ export function ImportsPage() {
   )
 }
 
+function ImportFields({ isCsv }: { isCsv: boolean }) {
+  return (
+    <>
+      <BucketFields />
+      <Row>
+        <Select label="Format" name="format" options={{ ...EXPORT_FORMATS, CSV: 'CSV' }} />
+        {isCsv && <Select label="Delimiter" name="delimiter" options={DELIMITERS} />}
+        <Select label="Compression" name="compression" options={{ NONE: 'None', GZIP: 'gzip', ZSTD: 'zstd' }} />
+      </Row>
+      <small>To import an export, choose gzip and the prefix from its table's list of exports.</small>
+      <NameField label="Name of the new table" />
+      <KeyFields initial="id" />
+    </>
+  )
+}
+
 export function BucketFields() {
   return (
-    <Row>
-      <Input label="Bucket" name="bucket" required />
-      <Input label="Prefix" name="prefix" placeholder="Optional" />
-    </Row>
+    <>
+      <Row>
+        <Input label="Bucket" name="bucket" required />
+        <Input label="Prefix" name="prefix" placeholder="Optional" />
+      </Row>
+      <small>The bucket must exist. Without S3, it is a folder on the server, by default data/buckets/NAME.</small>
+    </>
   )
 }
 
@@ -109,6 +123,7 @@ function importInput(values: FormValues) {
   return {
     S3BucketSource: { S3Bucket: values.bucket, S3KeyPrefix: values.prefix || undefined },
     InputFormat: values.format,
+    InputFormatOptions: values.delimiter ? { Csv: { Delimiter: values.delimiter } } : undefined,
     InputCompressionType: values.compression,
     TableCreationParameters: createTableInput(values),
   }

@@ -23,7 +23,11 @@ function Field({ label, hint, control }: Labelled & { control(attributes: object
 }
 
 export function Input({ label, hint, ...props }: Labelled & ComponentProps<'input'>) {
-  return <Field label={label} hint={hint} control={ids => <input spellcheck={false} {...ids} {...props} />} />
+  // The browser's message about a pattern covers the hint, but includes the title.
+  const title = props.pattern ? hint : undefined
+  return (
+    <Field label={label} hint={hint} control={ids => <input spellcheck={false} title={title} {...ids} {...props} />} />
+  )
 }
 
 export function TextArea({ label, hint, ...props }: Labelled & ComponentProps<'textarea'>) {

@@ -256,11 +256,11 @@ scenario('a table is restored from a backup and to a time on the timeline', asyn
 
 scenario('a table is imported from a bucket, changed and deleted', async t => {
   await mkdir(join(temp.path, 'bucket'))
-  await writeFile(join(temp.path, 'bucket', 'items.csv'), 'id,text\na,imported\n')
+  await writeFile(join(temp.path, 'bucket', 'items.csv'), 'id;text\na;imported\n')
   await user.open(node.endpoint, 'imports')
   await user.press('Import from a bucket')
   await user.fill({ Bucket: 'bucket', 'Name of the new table': 'imported' })
-  await user.choose({ Format: 'CSV' })
+  await user.choose({ Format: 'CSV', Delimiter: 'Semicolon' })
   await user.confirm('Import')
   await user.sees('Completed')
   t.deepEqual(await stored('imported', 'a'), note('a', 'imported'))

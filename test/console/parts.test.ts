@@ -3,12 +3,16 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
 import test from 'ava'
 import { headline, nodeState, replicaText, type ClusterStatus as ShownStatus } from '../../console/model/cluster.ts'
 import { csvLines } from '../../console/model/csv.ts'
-import { toDrafts, toItem } from '../../console/model/draft.ts'
+import { toDrafts, toItem, withText, withType } from '../../console/model/draft.ts'
+import { readItemFile } from '../../console/model/item-file.ts'
+import { isSelect } from '../../console/model/query.ts'
 import { SNIPPETS } from '../../console/model/snippets.ts'
-import { asItem, changedNames, mergeChanges } from '../../console/model/values.ts'
+import type { Table } from '../../console/model/types.ts'
+import { asItem, cellText, changedNames, mergeChanges, scalar } from '../../console/model/values.ts'
 import { tableActivityReport } from '../../server/api/insights/activity.ts'
 import type { Call } from '../../server/api/operation.ts'
 import { silent } from '../../server/base/logger.ts'
@@ -78,6 +82,75 @@ test('attributes may have the names of built-in properties', t => {
   t.deepEqual(changedNames(item, {}), ['__proto__', 'constructor'])
 })
 
+test('editing a string keeps its kinds of line breaks', t => {
+  const [draft] = toDrafts({ text: { S: 'a\r\nb\nc' } })
+  t.is(withText(draft!, 'A\nb\nc\nd').text, 'A\r\nb\nc\r\nd')
+})
+
+test('changing the type of an attribute keeps its content', t => {
+  const item = { a: { M: { b: { N: '1' } } } }
+  const set = withType(toDrafts(item)[0]!, 'SS')
+  t.deepEqual(toItem([set]), { a: { SS: ['1'] } })
+  t.deepEqual(toItem([withType(withType(set, 'NULL'), 'M')]), item)
+  t.deepEqual(toItem([withType(toDrafts({ a: { S: 'x' } })[0]!, 'SS')]), { a: { SS: ['x'] } })
+})
+
+test('cells reveal invisible characters and sort number sets by value', t => {
+  const values = [{ S: 'a "b"' }, { S: '007' }, { S: 'a\u200bb' }, { S: 'a\tb' }, { NS: ['10', '9'] }, { BOOL: false }]
+  t.deepEqual(values.map(cellText), ['a "b"', '"007"', '"a\\u200bb"', '"a\\tb"', '<<9, 10>>', 'false'])
+})
+
+test('typed binary values must be base64, which may be wrapped', t => {
+  t.deepEqual(scalar('B', 'aGVs\nbG8'), { B: 'aGVsbG8=' })
+  t.throws(() => scalar('B', 'hello!'), { message: /"hello!" is not base64/ })
+})
+
+test('comments neither hide a SELECT nor make a write look like one', t => {
+  t.true(isSelect('-- a\n/* b */ SELECT * FROM notes'))
+  t.false(isSelect(`/* select */ UPDATE notes SET a = '*/ select' WHERE id = 'a'`))
+})
+
+async function itemsOf(content: string | Buffer) {
+  const table = {
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  } as Table
+  return (await readItemFile(new Blob([Buffer.from(content)]), table)).map(({ item }) => item)
+}
+
+test('uploads are read as exports, the AWS CLI and Windows save them', async t => {
+  const Items = [{ id: { S: 'é😀\u2028' }, Item: { M: { id: { S: 'inner' } } } }, { id: { S: 'b' } }]
+  const lines = Items.map(Item => JSON.stringify({ Item }))
+  const scan = JSON.stringify({ Items, Count: 2 }, null, 4)
+  const files = [
+    ...['\n', '\r\n', '\r'].map(end => `\uFEFF${end}${lines.join(end + end)}`),
+    Items.map(item => JSON.stringify(item)).join('\n'),
+    `[${lines}]\n`,
+    scan,
+    Buffer.from(`\uFEFF${scan}`, 'utf16le'),
+    gzipSync(lines.join('\n')),
+  ]
+  for (const file of files) t.deepEqual(await itemsOf(file), Items)
+  t.deepEqual(await itemsOf(JSON.stringify({ Item: Items[0] }, null, 4)), [Items[0]])
+})
+
+test('an unreadable upload is refused with its cause and place', async t => {
+  const line = '{"id":{"S":"é"}}\r\n'
+  const cases: [string | Buffer, RegExp][] = [
+    [' \n', /no items/],
+    ['id,text\na,b', /CSV/],
+    ['PK\x03\x04', /ZIP/],
+    [Buffer.from(line, 'latin1'), /Save it as UTF-8/],
+    [gzipSync(line).subarray(0, -4), /damaged/],
+    [`${line}\r\n${line}`, /^Line 3: Line 1 has the same key/],
+    [`${line}{"id":`, /^Line 2/],
+    [`[${line},{"id":{"N":"1"}}]`, /^Item 2: .* type String/],
+    ['[{"id":"a"}]', /not in DynamoDB JSON/],
+    ['{}', /lacks the table's key: id/],
+  ]
+  for (const [file, message] of cases) await t.throwsAsync(itemsOf(file), { message })
+})
+
 test('code snippets keep text as it is and decode binary values', t => {
   const S = `it's $HOME "B": "x" true`
   const request = {
@@ -124,19 +197,23 @@ test('activity is summed over servers, kept within its account, and reported onl
   for (const perSecond of [2, 3]) {
     const read = () =>
       ['orders', '222222222222:carts'].map(table => ({
-        labels: { table },
+        labels: { table, cause: 'key-range' },
         value: 99 + (perSecond * clock.monotonic()) / 1000,
       }))
     const metric: Definition = { name: 'tavola_consumed_read_capacity_units_total', help: '', kind: 'counter', read }
+    const metrics = [metric, { ...metric, name: 'tavola_throttle_causes_total' }]
     const leaseKeeper = { lease: await metadata.lease() }
-    await new ActivityReporter({ metadata, clock, leaseKeeper, logger: silent }, async () => [metric]).start()
+    await new ActivityReporter({ metadata, clock, leaseKeeper, logger: silent }, async () => metrics).start()
   }
   const ask = () =>
     tableActivityReport(() => readActivity({ metadata, clock })).handle({}, { account: '222222222222' } as Call)
   await clock.advance(10_000)
   t.deepEqual(await ask(), { servers: 0, tables: [] })
   await clock.advance(10_000)
-  t.deepEqual(await ask(), { servers: 2, tables: [{ name: 'carts', figures: { readUnits: 5 } }] })
+  t.deepEqual(await ask(), {
+    servers: 2,
+    tables: [{ name: 'carts', figures: { readUnits: 5, 'throttled:key-range': 5 } }],
+  })
   await clock.advance(70_000)
   t.deepEqual(await metadata.list('activity/reports/'), [])
 })

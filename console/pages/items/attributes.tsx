@@ -1,6 +1,6 @@
 /** The rows of the item editor. Maps, lists and sets contain rows of their own. */
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { type Draft, hasMembers, memberType, newDraft, withType } from '../../model/draft.ts'
+import { type Draft, hasMembers, memberType, newDraft, withText, withType } from '../../model/draft.ts'
 import type { ValueType } from '../../model/types.ts'
 import { TYPE_NAMES } from '../../model/values.ts'
 import { Button, Options } from '../../ui/controls.tsx'
@@ -41,7 +41,7 @@ export function Attributes({ drafts, container = 'M', path, keyCount = 0, isStor
       {drafts.map((draft, i) => (
         <Attribute
           key={draft.id}
-          draft={draft}
+          draft={{ ...draft, type: memberType(container) ?? draft.type }}
           container={container}
           path={pathOf(draft, i)}
           isKey={i < keyCount}
@@ -120,7 +120,7 @@ function ValueField({ draft, path, isKey, isStored, onChange }: RowProps) {
   const common = {
     'aria-label': `Value of ${path}`,
     value: draft.text,
-    onInput: (event: { currentTarget: { value: string } }) => onChange({ ...draft, text: event.currentTarget.value }),
+    onInput: (event: { currentTarget: { value: string } }) => onChange(withText(draft, event.currentTarget.value)),
   }
   if (draft.type === 'BOOL')
     return (

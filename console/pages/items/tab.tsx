@@ -2,10 +2,10 @@
 import { useState } from 'preact/hooks'
 import { getItem, nextRequest } from '../../api/items.ts'
 import { number, plural, shortened } from '../../model/format.ts'
-import { buildQuery, selectedTable } from '../../model/query.ts'
+import { buildQuery, isSelect, selectedTable } from '../../model/query.ts'
 import { keyNames, keyOf } from '../../model/schema.ts'
 import type { ApiRequest, Item, ItemPage, Table, Value } from '../../model/types.ts'
-import { attribute, columnsOf, keyText, literal, TYPE_NAMES, typeOf } from '../../model/values.ts'
+import { attribute, cellText, columnsOf, keyText, literal, TYPE_NAMES, typeOf } from '../../model/values.ts'
 import { Button, Pager } from '../../ui/controls.tsx'
 import { useAction, useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card, type Column, Failure, Grid } from '../../ui/layout.tsx'
@@ -40,7 +40,7 @@ export function ItemsTab({ table, onChange }: TabProps) {
   /** A statement that may write is sent once and never becomes the request that Refresh repeats. */
   async function run(query: ApiRequest): Promise<void> {
     const text = query.input.Statement as string | undefined
-    if (text === undefined || /^(\s|--.*\n)*select\b/i.test(text)) return show([query])
+    if (text === undefined || isSelect(text)) return show([query])
     const { Items = [] } = await client.call<ItemPage>(query.operation, { Statement: text })
     refresh(`The statement was executed. ${shortened(Items.map(M => literal({ M })).join(), MAX_CELL_LENGTH)}`)
   }
@@ -131,14 +131,12 @@ function ItemGrid({
   )
 }
 
-/** A string is quoted if it could be taken for another type, or if its ends would be invisible. */
 function Cell({ value }: { value: Value | undefined }) {
   if (!value) return null
-  const isPlain = value.S !== undefined && !/^(-?[\d.]*|true|false|null)$|^[\s"[{]|^<<|^base64\(|\s$|\n/.test(value.S)
   const type = typeOf(value)
   return (
     <span class="value" data-type={type} title={TYPE_NAMES[type]}>
-      {shortened(isPlain ? value.S! : literal(value), MAX_CELL_LENGTH)}
+      {shortened(cellText(value), MAX_CELL_LENGTH)}
     </span>
   )
 }

@@ -15,6 +15,8 @@ type Export = {
   ExportStatus: string
   S3Bucket: string
   S3Prefix?: string
+  ExportManifest?: string
+  ExportType?: string
   StartTime: number
   ItemCount?: number
   FailureMessage?: string
@@ -34,7 +36,7 @@ export function TransferTab({ table, onChange }: TabProps) {
             <Select label="File format" name="format" options={FILE_FORMATS} />
           </TransferForm>
         </Card>
-        <Card title="Upload a file" note={'Each line holds one item in DynamoDB JSON: {"Item": {…}}.'}>
+        <Card title="Upload a file" note="DynamoDB JSON: one item per line, a list, or the output of a scan.">
           <TransferForm table={table} verb="Upload" work={upload}>
             <Input label="File" name="file" type="file" required />
             <Checkbox label="Overwrite existing items" name="overwrite" />
@@ -88,6 +90,11 @@ function TransferForm({ table, verb, work, children }: Children & { table: Table
   )
 }
 
+/** Returns the folder that an import needs, once a full export has completed. */
+function dataPrefix({ ExportManifest, ExportType, S3Prefix }: Export): string | undefined {
+  return ExportManifest && ExportType !== 'INCREMENTAL_EXPORT' ? ExportManifest.replace(/[^/]*$/, 'data/') : S3Prefix
+}
+
 function Exports({ table: { TableArn } }: { table: Table }) {
   const client = useClient()
   const describe = async (ExportArn: string) =>
@@ -125,7 +132,7 @@ function Exports({ table: { TableArn } }: { table: Table }) {
   return (
     <Card
       title="Exports"
-      note="The server writes a snapshot of any size. This needs point-in-time recovery."
+      note="The server writes a snapshot of any size. This needs point-in-time recovery, under Backups."
       actions={create}
     >
       <Await loaded={jobs}>
@@ -135,7 +142,8 @@ function Exports({ table: { TableArn } }: { table: Table }) {
             rows={rows}
             empty="There are no exports."
             columns={[
-              ['Destination', job => `${job.S3Bucket}/${job.S3Prefix ?? ''}`],
+              ['Bucket', job => job.S3Bucket],
+              ['Prefix', dataPrefix],
               ['State', job => <JobState state={job.ExportStatus} failure={job.FailureMessage} />],
               ['Started', job => dateTime(job.StartTime)],
               ['Items', job => (job.ItemCount === undefined ? '–' : number(job.ItemCount)), 'right'],
