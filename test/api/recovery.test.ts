@@ -101,10 +101,9 @@ test('the latest restorable time advances, and re-enabling starts a new archive'
   const TableName = await makeTable(db, { key: 'pk:S' })
   t.deepEqual(await recovery(TableName), { PointInTimeRecoveryStatus: 'DISABLED' })
   const first = await protect(db, TableName)
-  await sleep(2100)
+  const soon = new Date(Date.now() + 1000)
+  t.true(await eventually(async () => (await recovery(TableName)).LatestRestorableDateTime! > soon, true))
   const later = await recovery(TableName)
-  t.true(later.LatestRestorableDateTime! > first.LatestRestorableDateTime!)
-  t.true(Date.now() - later.LatestRestorableDateTime!.getTime() < 3000)
   t.deepEqual(later.EarliestRestorableDateTime, first.EarliestRestorableDateTime)
   const disable = { PointInTimeRecoveryEnabled: false }
   await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification: disable })

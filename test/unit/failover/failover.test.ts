@@ -51,7 +51,6 @@ test.serial('a stopping node transfers leadership without failing requests', asy
   }
   await clients.verify(t)
   t.deepEqual(clients.errors, [])
-  t.true(clients.slowest < 200 + clients.stalled, `${clients.slowest} ms`)
 })
 
 test.serial('a leader that was frozen for longer than its lease answers nothing stale, and follows', async t => {

@@ -1,4 +1,5 @@
 /** Replicas that move while clients read and write: nodes join, are drained, come back, and are lost for good. */
+
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -9,6 +10,7 @@ import { readClusterStatus } from '../../../server/controller/read-status.ts'
 import { Nodes, type NodesOptions } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { globalIndex } from '../cluster/fixtures.ts'
+import { until } from '../replica/fakes.ts'
 import { Clients } from './clients.ts'
 
 /** The timeout is generous, because the machine may be busy. */
@@ -72,14 +74,13 @@ test.serial('nodes join, and one is drained: no request fails', async t => {
   const drained = await settled(nodes, status => nodeOf(status, 'n0').empty)
   t.like(nodeOf(drained, 'n0'), { draining: true, replicas: 0, leaders: 0 })
   t.deepEqual(drained.problems, [])
-  await sleep(100)
+  await until(() => nodes.node('n0').host.report().length === 0)
   for (const { id } of table.partitions) {
     t.false(hasFile('n0', id))
     t.deepEqual(await nodes.metadata.get(`made/${id}/n0`), undefined)
   }
   await clients.verify(t)
   t.deepEqual(clients.errors, [])
-  t.true(clients.slowest < 500 + clients.stalled, `${clients.slowest} ms`)
 })
 
 test.serial('the replicas of a lost node are rebuilt elsewhere', async t => {

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { positionOf, tokenize } from '../../../server/partiql/lexer.ts'
+import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 
 const texts = (text: string) => tokenize(text).map(token => `${token.kind} ${token.text}`)
 
@@ -44,7 +45,7 @@ test('positions are lines, columns and lengths', t => {
 })
 
 test('pathological texts are tokenized without backtracking', t => {
-  const start = performance.now()
+  const start = cpuMilliseconds()
   for (const part of ['/* ', '"', "'", '""', '/*/', '--', '<', '((', '" \' ']) tokenize(part.repeat(8192 / part.length))
-  t.true(performance.now() - start < 500)
+  t.true(cpuMilliseconds() - start < 500)
 })
