@@ -36,5 +36,5 @@ export type KeyRecord = {
  */
 export type EncryptionPhase = 'rows' | 'file' | 'log' | 'done'
 
-/** `share` is the part of the items that is encrypted, from 0 to 1. */
-export type EncryptionProgress = { keyId: number; phase: EncryptionPhase; share: number }
+/** `share` is the part of the items that is encrypted, from 0 to 1. `epoch` is the last applied one. */
+export type EncryptionProgress = { keyId: number; phase: EncryptionPhase; share: number; epoch: number }

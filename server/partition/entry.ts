@@ -9,7 +9,7 @@
 import { hash } from 'node:crypto'
 // This import omits the native addon, which is slower to load and slower for item images.
 import { Packr } from 'msgpackr/pack'
-import { asBuffer, type Cipher } from '../encryption/data-key.ts'
+import { asBuffer, type Cipher, keyIdOf } from '../encryption/data-key.ts'
 import { KeyUnavailable } from '../encryption/errors.ts'
 import { packIfLarge, unpackIfPacked } from '../log/compression.ts'
 import { checkFormat, ENCRYPTED, FORMAT } from '../store/format.ts'
@@ -100,6 +100,12 @@ export function decodeEntry(bytes: Uint8Array, reads = FORMAT, cipher?: Cipher):
   if (!cipher) throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
   const plaintext = cipher.decrypt(body as Buffer, [version, epoch, previous, kind].join('/'))
   return { epoch, previous, ...decodeBody(kind, packer.unpack(unpackIfPacked(plaintext))) }
+}
+
+/** Returns the id of the data key that encrypted an entry, or undefined if it is in clear text. */
+export function entryKeyId(bytes: Uint8Array): number | undefined {
+  const [version, , , , body] = packer.unpack(asBuffer(bytes)) as PackedEntry
+  return version < ENCRYPTED ? undefined : keyIdOf(body as Buffer)
 }
 
 function versionOf(body: EntryBody): number {

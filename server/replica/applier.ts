@@ -11,7 +11,7 @@ import type { Cipher } from '../encryption/data-key.ts'
 import { KeyUnavailable } from '../encryption/errors.ts'
 import type { Position } from '../log/log.ts'
 import { applyEntry, SCHEMA } from '../partition/apply.ts'
-import { chainHash, decodeEntry, type Entry } from '../partition/entry.ts'
+import { chainHash, decodeEntry, type Entry, entryKeyId } from '../partition/entry.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import { isLocked, lockedError } from '../store/failure.ts'
 import type { AppliedState } from '../store/rows.ts'
@@ -122,6 +122,7 @@ export class Applier {
         for (const { position, bytes, entry } of entries) {
           applyEntry(this.#store.writer, state, entry, bytes, schema)
           this.#store.tail?.add(position, bytes)
+          if (this.#store.encryption.state) this.#store.encryption.noteEntry(position, entryKeyId(bytes))
           state.position = position
           if (entry.kind === 'schema') schema = entry.schema
           if (this.#observers.size > 0) this.#notifyObservers(state)

@@ -345,7 +345,7 @@ export class Replica {
     if (!this.encryption.state) return undefined
     const { keys, phase, cursor } = this.encryption.state
     const share = phase === 'rows' ? Math.min(1, (cursor?.rows ?? 0) / (this.#applier.state.items || 1)) : 1
-    return { keyId: keys.keyId, phase, share }
+    return { keyId: keys.keyId, phase, share, epoch: this.#applier.state.epoch }
   }
 
   /** Changes how rows are stored; see `Applier.maintain`. Errors: as `settle`. */

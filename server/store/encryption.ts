@@ -80,10 +80,21 @@ export class FileEncryption {
     this.#state = state
   }
 
-  /** Moves on from the state `from`, unless a newer key has restarted the work. Call it within a transaction. */
+  /** Moves on from the state `from`, unless a newer key or a late entry has added work. Call it within a transaction. */
   advance(from: EncryptionState, phase: EncryptionPhase, position?: number): void {
-    if (this.#state?.keys.keyId === from.keys.keyId && this.#state.phase === from.phase)
-      this.save({ ...this.#state, phase, position })
+    const state = this.#state
+    if (state?.keys.keyId === from.keys.keyId && state.phase === from.phase && state.position === from.position)
+      this.save({ ...state, phase, position })
+  }
+
+  /**
+   * INV-E7  An applied entry without the current key must be trimmed before the file is done. Its leader had not yet
+   * learned of the key. Call this within the transaction that applies the entry.
+   */
+  noteEntry(position: number, keyId: number | undefined): void {
+    const state = this.#state!
+    if (keyId !== state.keys.keyId && (state.phase === 'log' || state.phase === 'done'))
+      this.save({ ...state, phase: 'log', position })
   }
 
   committed(): void {

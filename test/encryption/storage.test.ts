@@ -1,10 +1,14 @@
 /** Ciphertexts, encrypted log entries and encrypted partition files. */
+
 import test from 'ava'
+import type { ReplicaReport } from '../../server/cluster/replica-reports.ts'
+import { replicaProgress } from '../../server/controller/encryption/progress.ts'
 import { DataKey, HEADER_BYTES, scoped } from '../../server/encryption/data-key.ts'
 import { KeyUnavailable, NotAuthentic } from '../../server/encryption/errors.ts'
 import { Keyring } from '../../server/encryption/keyring.ts'
 import type { WrappedKeys } from '../../server/encryption/records.ts'
 import { decodeEntry, type Entry, encodeEntry } from '../../server/partition/entry.ts'
+import { Applier } from '../../server/replica/applier.ts'
 import { ENCRYPTED_TABLES } from '../../server/store/encrypted-columns.ts'
 import { isDamage } from '../../server/store/failure.ts'
 import { FORMAT } from '../../server/store/format.ts'
@@ -134,4 +138,33 @@ test('a cell that is swapped, modified, cut or replaced with clear text is damag
         store.close()
       }
     }
+})
+
+test('an entry in clear text or with an earlier key must be trimmed before the file is done (INV-E7)', t => {
+  const [earlier, keyring] = [new DataKey(), new Keyring()]
+  keyring.update({ keyId: earlier.id } as WrappedKeys, [earlier])
+  const store = new Store(':memory:', 'p', 1e6)
+  const { encryption } = store
+  encryption.attach(rotate(keyring))
+  const applier = new Applier(store)
+  const applyWith = (key?: DataKey | Keyring) => {
+    const bytes = encodeEntry({ ...entryOf(MARKER), previous: applier.state.chain }, key && scoped(key, 'p'))
+    applier.replay([{ position: applier.state.position + 1, bytes }])
+    return encryption.state!
+  }
+  t.like(applyWith(keyring), { phase: 'done' })
+  const outdated = applyWith()
+  t.like(outdated, { phase: 'log', position: 2 })
+  t.like(applyWith(earlier), { phase: 'log', position: 3 })
+  applier.maintain(() => encryption.advance(outdated, 'done'))
+  t.like(applyWith(keyring), { phase: 'log', position: 3 })
+  t.is(store.connection.prepare('SELECT 1 FROM tail WHERE instr(bytes, ?)').get(Buffer.from(MARKER)), undefined)
+})
+
+test('a deposed leader cannot report encryption as complete (INV-E7)', t => {
+  const report = (state: string, phase: string, epoch: number) =>
+    ({ state, encryption: { keyId: 1, phase, share: 1, epoch } }) as ReplicaReport
+  const follower = report('following', 'log', 2)
+  t.regex(replicaProgress([[report('leading', 'done', 1), follower]], 1)!, /0 of 2/)
+  t.is(replicaProgress([[report('leading', 'done', 2), follower]], 1), undefined)
 })

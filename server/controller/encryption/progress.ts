@@ -38,8 +38,11 @@ export function replicaProgress(partitions: TableReports, keyId: number): string
   let [replicas, finished, share] = [0, 0, 0]
   for (const reports of partitions) {
     const states = reports.map(report => (report?.encryption?.keyId === keyId ? report.encryption : undefined))
-    // The replicas share one log, and only the leader is sure to learn that it was trimmed.
-    const isTrimmed = states.some((state, at) => state?.phase === 'done' && reports[at]!.state === 'leading')
+    // The replicas share one log. Only its latest leader is sure to know all entries and what was trimmed (INV-E7).
+    const epoch = Math.max(...states.map(state => state?.epoch ?? 0))
+    const isTrimmed = states.some(
+      (state, at) => state?.phase === 'done' && state.epoch === epoch && reports[at]!.state === 'leading',
+    )
     replicas += states.length
     if (isTrimmed) finished += states.filter(state => state?.phase === 'done' || state?.phase === 'log').length
     for (const state of states) share += state?.share ?? 0
