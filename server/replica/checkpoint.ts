@@ -67,9 +67,17 @@ export class ReplicaCheckpoint {
 
   /**
    * Makes all applied entries durable; store/README.md lists the steps. `commit` commits the store. Returns false if a
-   * reader prevented it. Errors: those of the disk.
+   * reader prevented it. The position counts as durable only after `save` has recorded it. Errors: those of the disk.
    */
-  async checkpoint(commit: () => void): Promise<boolean> {
+  async checkpoint(commit: () => void, save?: (position: Position) => Promise<void>): Promise<boolean> {
+    const position = await this.#copyWal(commit)
+    if (position === undefined) return false
+    await save?.(position)
+    this.#durable = position
+    return true
+  }
+
+  async #copyWal(commit: () => void): Promise<Position | undefined> {
     this.#savedAt = this.#clock.monotonic()
     commit()
     // A busy WAL keeps its space, because freeing it takes longer than overwriting it.
@@ -86,12 +94,11 @@ export class ReplicaCheckpoint {
       this.#pinWal()
     })
     try {
-      if (!(await this.#checkpointer.checkpoint(this.#store.path))) return false
+      if (!(await this.#checkpointer.checkpoint(this.#store.path))) return undefined
       cancel()
-      this.#durable = position
       commit()
       if (this.#store.unsaved().uncopied === 0) await this.#restartWal(truncate)
-      return true
+      return position
     } finally {
       cancel()
       resume()

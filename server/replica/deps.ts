@@ -31,6 +31,10 @@ export type ReplicaOptions = {
   tailBytes?: number
   /** Returns the position that is durable in all other replicas' files. */
   followers?: () => Position
+  /** Records a position that is durable in the file, before the log is trimmed up to it. */
+  savePosition?: (position: Position) => Promise<void>
+  /** The last recorded position. Without it, an empty local log would continue from wherever an outdated file ends. */
+  savedPosition?: Position
   /** Whether the partition has a known leader. */
   isLed?: () => boolean
   /** Returns the table's keyring, including the keys that the file names. Errors: KeyUnavailable. */

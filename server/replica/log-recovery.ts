@@ -34,7 +34,11 @@ export async function checkLogMatches(store: Store, log: PartitionLog, { state }
 /** Errors: Behind. */
 export function checkStart({ path }: Store, start: Position, applied: Position): void {
   if (start <= applied + 1) return
-  throw new Behind(sentence(path, `the file has applied entry ${applied}, the log begins at ${start}`))
+  throw new Behind(
+    `The partition file ${path} and its log disagree: the file has applied entry ${applied}, the log begins at ${start}. ` +
+      'The file is outdated and lacks acknowledged writes. If no other replica exists, put the current file back, ' +
+      'or restore the whole data folder from one backup; nothing was changed.',
+  )
 }
 
 /** Checks that a shortened log is a prefix of the applied entries, so that `repairLog` can restore the rest. */
@@ -147,9 +151,7 @@ async function entryAt(log: PartitionLog, position: Position): Promise<LoggedEnt
 }
 
 function disagreement(path: string, what: string): FatalError {
-  return new FatalError(sentence(path, what))
-}
-
-function sentence(path: string, what: string): string {
-  return `The partition file ${path} and its log disagree: ${what}. Restore the data folder from a backup; nothing was changed.`
+  return new FatalError(
+    `The partition file ${path} and its log disagree: ${what}. Restore the data folder from a backup; nothing was changed.`,
+  )
 }

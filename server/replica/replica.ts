@@ -62,7 +62,7 @@ export class Replica {
     const store = await openFile(partition, path, deps, options)
     try {
       const applier = new Applier(store, deps.clock)
-      const log = await deps.logs.open(partition, applier.state.position)
+      const log = await deps.logs.open(partition, Math.max(applier.state.position, options.savedPosition ?? 0))
       await checkLogMatches(store, log, applier)
       await replay(store, log, applier)
       return new Replica(partition, store, log, applier, deps, options)
@@ -299,7 +299,7 @@ export class Replica {
 
   async #checkpoint(): Promise<void> {
     try {
-      if (await this.checkpoints.checkpoint(() => this.commit())) this.trim()
+      if (await this.checkpoints.checkpoint(() => this.commit(), this.#options.savePosition)) this.trim()
     } catch (error) {
       throw this.#store.connection.failed(error)
     }

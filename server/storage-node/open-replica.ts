@@ -56,15 +56,16 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     if (isAlone) throw new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
     await copy(id, replicas, deps, signal)
   }
+  const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
   const options = {
+    savedPosition: hasLocalLog ? await files.savedPosition(id) : 0,
+    savePosition: hasLocalLog ? (position: number) => files.savePosition(id, position) : undefined,
     tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
     followers: () => followers.durable(id),
     isLed: () => deps.isLed(id),
     keyring:
       keyring && (async (ofFile?: WrappedKeys) => (ofFile ? encryption!.keyring(record.tableId, ofFile) : keyring)),
   }
-  // An empty local log would otherwise continue from whatever position an old file has.
-  if (keyring?.wrapped && !logs.isShared) await logs.open(id, await files.savedPosition(id))
   const open = () => Replica.open(id, path, deps, options)
   const replica = await open().catch(async error => {
     if (!(error instanceof Behind) || isAlone) throw error

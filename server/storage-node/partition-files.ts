@@ -20,7 +20,7 @@ const OUTGOING = '.outgoing'
 const RESERVE_BYTES = 1024 ** 3
 const RESERVE_SHARE = 0.05
 
-/** These metadata keys hold a position that is durable in an encrypted file whose log is local. */
+/** These metadata keys hold a position that is durable in a file whose log is local. */
 const POSITIONS = 'file-positions/'
 
 /** A copy would use up the disk's reserve. */
@@ -217,7 +217,9 @@ export class PartitionFiles {
       else forgotten.push(partition)
     }
     const marks = (await this.#metadata.list(MADE)).map(({ key }) => key).filter(key => this.#isOrphan(key, known))
-    if (marks.length > 0) await this.#metadata.commit({ guards: [], deletes: marks })
+    const positions = (await this.#metadata.list(POSITIONS)).map(({ key }) => key)
+    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(POSITIONS.length)))]
+    if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
     return forgotten
   }
 

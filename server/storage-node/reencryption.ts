@@ -50,7 +50,6 @@ export class Reencryption {
 
   async #round(): Promise<void> {
     await this.#forEach(async (replica, hosted) => {
-      await this.#savePosition(replica)
       await this.#rewriteRows(replica)
       if (!this.#mayWorkOn(replica) || replica.encryption.state?.phase !== 'file') return
       this.#compacting = this.#compact(replica, hosted)
@@ -73,11 +72,6 @@ export class Reencryption {
 
   #mayWorkOn(replica: Replica): boolean {
     return this.#periodic.isStarted && !replica.closed && !replica.damage
-  }
-
-  async #savePosition({ partition, encryption, checkpoints }: Replica): Promise<void> {
-    const { logs, files } = this.#deps
-    if (encryption.state && !logs.isShared) await files.savePosition(partition, checkpoints.durable)
   }
 
   async #rewriteRows(replica: Replica): Promise<void> {
@@ -118,7 +112,6 @@ export class Reencryption {
       const isErased = (await startNewFile()) ?? (() => true)
       if (!this.#mayWorkOn(replica)) return
       await replica.checkpoint()
-      await this.#savePosition(replica)
       this.#erasures.set(state, isErased)
     }
     if (this.#mayWorkOn(replica) && replica.logStart > state.position! && this.#erasures.get(state)!())

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { copyFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
@@ -7,8 +7,11 @@ import { partitionKey } from '../../../server/cluster/records.ts'
 import { MemoryLogStore } from '../../../server/log/memory.ts'
 import { LocalMetadata } from '../../../server/metadata/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
+
+
 import { until } from '../replica/fakes.ts'
 import { ID, startHost } from './host.ts'
+
 
 test('a partition whose file is gone is not taken for a new one', async t => {
   const folder = await tempFolder(t)
@@ -19,6 +22,29 @@ test('a partition whose file is gone is not taken for a new one', async t => {
   await (await startHost(folder, metadata)).close()
   await rm(join(folder, `${ID}.db`))
   await t.throwsAsync(startHost(folder, metadata), { name: 'FatalError', message: /\.db is missing/ })
+})
+
+test('an outdated file is refused although the log is empty, and the current one opens again', async t => {
+  const folder = await tempFolder(t)
+  const path = join(folder, `${ID}.db`)
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
+  for (const copy of ['old', 'current']) {
+    const { host, close } = await startHost(folder, metadata)
+    await host.replica(ID)!.checkpoint()
+    await close()
+    await copyFile(path, join(folder, copy))
+  }
+  await copyFile(join(folder, 'old'), path)
+  await t.throwsAsync(startHost(folder, metadata), { message: /is outdated.*put the current file back/ })
+  await copyFile(join(folder, 'current'), path)
+  // The second start finds a file that is ahead of its recorded position.
+  for (const applied of [3, 4]) {
+    const { host, close } = await startHost(folder, metadata)
+    t.is(host.replica(ID)!.progress.applied, applied)
+    await close()
+  }
 })
 
 test('a partition that is dropped and created again starts empty', async t => {
