@@ -26,17 +26,16 @@ export async function* changesOfPart(
   const changed = new TempRows(isEncrypted)
   try {
     await collect(moment, part, from, earlier, changed)
-    for (const row of earlier.rows()) changed.remember(row.key, row.json ?? undefined)
-    for await (const json of rowsOf(moment.objects, part)) {
-      const at = rowKey(key, parseJson<Item>(json))
-      if (changed.has(at) && !earlier.has(at)) changed.remember(at, json)
-    }
-    for (const { json, before, time } of changed.rows()) {
+    const keyOf = (json: string) => rowKey(key, parseJson<Item>(json))
+    for await (const json of changed.filter(rowsOf(moment.objects, part), keyOf, 'present'))
+      await changed.remember(keyOf(json), json)
+    // Changes between the snapshot and `from` replace the snapshot's images.
+    for await (const row of earlier.rows()) await changed.remember(row.key, row.json ?? undefined)
+    for await (const { json, before, time } of changed.rows()) {
       if (json !== null || before !== null) yield { before: before ?? undefined, after: json ?? undefined, time }
     }
   } finally {
-    earlier.close()
-    changed.close()
+    await Promise.all([earlier.close(), changed.close()])
   }
 }
 
@@ -49,7 +48,7 @@ async function collect(
 ): Promise<void> {
   const { time: to } = moment
   for await (const { key, image, time, isShown } of effectsOf(moment, part)) {
-    if (isShown || time < from) earlier.put(key, image?.json, time)
-    else if (time < to) changed.put(key, image?.json, time)
+    if (isShown || time < from) await earlier.put(key, image?.json, time)
+    else if (time < to) await changed.put(key, image?.json, time)
   }
 }

@@ -52,12 +52,10 @@ export async function* itemsOfPart(moment: Moment, part: SnapshotPart, key: KeyS
   const changed = new TempRows(moment.keyring?.wrapped !== undefined)
   try {
     await collectChanges(moment, part, changed)
-    for await (const json of rowsOf(moment.objects, part)) {
-      if (changed.size === 0 || !changed.has(rowKey(key, parseJson<Item>(json)))) yield json
-    }
-    for (const { json } of changed.rows()) if (json !== null) yield json
+    yield* changed.filter(rowsOf(moment.objects, part), json => rowKey(key, parseJson<Item>(json)), 'absent')
+    for await (const { json } of changed.rows()) if (json !== null) yield json
   } finally {
-    changed.close()
+    await changed.close()
   }
 }
 
@@ -153,6 +151,6 @@ function isInSlice(key: Uint8Array, { from, to }: PartitionSlice): boolean {
  */
 async function collectChanges(moment: Moment, part: SnapshotPart, into: TempRows): Promise<void> {
   for await (const { key, image, time, isShown } of effectsOf(moment, part)) {
-    if (isShown || time <= moment.time) into.put(key, image?.json)
+    if (isShown || time <= moment.time) await into.put(key, image?.json)
   }
 }
