@@ -4,20 +4,29 @@
  * INV-R1  An entry is applied only if it follows the last applied one and names its hash. Otherwise the replica stops.
  */
 
-import { type Clock, sleep, systemClock } from '../base/clock.ts'
+import { type Clock, systemClock } from '../base/clock.ts'
 import { FatalError } from '../base/fatal-error.ts'
 import { InvariantViolation, invariant } from '../base/invariant.ts'
 import type { Cipher } from '../encryption/data-key.ts'
 import { KeyUnavailable } from '../encryption/errors.ts'
-import type { Position } from '../log/log.ts'
+import type { LoggedEntry, Position } from '../log/log.ts'
 import { applyEntry, SCHEMA } from '../partition/apply.ts'
 import { chainHash, decodeEntry, type Entry, entryKeyId } from '../partition/entry.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
+import { type Checkpointer, noCheckpointer } from '../store/checkpointer.ts'
 import { isLocked, lockedError } from '../store/failure.ts'
 import type { AppliedState } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
+import { Prefetcher } from './prefetcher.ts'
+import { type ApplicableEntry, WriteGate } from './write-gate.ts'
 
-export type ApplicableEntry = { position: Position; bytes: Uint8Array; entry: Entry }
+export type WaitOptions = {
+  isCancelled?(): boolean
+  /** A failure can roll back applied rows. This receives it instead of the promise, before anything can read them. */
+  onError?(error: Error): void
+  /** Waits for a slow disk without a limit, because no request or leadership depends on the entries yet. */
+  isPatient?: boolean
+}
 
 /** A callback for one position. The `chain` of its state still belongs to an earlier entry. */
 type Observer = { position: Position; take(state: Readonly<AppliedState>): void }
@@ -27,6 +36,10 @@ const LOCK_RETRY_MS = 10
 const LOCK_TIMEOUT_MS = 5000
 
 export class Applier {
+  readonly prefetcher: Prefetcher
+  readonly gate: WriteGate
+  /** Is called when the open transaction should be committed. Otherwise entries soon have to wait for a commit. */
+  onFull: () => void = () => {}
   readonly #clock: Clock
   #pause: Promise<void> | undefined
   #isStalled = false
@@ -35,7 +48,9 @@ export class Applier {
   #schema: PartitionSchema | undefined
   readonly #observers = new Set<Observer>()
 
-  constructor(store: Store, clock: Clock = systemClock) {
+  constructor(store: Store, clock: Clock = systemClock, threads: Checkpointer = noCheckpointer) {
+    this.prefetcher = new Prefetcher(store, threads.disk, clock)
+    this.gate = new WriteGate(store, threads)
     this.#clock = clock
     this.#store = store
     this.#state = store.reader.state()
@@ -68,7 +83,7 @@ export class Applier {
 
   /** Takes the file's write lock without waiting, and returns whether entries may be applied now. Errors: as `apply`. */
   tryLock(): boolean {
-    if (this.#pause) return false
+    if (this.#pause || this.gate.rehearsal || this.gate.isOverfull) return false
     try {
       this.#changing(() => this.#store.writer.begin())
     } catch (error) {
@@ -80,28 +95,53 @@ export class Applier {
   }
 
   /**
-   * Runs `work` as soon as `tryLock` succeeds, unless `isCancelled`. Errors: as `apply`; a lock that lasts too long.
-   * A failure can roll back applied rows. `onError` receives it instead of the promise, before anything can read them.
+   * Runs `work`, which applies `entries`, as soon as their pages are in memory and `tryLock` succeeds.
+   * Errors: as `apply`; a wait that lasts too long.
    */
-  async withLock(work: () => void, isCancelled = () => false, onError?: (error: Error) => void): Promise<void> {
+  async whenReady(entries: ApplicableEntry[], work: () => void, options: WaitOptions = {}): Promise<void> {
+    const { isCancelled, onError, isPatient } = options
+    const { gate } = this
     let deadline: number | undefined
     try {
-      while (!isCancelled()) {
-        if (this.tryLock()) return work()
+      let needsRehearsal = gate.needsRehearsal(entries)
+      while (!isCancelled?.()) {
+        if (!needsRehearsal && this.tryLock()) return work()
         deadline ??= this.#clock.monotonic() + LOCK_TIMEOUT_MS
-        if (this.#clock.monotonic() >= deadline) {
-          this.#isStalled = true
-          throw lockedError(
-            `${this.#store.path} cannot be written: another program has locked it, or its disk is stalled`,
-          )
+        if (this.#clock.monotonic() >= deadline) throw this.#stalled()
+        // A rehearsal needs the write lock, so the open transaction is committed first.
+        const probe = needsRehearsal || gate.isOverfull ? gate.writable() : undefined
+        if (needsRehearsal && !probe && !this.#pause && !gate.rehearsal) {
+          if (this.#areNext(entries)) gate.rehearse(entries, this.#state, this.#schema)
+          needsRehearsal = false
         }
-        const retry = sleep(this.#clock, LOCK_RETRY_MS)
-        await Promise.race([retry, this.#pause ?? retry])
+        if (isPatient && (probe ?? gate.rehearsal)) deadline = undefined
+        const isOver = await this.#waitBriefly(probe ?? gate.rehearsal ?? this.#pause)
+        if (probe && isOver && !isCancelled?.()) this.commit()
       }
     } catch (error) {
       if (!onError) throw error
       onError(error as Error)
     }
+  }
+
+  /** Waits for `event` or the next retry, and returns whether the event came first. */
+  #waitBriefly(event: Promise<void> | undefined): Promise<boolean> {
+    return new Promise(resolve => {
+      const cancel = this.#clock.after(LOCK_RETRY_MS, () => resolve(false))
+      void event?.then(() => {
+        cancel()
+        resolve(true)
+      })
+    })
+  }
+
+  #stalled(): Error {
+    this.#isStalled = true
+    return lockedError(`${this.#store.path} cannot be written: another program has locked it, or its disk is stalled`)
+  }
+
+  #areNext([first]: ApplicableEntry[]): boolean {
+    return first?.position === this.#state.position + 1 && first.entry.previous === this.#state.chain
   }
 
   /** The applied schema, which is undefined before the first schema entry. */
@@ -114,6 +154,12 @@ export class Applier {
    * which is then unchanged; those of the disk, after which the state is that of the last commit.
    */
   apply(entries: ApplicableEntry[]): void {
+    const size = entries.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    this.#store.connection.slowReads.observeApply(size, () => this.#apply(entries))
+    if (this.gate.isFull) this.onFull()
+  }
+
+  #apply(entries: ApplicableEntry[]): void {
     const chain = this.#check(entries)
     const state = { ...this.#state }
     let schema = this.#schema
@@ -157,12 +203,11 @@ export class Applier {
     if (tail?.needsTrim(upTo) && this.tryLock()) this.#changing(() => writer.transaction(() => tail.trim(upTo)))
   }
 
-  /** Runs and commits `work`, which must change no row's value. Returns undefined if the file is locked. */
+  /** Runs `work`, which must change no row's value. Returns undefined if the file is locked. */
   maintain<T>(work: (store: Store) => T): T | undefined {
     if (!this.tryLock()) return undefined
     let result: T | undefined
     this.#changing(() => this.#store.writer.transaction(() => (result = work(this.#store))))
-    this.commit()
     return result
   }
 
@@ -191,24 +236,22 @@ export class Applier {
     }
   }
 
-  /** Returns the keys of the items that logged entries change. */
-  keysOf(entries: { position: Position; bytes: Uint8Array }[]): Uint8Array[] {
-    return entries.flatMap(({ position, bytes }) => {
-      const entry = this.#decode(position, bytes)
-      return 'effects' in entry ? entry.effects.map(({ key }) => key) : []
-    })
-  }
-
   /** Decodes and applies entries that were read from the log. */
-  replay(entries: { position: Position; bytes: Uint8Array }[]): void {
-    this.apply(entries.map(({ position, bytes }) => ({ position, bytes, entry: this.#decode(position, bytes) })))
+  replay(logged: LoggedEntry[]): void {
+    this.apply(this.#decodeAll(logged))
   }
 
-  /** Waits for the lock and replays the entries, unless a failed commit has moved the state back in the meantime. */
-  replayNext(entries: { position: Position; bytes: Uint8Array }[], isCancelled?: () => boolean): Promise<void> {
-    return this.withLock(() => {
-      if (entries[0]?.position === this.#state.position + 1) this.replay(entries)
-    }, isCancelled)
+  /** Replays the entries when the file is ready, unless a failed commit has moved the state back in the meantime. */
+  async replayNext(logged: LoggedEntry[], options?: WaitOptions): Promise<void> {
+    const entries = this.#decodeAll(logged)
+    const apply = () => {
+      if (entries[0]?.position === this.#state.position + 1) this.apply(entries)
+    }
+    await this.whenReady(entries, apply, options)
+  }
+
+  #decodeAll(logged: LoggedEntry[]): ApplicableEntry[] {
+    return logged.map(({ position, bytes }) => ({ position, bytes, entry: this.#decode(position, bytes) }))
   }
 
   #decode(position: Position, bytes: Uint8Array): Entry {

@@ -78,13 +78,16 @@ export class ReplicaCheckpoint {
   }
 
   async #copyWal(commit: () => void): Promise<Position | undefined> {
+    const { gate } = this.#applier
     this.#savedAt = this.#clock.monotonic()
+    await gate.writable()
     commit()
     // A busy WAL keeps its space, because freeing it takes longer than overwriting it.
     const truncate = this.unsavedBytes <= SMALL_BYTES
     for (let round = 0; round < ROUNDS && this.#store.unsaved().uncopied > PAUSE_BYTES; round++) {
       this.#pinWal()
       await this.#checkpointer.checkpoint(this.#store.path)
+      await gate.writable()
       commit()
     }
     const { position } = this.#applier.state
@@ -96,6 +99,7 @@ export class ReplicaCheckpoint {
     try {
       if (!(await this.#checkpointer.checkpoint(this.#store.path))) return undefined
       cancel()
+      await gate.writable()
       commit()
       if (this.#store.unsaved().uncopied === 0) await this.#restartWal(truncate)
       return position
@@ -111,13 +115,16 @@ export class ReplicaCheckpoint {
    */
   #pinWal(): void {
     try {
-      if (!this.#store.writer.isOpen) this.#store.writer.begin()
+      if (!this.#store.writer.isOpen && !this.#applier.gate.rehearsal) this.#store.writer.begin()
     } catch {
       // The next entry meets the same lock or error and handles it.
     }
   }
 
   async #restartWal(truncate: boolean): Promise<void> {
+    this.#hasSpareSpace = true
+    // A rehearsal holds the write lock, and restarts the WAL itself when it ends.
+    if (this.#applier.gate.rehearsal) return
     const resume = this.pause()
     await this.#checkpointer.restartWal(this.#store.path, truncate).finally(resume)
     this.#hasSpareSpace = !truncate

@@ -22,7 +22,7 @@ export class CompactedCopy {
 
   constructor(store: Store, deps: CompactionDeps) {
     this.#store = store
-    this.#applier = new Applier(store, deps.clock)
+    this.#applier = new Applier(store, deps.clock, deps.checkpointer)
     this.#deps = deps
     this.#copied = store.encryption.state!
   }
@@ -34,10 +34,14 @@ export class CompactedCopy {
     while (this.#applier.state.position < end) {
       const entries = await log.read(this.#applier.state.position, STEP_BYTES)
       invariant(entries[0]?.position === this.#applier.state.position + 1, 'the log lacks entries that the copy needs')
-      await this.#applier.replayNext(entries.filter(({ position }) => position <= end))
+      await this.#applier.replayNext(
+        entries.filter(({ position }) => position <= end),
+        { isPatient: true },
+      )
       await new Promise<void>(resolve => clock.soon(resolve))
     }
     invariant(this.#applier.state.chain === chain, 'the copy has applied other entries than the original')
+    await this.#applier.gate.writable()
     this.#applier.commit()
     await checkpointer.checkpoint(this.#store.path)
   }

@@ -2,9 +2,11 @@
  * Computes a digest of rows at an agreed log position, so that replicas can be compared. A replica that has not reached
  * the position takes the digest as it passes, so writes never pause.
  */
+
 import type { Clock } from '../base/clock.ts'
 import { FatalError } from '../base/fatal-error.ts'
 import type { Position } from '../log/log.ts'
+import { digestPrefetch } from '../store/digests.ts'
 import type { AppliedState } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
@@ -49,6 +51,8 @@ export async function digestAt(
   applier: Applier,
   clock: Clock,
 ): Promise<DigestAnswer> {
+  const prefetch = applier.prefetcher.background(digestPrefetch(from, maxBytes))
+  if (prefetch) await prefetch
   const { position: applied } = applier.state
   const read = ({ items, bytes, epoch }: AppliedState): DigestAnswer => {
     const { next, ...page } = store.digests.page(`${items} ${bytes} ${epoch}`, from, maxBytes)

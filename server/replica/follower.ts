@@ -11,7 +11,6 @@ import { isDamage, isDiskFailure } from '../store/failure.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
 import { checkStart } from './log-recovery.ts'
-import type { Prefetcher } from './prefetcher.ts'
 
 /** The bytes applied in one turn of the event loop. */
 const STEP_BYTES = 256 * 1024
@@ -23,7 +22,6 @@ export type FollowerDeps = {
   store: Store
   log: PartitionLog
   applier: Applier
-  prefetcher?: Prefetcher
   clock: Clock
   logger: Logger
 }
@@ -80,24 +78,19 @@ export class Follower {
   }
 
   async #step(signal: AbortSignal): Promise<void> {
-    const { store, log, applier, prefetcher, clock } = this.#deps
+    const { store, log, applier, clock } = this.#deps
     const waiting = new AbortController()
     this.#waiting = waiting
     await log.wait(applier.state.position, waiting.signal)
     this.#waiting = undefined
     const entries = await this.#read()
-    if (prefetcher?.isNeeded) await abortable(signal, prefetcher.keys(applier.keysOf(entries)))
     if (signal.aborted) return
     const { position } = applier.state
     const [first] = entries
     if (!first) await log.refresh()
     const start = first?.position ?? log.start()
     checkStart(store, start, position)
-    if (first)
-      await abortable(
-        signal,
-        applier.replayNext(entries, () => signal.aborted),
-      )
+    if (first) await abortable(signal, applier.replayNext(entries, { isCancelled: () => signal.aborted }))
     // Requests are served between steps.
     await new Promise<void>(resolve => clock.soon(resolve))
   }

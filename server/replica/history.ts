@@ -10,9 +10,10 @@ import { hashRange } from '../codec/range.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../log/log.ts'
 import type { Item } from '../model/item.ts'
 import { parseJson } from '../model/json.ts'
-import type { StoreReader } from '../store/reader.ts'
+import { rangePrefetch, type StoreReader } from '../store/reader.ts'
 import type { Image } from '../store/rows.ts'
 import type { Applier } from './applier.ts'
+import { NotLeading } from './errors.ts'
 
 /** The archive's holder name. The log of an archived table is not trimmed until the archive has called `retain`. */
 export const ARCHIVE = 'archive'
@@ -51,9 +52,13 @@ export class History {
     this.#deps = deps
   }
 
-  rows(after: Buffer | undefined): HistoryPage {
+  async rows(after: Buffer | undefined): Promise<HistoryPage> {
     const { reader, applier } = this.#deps
-    const page = reader.range(undefined, { ...ALL, after, maxBytes: PAGE_BYTES })
+    const range = { ...ALL, after, maxBytes: PAGE_BYTES }
+    const { position } = applier.state
+    await applier.prefetcher.background(rangePrefetch(undefined, range))
+    if (applier.state.position < position) throw new NotLeading('a failed commit rolled back applied entries')
+    const page = reader.range(undefined, range)
     const last = page.rows.at(-1)
     const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined
     return { rows: page.rows, next, position: applier.state.position }

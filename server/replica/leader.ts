@@ -20,7 +20,6 @@ import type { FeedRow, IndexPartitions } from './indexes/rows.ts'
 import { IndexSenders } from './indexes/senders.ts'
 import { LoadSampler } from './load-sample.ts'
 import { Pipeline } from './pipeline.ts'
-import type { Prefetcher } from './prefetcher.ts'
 import { checkServing, LeaderLease } from './read-guard.ts'
 import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
 import { type PartitionStatistics, statisticsOf } from './statistics.ts'
@@ -35,7 +34,6 @@ export type LeaderDeps = {
   store: Store
   log: PartitionLog
   applier: Applier
-  prefetcher?: Prefetcher
   /** The lease to which the leader key is bound. */
   lease: Pick<Lease, 'validUntil'>
   indexes: IndexPartitions
@@ -126,7 +124,6 @@ export class Leader {
       peers,
       logger,
       heat: this.#load,
-      prefetch: this.#prefetch,
       ...shared,
     })
     this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, stopped: () => this.#stopped })
@@ -158,6 +155,11 @@ export class Leader {
     await this.#pipeline.propose({ kind: 'format', format })
   }
 
+  /** Appends an entry without effect, unless other entries are in flight. Errors: NotLeading. */
+  async repeatEpoch(node: string): Promise<void> {
+    if (this.#pipeline.flying === 0) await this.#pipeline.propose({ kind: 'epoch', node })
+  }
+
   /** This is false after stepping down. */
   get leads(): boolean {
     return !this.#stopped
@@ -165,8 +167,8 @@ export class Leader {
 
   /** Reads an item, waiting for a transaction that has locked it. Errors: NotLeading (INV-R7). */
   get(key: Buffer): Image | undefined | Promise<Image | undefined> {
-    const { prefetcher } = this.#deps
-    return prefetcher?.isNeeded ? prefetcher.keys([key]).then(() => this.#get(key)) : this.#get(key)
+    const { prefetcher } = this.#deps.applier
+    return prefetcher.isNeeded ? prefetcher.keys([key]).then(() => this.#get(key)) : this.#get(key)
   }
 
   #get(key: Buffer): Image | undefined | Promise<Image | undefined> {
@@ -192,9 +194,9 @@ export class Leader {
 
   /** Errors: NotLeading (INV-R7). */
   range({ index, ...range }: RangeRequest): Page | Promise<Page> {
-    const { applier, prefetcher } = this.#deps
-    const table = rowTableOf(applier.schema, index)
-    if (prefetcher?.isNeeded) return prefetcher.range(table, range).then(() => this.#range(table, range))
+    const { schema, prefetcher } = this.#deps.applier
+    const table = rowTableOf(schema, index)
+    if (prefetcher.isNeeded) return prefetcher.range(table, range).then(() => this.#range(table, range))
     return this.#range(table, range)
   }
 
@@ -211,7 +213,7 @@ export class Leader {
   /** Errors: DynamoError; NotLeading. */
   write(command: WriteCommand): Promise<WriteOutcome> {
     this.#load.count(command.key)
-    const isReady = this.#senders.hasRoom() && !this.#deps.prefetcher?.isNeeded
+    const isReady = this.#senders.hasRoom() && !this.#deps.applier.prefetcher.isNeeded
     return isReady ? this.#writes.write(command) : this.#writeLater(command)
   }
 
@@ -234,9 +236,9 @@ export class Leader {
     return this.#receiver.feed(source, position, rows)
   }
 
-  readonly #prefetch = (rows: { key: Buffer }[]): Promise<void> | undefined => {
-    const { prefetcher } = this.#deps
-    return prefetcher?.isNeeded ? prefetcher.keys(rows.map(({ key }) => key)) : undefined
+  #prefetch(rows: { key: Buffer }[]): Promise<void> | undefined {
+    const { prefetcher } = this.#deps.applier
+    return prefetcher.isNeeded ? prefetcher.keys(rows.map(({ key }) => key)) : undefined
   }
 
   consumed(source: string): Position {

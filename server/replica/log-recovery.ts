@@ -5,12 +5,14 @@
  * INV-R8  A log is repaired only if it is a prefix of the applied entries, and only by restoring those entries at their
  * own positions. Any other mismatch is reported and left unchanged.
  */
+
 import { FatalError } from '../base/fatal-error.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../log/log.ts'
 import { chainHash, decodeEntry } from '../partition/entry.ts'
+import { tailPrefetch } from '../store/log-tail.ts'
 import type { Store } from '../store/store.ts'
-import type { Applier } from './applier.ts'
+import type { Applier, WaitOptions } from './applier.ts'
 import type { AppliedEnd, TransferredEntry, TransferState } from './replica-progress.ts'
 
 const REPLAY_BYTES = 4 * 1024 * 1024
@@ -56,10 +58,15 @@ async function checkBeginning({ path, tail }: Store, log: PartitionLog): Promise
  * Restores applied entries that the log has lost, before this replica leads, and returns their number.
  * Errors: FatalError if the log tail lacks one; PositionConflict; LogUnavailable.
  */
-export async function repairLog({ path, tail }: Store, log: PartitionLog, { state }: Applier): Promise<number> {
+export async function repairLog(
+  { path, tail }: Store,
+  log: PartitionLog,
+  { state, prefetcher }: Applier,
+): Promise<number> {
   const lost = state.position - log.end()
   if (lost <= 0) return 0
   if (!tail) throw disagreement(path, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
+  await prefetcher.background(tailPrefetch(log.end(), state.position))
   while (log.end() < state.position) {
     const entries = tail.read(log.end(), REPLAY_BYTES)
     if (entries[0]?.position !== log.end() + 1)
@@ -70,12 +77,12 @@ export async function repairLog({ path, tail }: Store, log: PartitionLog, { stat
 }
 
 /** Applies the log to its end. Errors: Behind; FatalError if the log is damaged; those of the log and the disk. */
-export async function replay(store: Store, log: PartitionLog, applier: Applier): Promise<void> {
+export async function replay(store: Store, log: PartitionLog, applier: Applier, options?: WaitOptions): Promise<void> {
   try {
     while (applier.state.position < log.end()) {
       const entries = await log.read(applier.state.position, REPLAY_BYTES)
       checkStart(store, entries[0]?.position ?? log.start(), applier.state.position)
-      await applier.replayNext(entries)
+      await applier.replayNext(entries, options)
     }
   } catch (error) {
     if (!(error instanceof InvariantViolation)) throw error
@@ -122,7 +129,7 @@ export function applyTransfer(
   applier: Applier,
 ): boolean {
   const lacking = transferred.filter(entry => entry.position > applier.state.position)
-  if (lacking.length > 0 && !applier.tryLock()) return false
+  if (lacking.length > 0 && (applier.prefetcher.isNeeded || !applier.tryLock())) return false
   try {
     if (lacking.length > 0)
       applier.replay(lacking.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes, 'base64') })))

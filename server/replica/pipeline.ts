@@ -7,7 +7,7 @@
 import { type PartitionLog, type Position, PositionConflict } from '../log/log.ts'
 import { chainHash, type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
 import { isDamage, isDiskFailure, isLocked } from '../store/failure.ts'
-import type { Applier } from './applier.ts'
+import type { Applier, WaitOptions } from './applier.ts'
 import { Interrupted, LoggedNotApplied, NotLeading } from './errors.ts'
 import type { BatchTrace } from './trace.ts'
 
@@ -104,23 +104,28 @@ export class Pipeline {
   #schedule(): void {
     if (this.#scheduled) return
     this.#scheduled = true
-    queueMicrotask(() => this.#applier.withLock(this.#applyDurable, this.#isBroken, error => this.break(error)))
+    queueMicrotask(() => {
+      const pending = this.#inFlight.findIndex(proposal => !proposal.durable)
+      const ready = this.#inFlight.slice(0, pending < 0 ? undefined : pending)
+      void this.#applier.whenReady(ready, () => this.#apply(ready), this.#waitOptions)
+    })
   }
 
-  readonly #isBroken = (): boolean => this.#broken !== undefined
+  readonly #waitOptions: WaitOptions = {
+    isCancelled: () => this.#broken !== undefined,
+    onError: error => this.break(error),
+  }
 
-  readonly #applyDurable = (): void => {
+  #apply(ready: Proposal[]): void {
     this.#scheduled = false
-    const pending = this.#inFlight.findIndex(proposal => !proposal.durable)
-    const ready = this.#inFlight.slice(0, pending < 0 ? undefined : pending)
-    if (ready.length === 0) return
-    this.#applier.apply(ready)
+    if (ready.length > 0) this.#applier.apply(ready)
     for (const { position, entry, trace, resolve } of ready) {
       this.#hooks.applied(position, entry)
       this.#inFlight.shift()
       trace?.settled()
       resolve(position)
     }
+    if (this.#inFlight[0]?.durable) this.#schedule()
   }
 
   /** Stops the pipeline and makes the leader step down. */

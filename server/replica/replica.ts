@@ -3,8 +3,11 @@ import type { PartitionLog, Position } from '../log/log.ts'
 import type { Lease } from '../metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { FileEncryption } from '../store/encryption.ts'
+import { tailPrefetch } from '../store/log-tail.ts'
+import { LEADER_PREFETCH } from '../store/reader.ts'
 import type { Image, Page } from '../store/rows.ts'
 import { openStore, type Store, setupOf, unreadableFile } from '../store/store.ts'
+import type { Prefetch } from '../store/thread-methods.ts'
 import { Applier } from './applier.ts'
 import { ReplicaCheckpoint } from './checkpoint.ts'
 import { CompactedCopy } from './compaction.ts'
@@ -22,7 +25,7 @@ import {
   replaysTo,
   transferEntriesOf,
 } from './log-recovery.ts'
-import { Prefetcher } from './prefetcher.ts'
+import type { Prefetcher } from './prefetcher.ts'
 import { checkServing } from './read-guard.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
 
@@ -61,10 +64,10 @@ export class Replica {
   ): Promise<Replica> {
     const store = await openFile(partition, path, deps, options)
     try {
-      const applier = new Applier(store, deps.clock)
+      const applier = new Applier(store, deps.clock, deps.checkpointer)
       const log = await deps.logs.open(partition, Math.max(applier.state.position, options.savedPosition ?? 0))
       await checkLogMatches(store, log, applier)
-      await replay(store, log, applier)
+      await replay(store, log, applier, { isPatient: true })
       return new Replica(partition, store, log, applier, deps, options)
     } catch (error) {
       await closeStore(store, deps)
@@ -87,7 +90,10 @@ export class Replica {
     this.#applier = applier
     this.#deps = deps
     this.#options = options
-    this.#prefetcher = new Prefetcher(store, deps.checkpointer, deps.clock)
+    this.#prefetcher = applier.prefetcher
+    applier.prefetcher.onStall = error => this.#leader?.break(error)
+    // A failed commit is reported through the leader or the follower.
+    applier.onFull = () => void this.#commitWhenWritable().catch(() => {})
     store.connection.onDamage = error => this.#damaged(error)
   }
 
@@ -160,7 +166,7 @@ export class Replica {
     if (this.#follower) return
     const { clock, logger } = this.#deps
     const own = { partition: this.partition, store: this.#store, log: this.#log, applier: this.#applier }
-    this.#follower = new Follower({ ...own, prefetcher: this.#prefetcher, clock, logger }, error => {
+    this.#follower = new Follower({ ...own, clock, logger }, error => {
       this.#follower = undefined
       broke(error)
     })
@@ -178,6 +184,7 @@ export class Replica {
    * Errors: Behind; FatalError if the log does not match; LogUnavailable; PositionConflict.
    */
   async prepare(known?: AppliedEnd, transferred: TransferredEntry[] = []): Promise<void> {
+    if (this.#prefetcher.isNeeded) await this.#prefetcher.request(LEADER_PREFETCH).catch(() => {})
     await this.#follower?.stop()
     this.#follower = undefined
     if (!known || !applyTransfer(known, transferred, this.#log, this.#applier)) {
@@ -211,7 +218,7 @@ export class Replica {
     this.#isPrepared = false
     const { node, indexes, peers, clock, tracer, logger } = this.#deps
     const own = { store: this.#store, log: this.#log, applier: this.#applier }
-    const deps = { ...own, prefetcher: this.#prefetcher, lease, indexes, peers, clock, tracer, logger }
+    const deps = { ...own, lease, indexes, peers, clock, tracer, logger }
     const losses = this.#losses
     let broken: Error | undefined
     const beginning = Leader.begin(this.partition, node, deps, error => {
@@ -278,6 +285,17 @@ export class Replica {
     this.#changing(() => this.#applier.commit())
   }
 
+  /** Resolves when a commit is unlikely to wait for the disk. The replica may be closed by then. */
+  writable(): Promise<void> | undefined {
+    return this.#applier.gate.writable()
+  }
+
+  /** Commits when the disk takes writes, unless closing has done so by then. Errors: as `commit`. */
+  async #commitWhenWritable(): Promise<void> {
+    await this.writable()
+    if (!this.closed) this.commit()
+  }
+
   /** Runs a change of the store. A failure rolls back uncommitted entries, which are then replayed from the log. */
   #changing<T>(work: () => T): T {
     try {
@@ -299,7 +317,7 @@ export class Replica {
 
   async #checkpoint(): Promise<void> {
     try {
-      if (await this.checkpoints.checkpoint(() => this.commit(), this.#options.savePosition)) this.trim()
+      if (await this.checkpoints.checkpoint(() => this.commit(), this.#options.savePosition)) await this.trim()
     } catch (error) {
       throw this.#store.connection.failed(error)
     }
@@ -307,6 +325,8 @@ export class Replica {
 
   /** Commits, and syncs the WAL if it has grown enough. */
   async flush(): Promise<void> {
+    await this.writable()
+    if (this.closed) return
     this.commit()
     await this.checkpoints.flush()
   }
@@ -315,14 +335,20 @@ export class Replica {
    * INV-R6  An entry is trimmed only when it is durable in the files of all replicas, including joining ones, received
    * by every index partition, and released by backups and the archive.
    */
-  trim(): void {
+  async trim(): Promise<void> {
     const { followers = () => Number.POSITIVE_INFINITY } = this.#options
     if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
-    this.#changing(() => this.#applier.forget(Math.min(this.#log.start() - 1, this.checkpoints.durable)))
+    const upTo = Math.min(this.#log.start() - 1, this.checkpoints.durable)
+    if (this.#prefetcher.isNeeded && this.#store.tail?.needsTrim(upTo)) {
+      await this.#prefetcher.background(tailPrefetch(0, upTo))
+      await this.#applier.gate.rehearsal
+    }
+    if (!this.closed) this.#changing(() => this.#applier.forget(upTo))
   }
 
   /** Writes a consistent copy of the file to `path`. Errors: those of the disk. */
   async copy(path: string): Promise<void> {
+    await this.writable()
     if (this.closed) throw new NotLeading('the replica is closed')
     this.commit()
     this.#runningCopies += 1
@@ -348,9 +374,24 @@ export class Replica {
     return { keyId: keys.keyId, phase, share, epoch: this.#applier.state.epoch }
   }
 
-  /** Changes how rows are stored; see `Applier.maintain`. Errors: as `settle`. */
-  maintain<T>(work: (store: Store) => T): T | undefined {
-    return this.#changing(() => this.#applier.maintain(work))
+  /**
+   * A failed takeover can leave an epoch entry in the log, which an idle leader does not notice. If its followers are
+   * ahead, it appends an entry without effect. The conflict makes it step down and apply what it lacks.
+   */
+  checkNotFenced(): void {
+    const followers = this.#options.followers?.() ?? 0
+    if (Number.isFinite(followers) && followers > this.#applier.state.position)
+      this.#leader?.repeatEpoch(this.#deps.node).catch(() => {})
+  }
+
+  /** Changes how the rows in `pages` are stored, and commits; see `Applier.maintain`. Errors: as `commit`. */
+  async maintain<T>(work: (store: Store) => T, pages?: (store: Store) => Prefetch): Promise<T | undefined> {
+    if (pages) await this.#prefetcher.background(pages(this.#store))
+    await this.#applier.gate.rehearsal
+    if (this.closed) return undefined
+    const result = this.#changing(() => this.#applier.maintain(work))
+    await this.#commitWhenWritable()
+    return result
   }
 
   /** Writes a compacted copy to `path`, and keeps the log for it while `use` runs. */
@@ -371,6 +412,7 @@ export class Replica {
     this.stepDown(reason)
     this.#prefetcher.close()
     await this.#follower?.stop()
+    await this.#applier.gate.close()
     await this.#checkpointing?.catch(() => {})
     if (this.#closing) return this.#closing.catch(() => {})
     this.#closing = closeStore(this.#store, this.#deps)

@@ -63,9 +63,11 @@ export class CheckpointScheduler {
 
   async #maintain(replica: Replica, isWhole: boolean, long: boolean): Promise<void> {
     try {
+      await replica.writable()
+      if (replica.closed) return
       replica.commit()
       if (isWhole && isDue(replica, long)) return await this.#checkpoint(replica)
-      if (isWhole) replica.trim()
+      if (isWhole) await replica.trim()
       await replica.flush()
     } catch (error) {
       this.#logger.warn(

@@ -8,7 +8,7 @@ import { Periodic } from '../base/periodic.ts'
 import type { LogStore } from '../log/log.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { EncryptionState } from '../store/encryption.ts'
-import { reencryptPage } from '../store/reencrypt.ts'
+import { reencryptionPrefetch, reencryptPage } from '../store/reencrypt.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 import { NoRoom, type PartitionFiles } from './partition-files.ts'
 
@@ -78,7 +78,7 @@ export class Reencryption {
     const { clock, bytesPerSecond } = this.#deps
     const { encryption } = replica
     while (this.#mayWorkOn(replica) && (encryption.hasNewKey || encryption.state?.phase === 'rows')) {
-      const bytes = replica.maintain(reencryptPage)
+      const bytes = await replica.maintain(reencryptPage, reencryptionPrefetch)
       if (bytes === undefined) return
       await sleep(clock, (1000 * bytes) / bytesPerSecond)
     }
@@ -107,6 +107,8 @@ export class Reencryption {
 
   async #awaitLog(replica: Replica, startNewFile: () => Promise<() => boolean> | undefined): Promise<void> {
     const { state } = replica.encryption
+    // The controller waits for the leader of the latest epoch (INV-E7).
+    if (state) replica.checkNotFenced()
     if (state?.phase !== 'log') return
     if (!this.#erasures.has(state)) {
       const isErased = (await startNewFile()) ?? (() => true)
@@ -115,6 +117,6 @@ export class Reencryption {
       this.#erasures.set(state, isErased)
     }
     if (this.#mayWorkOn(replica) && replica.logStart > state.position! && this.#erasures.get(state)!())
-      replica.maintain(({ encryption }) => encryption.advance(state, 'done'))
+      await replica.maintain(({ encryption }) => encryption.advance(state, 'done'))
   }
 }

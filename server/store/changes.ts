@@ -1,8 +1,9 @@
 /** Stores a partition's streams and their records, in the order of the changes. */
 
-import type { Connection, Statement } from './connection.ts'
-import type { FileEncryption } from './encryption.ts'
+import type { Connection, Statement, WriteConnection, WriteStatement } from './connection.ts'
+import type { FileEncryption, WriteEncryption } from './encryption.ts'
 import type { ChangedEntry, ChangeRow, StreamRow } from './rows.ts'
+import type { Prefetch } from './thread-methods.ts'
 
 /** These tables were added in format 3. */
 export const CHANGE_TABLES = `
@@ -50,6 +51,12 @@ type ChangeColumns = [
 ]
 type EntryColumns = [bytes: Uint8Array, last: bigint, time: bigint, oldImages: bigint, newImages: bigint]
 
+/** Both tables are stored in this order, so SQLite merges them lazily. */
+const ROWS = `SELECT bytes, last, time, old_images, new_images, NULL, NULL, NULL AS old_image, NULL AS new_image
+    FROM changed_entry WHERE last >= ?1 AND last < ?2
+  UNION ALL SELECT NULL, sequence, time, by_service, key, before, after, old_image, new_image FROM change
+    WHERE sequence >= ?1 AND sequence < ?2 ORDER BY 2`
+
 const OLDEST = `SELECT last AS sequence, time, length(bytes) AS bytes FROM changed_entry
   UNION ALL SELECT sequence, time, ifnull(before, 0) + ifnull(after, 0) FROM change ORDER BY 1 LIMIT ?`
 
@@ -64,13 +71,7 @@ export class ChangeReader {
   constructor(database: Connection, encryption: FileEncryption) {
     this.#database = database
     this.#encryption = encryption
-    // Both tables are stored in this order, so SQLite merges them lazily.
-    this.#rows = database.prepare(
-      `SELECT bytes, last, time, old_images, new_images, NULL, NULL, NULL, NULL FROM changed_entry
-        WHERE last >= ?1 AND last < ?2
-      UNION ALL SELECT NULL, sequence, time, by_service, key, before, after, old_image, new_image FROM change
-        WHERE sequence >= ?1 AND sequence < ?2 ORDER BY 2`,
-    )
+    this.#rows = database.prepare(ROWS)
     this.#rows.setReadBigInts(true)
     this.#rows.setReturnArrays(true)
   }
@@ -124,6 +125,16 @@ export class ChangeReader {
   }
 }
 
+/** A page ends with a look at the next record, and stored entries are larger than their records. */
+export function changesPrefetch(from: bigint, limit: number, maxBytes: number): Prefetch {
+  return { queries: [[`${ROWS} LIMIT ?3`, from, LAST, limit + 1]], maxBytes: 2 * maxBytes, minRows: 2 }
+}
+
+/** Returns the pages that `lastBefore` reads. */
+export function oldestChangesPrefetch(limit: number): Prefetch {
+  return { queries: [[OLDEST, limit]] }
+}
+
 /** A change to record before the row is changed. `oldImages` and `newImages` select the images to store. */
 export type NewChange = {
   sequence: bigint
@@ -138,16 +149,16 @@ export type NewChange = {
 
 /** Writes stream records. Only apply uses it, in the transaction that changes the rows (INV-S1). */
 export class ChangeWriter {
-  readonly #database: Connection
-  readonly #encryption: FileEncryption
-  readonly #record: Statement
-  readonly #recordWithOld: Statement
-  readonly #oldImage: Statement
-  readonly #keep: Statement
+  readonly #database: WriteConnection
+  readonly #encryption: WriteEncryption
+  readonly #record: WriteStatement
+  readonly #recordWithOld: WriteStatement
+  readonly #oldImage: WriteStatement
+  readonly #keep: WriteStatement
   readonly #written: (bytes: number) => void
 
   /** `written` is notified of the bytes that are added to the open transaction. */
-  constructor(database: Connection, encryption: FileEncryption, written: (bytes: number) => void) {
+  constructor(database: WriteConnection, encryption: WriteEncryption, written: (bytes: number) => void) {
     this.#database = database
     this.#encryption = encryption
     this.#written = written

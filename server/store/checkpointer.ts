@@ -1,12 +1,13 @@
 /** Does the work on partition files that waits for the disk, so that the request thread does not. See README.md. */
+
 import { open } from 'node:fs/promises'
 import { Thread } from '../base/thread.ts'
-import { type FileSetup, fileMethods, type Prefetch, readMethods } from './thread-methods.ts'
-
-/** Bounds the requests that queue up behind a disk that does not answer. */
-const MAX_PREFETCHES = 8192
+import { type Disk, DiskThreads } from './disk-threads.ts'
+import { type FileSetup, fileMethods } from './thread-methods.ts'
 
 export interface Checkpointer {
+  /** This is absent if there is no disk to wait for. */
+  readonly disk?: Disk
   /** Copies the WAL into the file without blocking the writer. Returns whether all commits are durable now. */
   checkpoint(path: string): Promise<boolean>
   /** Starts a fully copied WAL from its beginning, holding the write lock meanwhile. `truncate` frees its space. */
@@ -20,18 +21,15 @@ export interface Checkpointer {
    * first connection, and the final checkpoint to its last. With `setup`, the thread also creates or upgrades the file.
    */
   whileOpen<T>(path: string, work: () => T, setup?: FileSetup): Promise<T>
-  /** Reads pages into the system's cache and returns the milliseconds that took. It rejects only when overloaded. */
-  prefetch?(path: string, query: Prefetch): Promise<number>
   close(): Promise<void>
 }
 
 /** Each kind of work has its own thread, so that a copy of several minutes delays neither checkpoints nor reads. */
 export class ThreadCheckpointer implements Checkpointer {
+  readonly disk = new DiskThreads()
   readonly #checkpoints = new Thread(fileMethods)
   readonly #copies = new Thread(fileMethods)
   readonly #files = new Thread(fileMethods)
-  readonly #reads = new Thread(readMethods)
-  readonly #prefetchedPaths = new Set<string>()
   #connections = 0
 
   checkpoint(path: string): Promise<boolean> {
@@ -49,15 +47,16 @@ export class ThreadCheckpointer implements Checkpointer {
   /** Closing a descriptor drops the process's POSIX locks on that file, but SQLite holds none on the WAL. */
   async flush(path: string): Promise<void> {
     const file = await open(`${path}-wal`, 'r+')
-    await file.datasync().finally(() => file.close())
+    await this.disk.watchSync(file.datasync()).finally(() => file.close())
   }
 
   async whileOpen<T>(path: string, work: () => T, setup?: FileSetup): Promise<T> {
-    if (this.#prefetchedPaths.delete(path)) await this.#reads.call('close', path)
+    await this.disk.release(path)
     const id = ++this.#connections
     const close = () => this.#files.call('close', id)
     // If the file is unusable, `work` meets the same error and explains it.
     await this.#files.call('open', id, path, setup).catch(close)
+    await this.disk.probe(path)
     try {
       return work()
     } finally {
@@ -65,15 +64,8 @@ export class ThreadCheckpointer implements Checkpointer {
     }
   }
 
-  async prefetch(path: string, query: Prefetch): Promise<number> {
-    if (this.#reads.backlog >= MAX_PREFETCHES) throw new Error('too many reads are waiting for the disk')
-    this.#prefetchedPaths.add(path)
-    // The read that follows reports errors.
-    return this.#reads.call('prefetch', path, query).catch(() => 0)
-  }
-
   async close(): Promise<void> {
-    await Promise.all([this.#checkpoints, this.#copies, this.#files, this.#reads].map(thread => thread.close()))
+    await Promise.all([this.#checkpoints, this.#copies, this.#files, this.disk].map(thread => thread.close()))
   }
 }
 

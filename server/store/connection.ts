@@ -9,6 +9,10 @@ import { SlowReads } from './slow-reads.ts'
 
 type Row = Record<string, SQLOutputValue>
 
+/** What the writers need of a connection. A rehearsal gives them one that only records (rehearsal.ts). */
+export type WriteConnection = Pick<Connection, 'exec' | 'isTransaction'> & { prepare(sql: string): WriteStatement }
+export type WriteStatement = Pick<Statement, 'get' | 'run'>
+
 export class Connection {
   readonly slowReads = new SlowReads()
   /** Is called once, when damage is found. It returns the error that statements throw from then on. */
@@ -96,7 +100,7 @@ export class Statement {
     return this.#read(this.#statement.all, parameters) as Row[]
   }
 
-  /** Writes and commits are not timed. They are slow for reasons that prefetching does not remove. */
+  /** Writes are timed per batch by the applier, which is cheaper. */
   run(...parameters: SQLInputValue[]): void {
     this.#connection.check()
     try {

@@ -8,6 +8,7 @@ import type { Connection, Statement } from './connection.ts'
 import { cellOf, ENCRYPTED_TABLES } from './encrypted-columns.ts'
 import type { FileEncryption } from './encryption.ts'
 import type { ReadTransaction } from './read-transaction.ts'
+import type { Prefetch, Query } from './thread-methods.ts'
 
 /** `next` is the cursor of the next page, or undefined after the last one. */
 export type DigestPage = { digest: string; bytes: number; next: string | undefined }
@@ -88,11 +89,9 @@ export class DigestReader {
   }
 
   #rows(number: number, after: Value[] | undefined): Iterable<Value[]> {
-    const { table, key, values } = ROWS[number]!
-    const columns = key.join(', ')
-    const where = after ? `WHERE (${columns}) > (${key.map(() => '?').join(', ')})` : ''
+    const { key, values } = ROWS[number]!
     const selected = this.#encryption.state ? values.map(columnOf) : values
-    const sql = `SELECT ${[...key, ...selected].join(', ')} FROM ${table} ${where} ORDER BY ${columns}`
+    const sql = `SELECT ${[...key, ...selected].join(', ')} ${rowsAfter(ROWS[number]!, after)}`
     let statement = this.#statements.get(sql)
     if (!statement) {
       statement = this.#database.prepare(sql)
@@ -102,6 +101,20 @@ export class DigestReader {
     }
     return statement.iterate(...(after ?? [])) as unknown as Iterable<Value[]>
   }
+}
+
+function rowsAfter({ table, key }: Rows, after: Value[] | undefined): string {
+  return `FROM ${table} ${after ? `WHERE (${key}) > (${key.map(() => '?')})` : ''} ORDER BY ${key}`
+}
+
+/** Returns the pages that `page` reads, with a margin because ciphertexts are longer than their values. */
+export function digestPrefetch(from: string | undefined, maxBytes: number): Prefetch {
+  const { table, key } = from === undefined ? { table: 0, key: undefined } : placeOf(from)
+  const queries = ROWS.slice(table).map((rows, at): Query => {
+    const after = at === 0 ? key : undefined
+    return [`SELECT * ${rowsAfter(rows, after)}`, ...(after ?? [])]
+  })
+  return { queries, maxBytes: 2 * maxBytes }
 }
 
 function columnOf(value: string): string {

@@ -23,6 +23,12 @@ export type EncryptionState = {
   position?: number
 }
 
+/** What the writers need of a file's encryption. */
+export type WriteEncryption = Pick<
+  FileEncryption,
+  'state' | 'encrypt' | 'decrypt' | 'adoptKey' | 'committed' | 'rolledBack'
+>
+
 export class FileEncryption {
   readonly #database: Connection
   readonly #partition: string

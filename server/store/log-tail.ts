@@ -3,11 +3,15 @@
  * written in the same transaction as its effects.
  */
 
+import { HEADER_BYTES, TAG_BYTES } from '../encryption/data-key.ts'
 import type { Connection, Statement } from './connection.ts'
 import type { FileEncryption } from './encryption.ts'
+import type { Prefetch, Query } from './thread-methods.ts'
 
 /** This many entries survive trimming, so that the end of a shortened log can still be verified and repaired. */
 const LEAST_KEPT = 16
+
+const REMOVE = 'DELETE FROM tail WHERE position <= ?'
 
 type KeptEntry = { position: number; bytes: Uint8Array }
 
@@ -28,7 +32,7 @@ export class LogTail {
     this.#maxBytes = maxBytes
     this.#encryption = encryption
     this.#add = database.prepare('INSERT INTO tail VALUES (?, ?)')
-    this.#remove = database.prepare('DELETE FROM tail WHERE position <= ?')
+    this.#remove = database.prepare(REMOVE)
     this.#read = database.prepare('SELECT position, bytes FROM tail WHERE position > ? ORDER BY position LIMIT 1')
     this.#list = database.prepare('SELECT position, length(bytes) AS size FROM tail ORDER BY position')
     this.reload()
@@ -40,7 +44,16 @@ export class LogTail {
     this.#sizes.set(position, bytes.length)
     this.#bytes += bytes.length
     this.#last = position
-    if (this.#bytes > this.#maxBytes) this.#removeOldest()
+    if (this.#bytes > this.#maxBytes) this.#removeUpTo(this.#oldestQuarter(this.#bytes))
+  }
+
+  /** Returns statements that need the same pages as adding these entries (rehearsal.ts). */
+  statementsFor(entries: KeptEntry[]): Query[] {
+    const overhead = this.#encryption.state ? HEADER_BYTES + TAG_BYTES : 0
+    const sql = 'INSERT INTO tail VALUES (?, zeroblob(?))'
+    const queries = entries.map(({ position, bytes }): Query => [sql, position, bytes.length + overhead])
+    const total = entries.reduce((sum, { bytes }) => sum + bytes.length, this.#bytes)
+    return total > this.#maxBytes ? [...queries, [REMOVE, this.#oldestQuarter(total)]] : queries
   }
 
   /** Whether `trim` would remove anything. */
@@ -94,15 +107,20 @@ export class LogTail {
     }
   }
 
-  /** Frees at least a quarter of the space, so that it runs rarely. The last entry always stays. */
-  #removeOldest(): void {
-    let bytes = this.#bytes
+  /** Returns the last entry to remove from a full tail. Freeing a quarter makes that rare. The last entry stays. */
+  #oldestQuarter(total: number): number {
+    let bytes = total
     let upTo = 0
     for (const [position, size] of this.#sizes) {
       if (bytes <= this.#maxBytes * 0.75 || position === this.#last) break
       bytes -= size
       upTo = position
     }
-    this.#removeUpTo(upTo)
+    return upTo
   }
+}
+
+/** Returns the pages of the entries after `after` up to `upTo`. */
+export function tailPrefetch(after: number, upTo: number): Prefetch {
+  return { queries: [['SELECT bytes FROM tail WHERE position > ? AND position <= ?', after, upTo]] }
 }

@@ -2,16 +2,16 @@
  * The reads of one turn of the event loop share a read transaction: SQLite's locks, taken and released for each statement,
  * cost as much as a point read.
  */
-import type { Connection, Statement } from './connection.ts'
+import type { WriteConnection, WriteStatement } from './connection.ts'
 
 export class ReadTransaction {
-  readonly #database: Connection
-  readonly #begin: Statement
-  readonly #commit: Statement
+  readonly #database: WriteConnection
+  readonly #begin: WriteStatement
+  readonly #commit: WriteStatement
   #open = false
   #writing = false
 
-  constructor(database: Connection) {
+  constructor(database: WriteConnection) {
     this.#database = database
     this.#begin = database.prepare('BEGIN')
     this.#commit = database.prepare('COMMIT')

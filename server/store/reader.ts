@@ -9,6 +9,7 @@ import { ENCRYPTED } from './format.ts'
 import type { ReadTransaction } from './read-transaction.ts'
 import type { AppliedState, Image, Page, RowRange, RowStatistics, Spliced } from './rows.ts'
 import type { Prefetch } from './thread-methods.ts'
+import { HAS_DECISIONS } from './transactions.ts'
 
 /** The number of a local index, or undefined for the items themselves. */
 export type RowTable = number | undefined
@@ -35,8 +36,7 @@ export class StoreReader {
     this.#images = new DecryptedImages(database, encryption)
     this.#size = database.prepare('SELECT size FROM item WHERE key = ?')
     this.#size.setReturnArrays(true)
-    // SQLite avoids a full scan only if min and max are separate queries.
-    this.#ends = database.prepare('SELECT (SELECT min(key) FROM item), (SELECT max(key) FROM item)')
+    this.#ends = database.prepare(ENDS)
     this.#ends.setReturnArrays(true)
   }
 
@@ -78,7 +78,7 @@ export class StoreReader {
     }
     const columns = this.#encryption.state ? REFERENCES : 'image, size'
     const page: Page = { rows: [], bytes: 0, cut: false }
-    for (let wanted = Math.min(range.limit ?? FIRST_ROWS, FIRST_ROWS); ; wanted = nextRows(page, range.maxBytes)) {
+    for (let wanted = Math.min(range.limit ?? FIRST_ROWS, FIRST_ROWS); ; wanted = nextRows(page, range)) {
       const rows = this.#rangeStatement(table, reverse, columns).all(...where, from, to, wanted, 0)
       for (const row of rows) {
         const image = this.#imageOf(row as unknown as [string, number], table)
@@ -162,6 +162,8 @@ export class StoreReader {
   }
 }
 
+/** SQLite avoids a full scan only if min and max are separate queries. */
+const ENDS = 'SELECT (SELECT min(key) FROM item), (SELECT max(key) FROM item)'
 const REFERENCES = `${IMAGE_REFERENCE}, size`
 const SPLICED = 'group_concat(image), count(*), sum(size), min(size)'
 type SplicedColumns = [text: string | null, count: number, bytes: number | null, smallest: number | null]
@@ -171,9 +173,9 @@ const FIRST_ROWS = 32
 const MAX_ROWS = 1024
 
 /** Estimates how many more rows fit in the page from the average size so far. */
-function nextRows(page: Page, maxBytes: number): number {
+function nextRows(page: Page, { maxBytes, limit = Number.POSITIVE_INFINITY }: RowRange): number {
   const fitting = ((maxBytes - page.bytes) * page.rows.length) / page.bytes
-  return Math.max(1, Math.min(MAX_ROWS, Math.ceil(fitting)))
+  return Math.max(1, Math.min(MAX_ROWS, limit - page.rows.length, Math.ceil(fitting)))
 }
 
 /** Returns the lowest key above `key`. */
@@ -199,17 +201,29 @@ function rangeClause(table: RowTable, reverse: boolean): string {
   return `FROM ${from} key >= ? AND key < ? ORDER BY key ${reverse ? 'DESC' : 'ASC'}`
 }
 
-/** Reading the size reads all pages of a row. Keys are copied, or their whole buffer would be sent to the thread. */
+/** The size is stored last, so reading it reads all pages of a row. */
 export function keysPrefetch(keys: Uint8Array[]): Prefetch {
-  return { sql: 'SELECT size FROM item WHERE key = ?', runs: keys.map(key => [new Uint8Array(key)]), maxBytes: 0 }
+  return { queries: keys.map(key => ['SELECT size FROM item WHERE key = ?', key]) }
 }
 
+/** It reads beyond the page, because `range` sizes its batches from an estimate. */
 export function rangePrefetch(table: RowTable, range: RowRange): Prefetch {
   const { from, to } = boundsOf(range)
-  const run = [...(table === undefined ? [] : [table]), new Uint8Array(from), new Uint8Array(to), range.limit ?? -1]
+  const sql = `SELECT size AS weight ${rangeClause(table, range.reverse === true)} LIMIT CAST(? AS INTEGER)`
+  const where = table === undefined ? [] : [table]
   return {
-    sql: `SELECT size ${rangeClause(table, range.reverse === true)} LIMIT ?`,
-    runs: [run],
-    maxBytes: range.maxBytes,
+    queries: [[sql, ...where, from, to, range.limit ?? -1]],
+    maxBytes: 1.5 * range.maxBytes,
+    minRows: FIRST_ROWS,
   }
+}
+
+/** The pages that a new leader reads: prepared transactions with their items, and the ends of some tables. */
+export const LEADER_PREFETCH: Prefetch = {
+  queries: [
+    ['SELECT * FROM prepared'],
+    ['SELECT lock.size, item.size FROM lock LEFT JOIN item USING (key)'],
+    [HAS_DECISIONS],
+    [ENDS],
+  ],
 }

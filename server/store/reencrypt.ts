@@ -1,9 +1,11 @@
 /** Rewrites the cells of a partition file with the current data key, a page of rows at a time. */
+
 import { pack } from 'msgpackr/pack'
 import { unpack } from 'msgpackr/unpack'
 import { keyIdOf } from '../encryption/data-key.ts'
 import { type ColumnValue, cellOf, ENCRYPTED_TABLES, type EncryptedTable } from './encrypted-columns.ts'
 import type { Store } from './store.ts'
+import type { Prefetch, Query } from './thread-methods.ts'
 
 type Row = Record<string, ColumnValue>
 type Stored = string | Uint8Array | null
@@ -18,7 +20,7 @@ export function reencryptPage(store: Store): number {
   if (state.phase !== 'rows') return 0
   for (let { table, key } = cursor; table < ENCRYPTED_TABLES.length; table++, key = undefined) {
     const layout = ENCRYPTED_TABLES[table]!
-    const rows = readPage(store, layout, key === undefined ? [] : unpack(Buffer.from(key, 'base64')))
+    const rows = readPage(store, layout, key)
     if (rows.length === 0) continue
     const last = pack(layout.key.map(name => rows.at(-1)![name])).toString('base64')
     store.encryption.save({ ...state, cursor: { table, key: last, rows: cursor.rows + rows.length } })
@@ -28,16 +30,36 @@ export function reencryptPage(store: Store): number {
   return 0
 }
 
-function readPage({ connection }: Store, { table, key, columns }: EncryptedTable, after: ColumnValue[]): Row[] {
-  if (!connection.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(table)) return []
+/** Returns the pages of the next rows and of those after them, into which the growing rows are moved. */
+export function reencryptionPrefetch(store: Store): Prefetch {
+  const { hasNewKey, state } = store.encryption
+  const cursor = hasNewKey ? undefined : state?.cursor
+  const queries = ENCRYPTED_TABLES.slice(cursor?.table)
+    .filter(layout => hasTable(store, layout))
+    .map((layout, at) => rowsAfter(layout, at === 0 ? cursor?.key : undefined, 4 * PAGE_ROWS))
+  return { queries, maxBytes: 2 * PAGE_BYTES }
+}
+
+function hasTable({ connection }: Store, { table }: EncryptedTable): boolean {
+  return connection.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(table) !== undefined
+}
+
+function rowsAfter({ table, key }: EncryptedTable, cursor: string | undefined, limit: number): Query {
+  const after: ColumnValue[] = cursor === undefined ? [] : unpack(Buffer.from(cursor, 'base64'))
   const where = after.length > 0 ? `WHERE (${key}) > (${key.map(() => '?')})` : ''
-  const statement = connection.prepare(`SELECT * FROM ${table} ${where} ORDER BY ${key} LIMIT ${PAGE_ROWS}`)
+  return [`SELECT * FROM ${table} ${where} ORDER BY ${key} LIMIT ${limit}`, ...after]
+}
+
+function readPage(store: Store, layout: EncryptedTable, cursor: string | undefined): Row[] {
+  if (!hasTable(store, layout)) return []
+  const [sql, ...after] = rowsAfter(layout, cursor, PAGE_ROWS)
+  const statement = store.connection.prepare(sql)
   statement.setReadBigInts(true)
   const rows: Row[] = []
   let bytes = 0
   for (const row of statement.iterate(...after)) {
     rows.push(row)
-    for (const column of columns) bytes += (row[column] as Stored)?.length ?? 0
+    for (const column of layout.columns) bytes += (row[column] as Stored)?.length ?? 0
     if (bytes >= PAGE_BYTES) break
   }
   return rows

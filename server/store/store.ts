@@ -23,6 +23,9 @@ import { StoreWriter } from './writer.ts'
 /** With 8 KB pages, 1 KB items take a third of the space and half the time that they take with 4 KB pages. */
 const PAGE_SIZE = 8192
 
+/** A file of up to 1 MiB is read completely when it is opened, and is then assumed to be in memory. */
+const SMALL_PAGES = 128
+
 /**
  * NORMAL syncs no commits, only the header of a restarted WAL. Without that sync a power cut could leave the old header
  * in front of some old frames, which would hide newer rows of the file.
@@ -53,6 +56,8 @@ export class Store {
   readonly connection: Connection
   readonly #readTransaction: ReadTransaction
   readonly #unsaved: Statement
+  readonly #pages: Statement
+  #isLarge = false
 
   /**
    * Opens or creates a partition's file, which keeps `tailBytes` of recent entries. Call it within
@@ -66,6 +71,7 @@ export class Store {
     try {
       this.#readTransaction = new ReadTransaction(this.connection)
       this.#unsaved = this.connection.prepare('PRAGMA wal_checkpoint(NOOP)')
+      this.#pages = this.connection.prepare('PRAGMA page_count')
       this.encryption = new FileEncryption(this.connection, partition)
       this.reader = new StoreReader(this.connection, this.#readTransaction, this.encryption)
       this.transactions = new TransactionReader(this.connection, this.encryption)
@@ -74,10 +80,17 @@ export class Store {
       this.digests = new DigestReader(this.connection, this.#readTransaction, this.encryption)
       this.writer = new StoreWriter(this.connection, this.#readTransaction, this.encryption)
       this.tail = tailBytes > 0 ? new LogTail(this.connection, tailBytes, this.encryption) : undefined
+      if (this.isLarge) this.connection.slowReads.assumeCold()
     } catch (error) {
       this.connection.close()
       throw error
     }
+  }
+
+  /** Whether the file is too large to be assumed in memory. */
+  get isLarge(): boolean {
+    this.#isLarge ||= (this.#pages.get()!.page_count as number) > SMALL_PAGES
+    return this.#isLarge
   }
 
   /** Returns the size of the WAL and of its part that is not yet copied into the file. Call it after a commit. */
@@ -115,7 +128,7 @@ export function setupOf(partition: string, reads = FORMAT): FileSetup {
     const tables = (format === 0 ? firstTables(partition) : '') + tablesSince(format)
     return `BEGIN IMMEDIATE; ${tables} PRAGMA user_version = ${FIRST_FORMAT}; COMMIT`
   })
-  return { pragmas: FILE_PRAGMAS, migrations, reads, encrypted: ENCRYPTED }
+  return { pragmas: FILE_PRAGMAS, migrations, reads, encrypted: ENCRYPTED, smallPages: SMALL_PAGES }
 }
 
 export function unreadableFile(path: string, cause: Error): FatalError {

@@ -1,14 +1,19 @@
 /** The SQLite calls that wait for the disk. Each function here is self-contained, as base/thread.ts requires. */
-import type { DatabaseSync, SQLInputValue } from 'node:sqlite'
+import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 
 /**
  * `migrations[n]` upgrades a file of format n, where 0 is a new file. `reads` is the newest readable format, and
- * `encrypted` is what encrypted files add to their format.
+ * `encrypted` is what encrypted files add to their format. A file of up to `smallPages` is read completely.
  */
-export type FileSetup = { pragmas: string; migrations: string[]; reads: number; encrypted: number }
+export type FileSetup = { pragmas: string; migrations: string[]; reads: number; encrypted: number; smallPages: number }
 
-/** A query that reads the same pages as a request, run once per parameter list. Its column is each row's size. */
-export type Prefetch = { sql: string; runs: SQLInputValue[][]; maxBytes: number }
+export type Query = [sql: string, ...parameters: SQLInputValue[]]
+
+/**
+ * Queries that read the same pages as some work. They end after `maxBytes` in total, but not before `minRows`. A row
+ * counts with its column `weight` if it has one, and otherwise with the length of its values.
+ */
+export type Prefetch = { queries: Query[]; maxBytes?: number; minRows?: number }
 
 export function fileMethods() {
   const { existsSync } = process.getBuiltinModule('node:fs')
@@ -39,6 +44,24 @@ export function fileMethods() {
   function writeFirstFrame(database: DatabaseSync): void {
     database.exec('BEGIN IMMEDIATE')
     database.exec(`PRAGMA user_version = ${formatOf(database)}; COMMIT`)
+    // This read sets a read mark for the request thread; see `StoreWriter.commit`.
+    formatOf(database)
+  }
+
+  /** Reads what the request thread uses without a prefetch: the small tables, and the end of the log tail. */
+  function readBasics(database: DatabaseSync, smallPages: number): void {
+    if (Number(database.prepare('PRAGMA page_count').get()!.page_count) <= smallPages)
+      database.exec('PRAGMA quick_check')
+    const tables = new Set(
+      database
+        .prepare('SELECT name FROM sqlite_schema')
+        .all()
+        .map(({ name }) => name),
+    )
+    for (const table of ['state', 'document', 'encryption', 'stream', 'consumed', 'local_statistics'])
+      if (tables.has(table)) database.exec(`SELECT * FROM ${table}`)
+    if (tables.has('tail'))
+      database.exec('SELECT sum(length(bytes)) FROM tail; SELECT * FROM tail ORDER BY position DESC LIMIT 16')
   }
 
   return {
@@ -64,9 +87,7 @@ export function fileMethods() {
       const migration = setup.migrations[format]
       if (migration) database.exec(migration)
       else writeFirstFrame(database)
-      database.exec('SELECT * FROM state; SELECT * FROM document')
-      const hasTail = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'tail'").get()
-      if (hasTail) database.exec('SELECT sum(length(bytes)) FROM tail')
+      readBasics(database, setup.smallPages)
     },
     close(id: number): void {
       kept.get(id)?.close()
@@ -75,34 +96,59 @@ export function fileMethods() {
   }
 }
 
+/** These calls bring pages into the system's cache. Each returns the milliseconds of its slowest query. */
 export function readMethods() {
   const sqlite = process.getBuiltinModule('node:sqlite')
-  const readers = new Map<string, DatabaseSync>()
+  const { pathToFileURL } = process.getBuiltinModule('node:url')
+  const files = new Map<string, { database: DatabaseSync; statements: Map<string, StatementSync> }>()
 
-  function readerOf(path: string): DatabaseSync {
-    if (!readers.has(path)) {
-      readers.set(path, new sqlite.DatabaseSync(path, { readOnly: true }))
-      readers.get(path)!.exec('PRAGMA cache_size = 8')
+  function fileOf(path: string) {
+    if (!files.has(path)) {
+      // The mode keeps SQLite from creating a file that was deleted.
+      const database = new sqlite.DatabaseSync(`${pathToFileURL(path)}?mode=rw`, { readBigInts: true })
+      files.set(path, { database, statements: new Map() })
+      database.exec('PRAGMA cache_size = 8; PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY')
     }
-    return readers.get(path)!
+    return files.get(path)!
+  }
+
+  function weightOf(row: Record<string, SQLOutputValue>): number {
+    if (row.weight !== undefined) return Number(row.weight)
+    return Object.values(row).reduce<number>((sum, value) => sum + ((value as string | null)?.length ?? 8), 0)
+  }
+
+  function prefetch(path: string, { queries, maxBytes = Number.POSITIVE_INFINITY, minRows = 0 }: Prefetch): number {
+    const { database, statements } = fileOf(path)
+    let [slowest, bytes, rows] = [0, 0, 0]
+    const isEnough = () => bytes >= maxBytes && rows >= minRows
+    for (const [sql, ...parameters] of queries) {
+      if (!statements.has(sql)) statements.set(sql, database.prepare(sql))
+      const start = performance.now()
+      for (const row of statements.get(sql)!.iterate(...parameters)) {
+        bytes += weightOf(row)
+        rows += 1
+        if (isEnough()) break
+      }
+      slowest = Math.max(slowest, performance.now() - start)
+      if (isEnough()) break
+    }
+    return slowest
   }
 
   return {
-    prefetch(path: string, { sql, runs, maxBytes }: Prefetch): number {
-      const start = performance.now()
-      const statement = readerOf(path).prepare(sql)
-      for (const parameters of runs) {
-        let bytes = 0
-        for (const { size } of statement.iterate(...parameters)) {
-          bytes += size as number
-          if (bytes >= maxBytes) break
-        }
+    prefetch,
+    rehearse(path: string, queries: Query[]): number {
+      const { database } = fileOf(path)
+      database.exec('BEGIN IMMEDIATE')
+      try {
+        return prefetch(path, { queries })
+      } finally {
+        if (database.isTransaction) database.exec('ROLLBACK')
       }
-      return performance.now() - start
     },
     close(path: string): void {
-      readers.get(path)?.close()
-      readers.delete(path)
+      files.get(path)?.database.close()
+      files.delete(path)
     },
   }
 }

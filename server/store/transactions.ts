@@ -1,8 +1,9 @@
 /** Stores a partition's prepared transactions, locks, decisions and client tokens. */
 
-import type { Connection, Statement } from './connection.ts'
-import type { FileEncryption } from './encryption.ts'
+import type { Connection, Statement, WriteConnection, WriteStatement } from './connection.ts'
+import type { FileEncryption, WriteEncryption } from './encryption.ts'
 import type { DecisionRow, LockRow, Participant, PreparedRow, TokenRow } from './rows.ts'
+import type { Query } from './thread-methods.ts'
 
 /** These tables were added in format 2. Decisions and tokens are numbered, so that the oldest are deleted first. */
 export const TRANSACTION_TABLES = `
@@ -32,6 +33,22 @@ type LockColumns = {
 
 export type NumberedDecision = DecisionRow & { number: number }
 
+const DECISION = 'SELECT * FROM decision WHERE tx = ?'
+const TOKEN = 'SELECT * FROM token WHERE token = ?'
+const DECISIONS = 'SELECT * FROM decision WHERE number > ? ORDER BY number LIMIT ?'
+const EXPIRED_TOKENS = 'SELECT token FROM (SELECT token, expires FROM token ORDER BY number LIMIT ?) WHERE expires <= ?'
+const HAS_TOKENS = 'SELECT 1 WHERE EXISTS (SELECT 1 FROM token WHERE expires > ?)'
+export const HAS_DECISIONS = 'SELECT 1 WHERE EXISTS (SELECT 1 FROM decision) OR EXISTS (SELECT 1 FROM token)'
+
+/** The pages that the reader's methods of the same names read. */
+export const transactionQueries = {
+  decision: (transaction: string): Query => [DECISION, transaction],
+  decisions: (after: number, limit: number): Query => [DECISIONS, after, limit],
+  token: (token: string): Query => [TOKEN, token],
+  expiredTokens: (time: number, limit: number): Query => [EXPIRED_TOKENS, limit, time],
+  hasTokens: (time: number): Query => [HAS_TOKENS, time],
+}
+
 export class TransactionReader {
   readonly #database: Connection
   readonly #encryption: FileEncryption
@@ -52,37 +69,33 @@ export class TransactionReader {
   }
 
   decision(transaction: string): DecisionRow | undefined {
-    const [row] = this.#all<DecisionColumns>('SELECT * FROM decision WHERE tx = ?', transaction)
+    const [row] = this.#all<DecisionColumns>(DECISION, transaction)
     return row && decisionOf(row)
   }
 
   /** Returns the oldest decisions whose number is above `after`. */
   decisions(after: number, limit: number): NumberedDecision[] {
-    const sql = 'SELECT * FROM decision WHERE number > ? ORDER BY number LIMIT ?'
-    return this.#all<DecisionColumns>(sql, after, limit).map(row => ({ ...decisionOf(row), number: row.number }))
+    return this.#all<DecisionColumns>(DECISIONS, after, limit).map(row => ({ ...decisionOf(row), number: row.number }))
   }
 
   token(token: string): TokenRow | undefined {
-    const [row] = this.#all<TokenColumns>('SELECT * FROM token WHERE token = ?', token)
+    const [row] = this.#all<TokenColumns>(TOKEN, token)
     return row && { token, request: row.request, expires: row.expires, units: JSON.parse(row.units) as number[] }
   }
 
   /** Returns those of the oldest `limit` tokens that have expired by `time`. */
   expiredTokens(time: number, limit: number): string[] {
-    const sql = 'SELECT token FROM (SELECT token, expires FROM token ORDER BY number LIMIT ?) WHERE expires <= ?'
-    return this.#all<{ token: string }>(sql, limit, time).map(row => row.token)
+    return this.#all<{ token: string }>(EXPIRED_TOKENS, limit, time).map(row => row.token)
   }
 
   /** Whether any token is still valid at `time`. */
   hasTokens(time: number): boolean {
-    const sql = 'SELECT 1 WHERE EXISTS (SELECT 1 FROM token WHERE expires > ?)'
-    return this.#all(sql, time).length > 0
+    return this.#all(HAS_TOKENS, time).length > 0
   }
 
   /** Whether there are neither decisions nor tokens. */
   isEmpty(): boolean {
-    const sql = 'SELECT 1 WHERE EXISTS (SELECT 1 FROM decision) OR EXISTS (SELECT 1 FROM token)'
-    return this.#all(sql).length === 0
+    return this.#all(HAS_DECISIONS).length === 0
   }
 
   #all<T>(sql: string, ...parameters: (string | number)[]): T[] {
@@ -94,11 +107,11 @@ export class TransactionReader {
 
 /** Writes transaction state. Only apply uses it. */
 export class TransactionWriter {
-  readonly #database: Connection
-  readonly #encryption: FileEncryption
-  readonly #statements = new Map<string, Statement>()
+  readonly #database: WriteConnection
+  readonly #encryption: WriteEncryption
+  readonly #statements = new Map<string, WriteStatement>()
 
-  constructor(database: Connection, encryption: FileEncryption) {
+  constructor(database: WriteConnection, encryption: WriteEncryption) {
     this.#database = database
     this.#encryption = encryption
   }

@@ -6,8 +6,8 @@
  */
 
 import { ChangeWriter } from './changes.ts'
-import type { Connection, Statement } from './connection.ts'
-import type { FileEncryption } from './encryption.ts'
+import type { WriteConnection, WriteStatement } from './connection.ts'
+import type { WriteEncryption } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
 import { ENCRYPTED } from './format.ts'
 import type { ReadTransaction } from './read-transaction.ts'
@@ -19,28 +19,31 @@ const COMMIT_ROWS = 256
 const COMMIT_BYTES = 2 * 1024 * 1024
 
 export class StoreWriter {
+  /** Whether `begin` commits a full transaction. Otherwise the owner of the store must watch `fullness`. */
+  commitsWhenFull = true
   readonly transactions: TransactionWriter
   readonly changes: ChangeWriter
   readonly expiries: ExpiryWriter
-  readonly #database: Connection
-  readonly #encryption: FileEncryption
+  readonly #database: WriteConnection
+  readonly #encryption: WriteEncryption
   readonly #readTransaction: ReadTransaction
   /** The size of the open transaction. `#rows` is 0 only if none is open. */
   #rows = 0
   #bytes = 0
-  readonly #begin: Statement
-  readonly #commit: Statement
-  readonly #put: Statement
-  readonly #delete: Statement
-  readonly #putLocal: Statement
-  readonly #deleteLocal: Statement
-  readonly #countLocal: Statement
-  readonly #state: Statement
-  readonly #consumed: Statement
-  readonly #document: Statement
-  readonly #deleteDocument: Statement
+  readonly #begin: WriteStatement
+  readonly #commit: WriteStatement
+  readonly #setReadMark: WriteStatement
+  readonly #put: WriteStatement
+  readonly #delete: WriteStatement
+  readonly #putLocal: WriteStatement
+  readonly #deleteLocal: WriteStatement
+  readonly #countLocal: WriteStatement
+  readonly #state: WriteStatement
+  readonly #consumed: WriteStatement
+  readonly #document: WriteStatement
+  readonly #deleteDocument: WriteStatement
 
-  constructor(database: Connection, turn: ReadTransaction, encryption: FileEncryption) {
+  constructor(database: WriteConnection, turn: ReadTransaction, encryption: WriteEncryption) {
     this.#database = database
     this.#encryption = encryption
     this.#readTransaction = turn
@@ -51,6 +54,7 @@ export class StoreWriter {
     this.expiries = new ExpiryWriter(database)
     this.#begin = database.prepare('BEGIN IMMEDIATE')
     this.#commit = database.prepare('COMMIT')
+    this.#setReadMark = database.prepare('PRAGMA data_version')
     this.#put = database.prepare('INSERT OR REPLACE INTO item (key, image, size) VALUES (?, ?, ?)')
     this.#delete = database.prepare('DELETE FROM item WHERE key = ?')
     this.#putLocal = database.prepare(
@@ -82,12 +86,17 @@ export class StoreWriter {
 
   /** Takes the write lock until the next commit. It throws at once if another connection holds the lock. */
   begin(): void {
-    if (this.#rows > COMMIT_ROWS || this.#bytes > COMMIT_BYTES) this.commit()
+    if (this.commitsWhenFull && this.fullness > 1) this.commit()
     if (this.#rows > 0) return
     this.#readTransaction.end()
     this.#begin.run()
     this.#readTransaction.writing(true)
     this.#rows = 1
+  }
+
+  /** The size of the open transaction, relative to the size at which it should be committed. */
+  get fullness(): number {
+    return Math.max(this.#rows / COMMIT_ROWS, this.#bytes / COMMIT_BYTES)
   }
 
   /** Whether there is anything to commit. */
@@ -106,6 +115,8 @@ export class StoreWriter {
     }
     this.#encryption.committed()
     this.#over()
+    // The first read after a commit writes a mark to the mapped -shm file. Later, the file system may be frozen.
+    this.#setReadMark.get()
   }
 
   #rollBack(): void {

@@ -24,6 +24,8 @@ export type Setup = {
   checkpointMs: number
   /** How long a node may be down before its replicas are rebuilt elsewhere. */
   repairAfterMs: number
+  /** Whether files are often cold, so that reads and commits wait for threads. */
+  slowDisks?: boolean
   encryption?: EncryptionSetup
 }
 

@@ -42,6 +42,7 @@ export type WorldOptions = {
   skew: number
   /** The extra delay of some links between servers and nodes, in milliseconds. */
   uneven?: number
+  slowDisks?: boolean
   encryption?: EncryptionSetup
   loud?: boolean
 }
@@ -116,7 +117,7 @@ export class World {
   disk(node: string): NodeDisk {
     let disk = this.#disks.get(node)
     if (!disk) {
-      disk = new NodeDisk(join(this.#folder, node), this.random(200 + this.#disks.size))
+      disk = new NodeDisk(join(this.#folder, node), this.random(200 + this.#disks.size), this.options.slowDisks)
       this.#disks.set(node, disk)
     }
     return disk

@@ -13,8 +13,9 @@ import type { IndexSchema, TableSchema } from '../../model/schema.ts'
 import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
 import type { EntryBody } from '../../partition/entry.ts'
 import { indexRow } from '../../partition/indexes.ts'
-import type { StoreReader } from '../../store/reader.ts'
-import type { Image } from '../../store/rows.ts'
+import { rangePrefetch, type StoreReader } from '../../store/reader.ts'
+import type { Image, RowRange } from '../../store/rows.ts'
+import type { Prefetcher } from '../prefetcher.ts'
 
 const PAGE_ROWS = 200
 const PAGE_BYTES = 1024 * 1024
@@ -24,6 +25,7 @@ const MAX_REST_MS = 50
 
 export type BackfillDeps = {
   reader: StoreReader
+  prefetcher: Prefetcher
   clock: Clock
   /** Proposes the evaluated writes, so that a page never contains a row whose write could be lost without it. */
   proposeWrites(): void
@@ -62,13 +64,21 @@ export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<vo
   while (!deps.stopped()) {
     const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
     if (state.done) return
+    const range = pageAfter(state.cursor)
+    await deps.prefetcher.background(rangePrefetch(undefined, range))
     await deps.room()
     if (deps.stopped()) return
     deps.proposeWrites()
-    const page = readPage(made, deps, state.cursor)
+    const page = readPage(made, deps, range)
     await deps.propose({ kind: 'backfill', index: made.id, ...page })
     await rest(deps.clock)
   }
+}
+
+/** Returns the range of a backfill's next page. */
+export function pageAfter(cursor: string | undefined): RowRange {
+  const after = cursor === undefined ? undefined : Buffer.from(cursor, 'base64')
+  return { ...hashRange(0, 2 ** 32), after, limit: PAGE_ROWS, maxBytes: PAGE_BYTES }
 }
 
 /** Pauses longer the later the timer fires, so that a busy process serves requests first. */
@@ -80,10 +90,8 @@ async function rest(clock: Clock): Promise<void> {
 }
 
 /** There must be no await between proposing the writes and the page, or an old row could overwrite a newer write. */
-function readPage(made: Backfilled, deps: BackfillDeps, cursor: string | undefined) {
-  const { from, to } = hashRange(0, 2 ** 32)
-  const after = cursor === undefined ? undefined : Buffer.from(cursor, 'base64')
-  const page = deps.reader.range(undefined, { from, to, after, limit: PAGE_ROWS, maxBytes: PAGE_BYTES })
+function readPage(made: Backfilled, deps: BackfillDeps, range: RowRange) {
+  const page = deps.reader.range(undefined, range)
   const rows: { key: Buffer; image: Image }[] = []
   let last: Buffer | undefined
   for (const applied of page.rows) {

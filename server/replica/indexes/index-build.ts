@@ -49,6 +49,7 @@ async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
   const waiting: Position[] = []
   await backfill(rows, {
     reader,
+    prefetcher: applier.prefetcher,
     clock,
     proposeWrites: () => batches.proposeAll(),
     latest: (key, applied) => receiver.latest(key, batches.latest(key, applied)),

@@ -5,7 +5,7 @@ import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/co
 import type { Entry } from '../../partition/entry.ts'
 import { numbered } from '../../partition/schema.ts'
 import { changesFrom, pageOf, toldBy } from '../../partition/stream-records.ts'
-import { sequenceOf } from '../../store/changes.ts'
+import { changesPrefetch, oldestChangesPrefetch, sequenceOf } from '../../store/changes.ts'
 import type { StreamRow } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import type { Applier } from '../applier.ts'
@@ -54,7 +54,23 @@ export class Changes {
   }
 
   /** Reads changes from a sequence number on, if the partition has the stream. @throws NotLeading (INV-R7) */
-  read({ label, from, limit, maxBytes }: ChangesRequest): ChangesPage | undefined {
+  async read(request: ChangesRequest): Promise<ChangesPage | undefined> {
+    const prefetch = this.#prefetch(request)
+    if (prefetch) await prefetch
+    return this.#read(request)
+  }
+
+  /** A reader that has caught up needs no pages. */
+  #prefetch({ label, from, limit, maxBytes }: ChangesRequest): Promise<unknown> | undefined {
+    this.#lease.check()
+    const stream = this.#store.changes.stream(label)
+    if (!stream) return undefined
+    const first = later(from, stream.since)
+    if (stream.until === undefined && this.#recent.from(first)) return undefined
+    return this.#applier.prefetcher.background(changesPrefetch(first, limit, maxBytes))
+  }
+
+  #read({ label, from, limit, maxBytes }: ChangesRequest): ChangesPage | undefined {
     this.#lease.check()
     const stream = this.#store.changes.stream(label)
     if (!stream) return undefined
@@ -98,6 +114,8 @@ export class Changes {
    */
   async trim(time: number, until: bigint = LAST_SEQUENCE): Promise<void> {
     while (true) {
+      if (this.#store.changes.streams().length > 0)
+        await this.#applier.prefetcher.background(oldestChangesPrefetch(TRIM_ROWS))
       const upTo = this.#store.changes.lastBefore(time, TRIM_ROWS, TRIM_BYTES, until)
       const over = this.#store.changes.streams().filter(stream => isOver(stream, time, until))
       if (upTo === undefined && over.length === 0) return

@@ -5,16 +5,18 @@
 
 import { type Clock, sleep } from '../../base/clock.ts'
 import { rowKey } from '../../codec/key.ts'
-import { hashRange } from '../../codec/range.ts'
 import type { Item } from '../../model/item.ts'
 import { parseJson } from '../../model/json.ts'
 import { type BackfillState, EXPIRIES } from '../../partition/apply.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expired, expiryOf } from '../../partition/expiry.ts'
+import { duePrefetch } from '../../store/expiries.ts'
+import { rangePrefetch } from '../../store/reader.ts'
 import type { Expiry } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
+import { pageAfter } from '../indexes/backfill.ts'
 import type { Pipeline } from '../pipeline.ts'
 import type { Locks } from '../transactions/locks.ts'
 
@@ -22,9 +24,6 @@ import type { Locks } from '../transactions/locks.ts'
 const SWEEP_ROWS = 50
 const REST_MS = 5
 const BUSY_REST_MS = 25
-
-const BUILD_ROWS = 200
-const BUILD_BYTES = 1024 * 1024
 
 const NO_KEY = Buffer.alloc(0)
 
@@ -49,10 +48,13 @@ export class Expiries {
 
   /** Deletes all expired items and reports the size of each batch to `deleted`. @throws NotLeading */
   async sweep(deleted: (items: number) => void): Promise<void> {
-    const { store, batches, clock, room, stopped } = this.#deps
+    const { store, applier, batches, clock, room } = this.#deps
     const { from, before } = expired(clock.now())
-    for (let after: Expiry = { expires: from, key: NO_KEY }; !stopped(); ) {
-      if (batches.schemaVersion === 0 || batches.table.timeToLive === undefined || batches.isFull) return
+    for (let after: Expiry = { expires: from, key: NO_KEY }; this.#maySweep(); ) {
+      const prefetch = applier.prefetcher.background(duePrefetch(after, before, SWEEP_ROWS))
+      // If the items were slow to read, the file becomes cold, so that their deletion is rehearsed.
+      if (prefetch) store.connection.slowReads.observe(await prefetch)
+      if (!this.#maySweep()) return
       const due = store.expiries.due(after, before, SWEEP_ROWS)
       if (due.length === 0) return
       const isBusy = batches.waitingBytes > 0
@@ -62,6 +64,11 @@ export class Expiries {
       await sleep(clock, isBusy ? BUSY_REST_MS : REST_MS)
       await room()
     }
+  }
+
+  #maySweep(): boolean {
+    const { batches, stopped } = this.#deps
+    return !stopped() && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.isFull
   }
 
   /** @returns the number of the batch that deletes the item; undefined if it stays */
@@ -90,6 +97,8 @@ export class Expiries {
       if (!schema || schema.version !== batches.schemaVersion || schema.table.timeToLive === undefined) return
       const { done, cursor } = store.reader.document<BackfillState>(EXPIRIES) ?? {}
       if (done) return
+      await applier.prefetcher.background(rangePrefetch(undefined, pageAfter(cursor)))
+      if (stopped() || schema.version !== batches.schemaVersion) continue
       // There must be no await until the page is proposed, or its stale rows could overwrite a newer write.
       batches.proposeAll()
       await pipeline.propose({ kind: 'expiries', ...this.#readPage(cursor) })
@@ -100,9 +109,7 @@ export class Expiries {
   #readPage(cursor: string | undefined): { rows: Expiry[]; cursor: Buffer | undefined } {
     const { store, batches } = this.#deps
     const { key: keys, timeToLive } = batches.table
-    const after = cursor === undefined ? undefined : Buffer.from(cursor, 'base64')
-    const range = { ...hashRange(0, 2 ** 32), after, limit: BUILD_ROWS, maxBytes: BUILD_BYTES }
-    const page = store.reader.range(undefined, range)
+    const page = store.reader.range(undefined, pageAfter(cursor))
     const rows: Expiry[] = []
     let last: Buffer | undefined
     for (const applied of page.rows) {

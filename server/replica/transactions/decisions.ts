@@ -8,8 +8,10 @@ import { type Clock, sleep } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { DecisionRow } from '../../store/rows.ts'
-import type { TransactionReader } from '../../store/transactions.ts'
+import type { Query } from '../../store/thread-methods.ts'
+import { type NumberedDecision, type TransactionReader, transactionQueries } from '../../store/transactions.ts'
 import type { Batches } from '../batches.ts'
+import type { Prefetcher } from '../prefetcher.ts'
 import type { Held, Peers } from './peers.ts'
 
 const SWEEP_MS = 60_000
@@ -19,7 +21,14 @@ const PAGE = 500
 const SETTLE_MS = 20
 const FORGOTTEN_MS = 1000
 
-export type DecisionDeps = { store: TransactionReader; batches: Batches; peers: Peers; clock: Clock; logger: Logger }
+export type DecisionDeps = {
+  store: TransactionReader
+  prefetcher: Prefetcher
+  batches: Batches
+  peers: Peers
+  clock: Clock
+  logger: Logger
+}
 
 export class Decisions {
   readonly #deps: DecisionDeps
@@ -42,9 +51,9 @@ export class Decisions {
 
   /** Resolves when all participants have resolved all decisions. The caller must prevent new decisions. */
   async settled(): Promise<void> {
-    const { store, clock } = this.#deps
+    const { clock } = this.#deps
     for (let after = 0; !this.#stopped; ) {
-      const page = store.decisions(after, PAGE)
+      const page = await this.#page(after)
       if (page.length === 0) return
       if ((await this.#resolved(page)).length === page.length) after = page.at(-1)!.number
       else await sleep(clock, SETTLE_MS)
@@ -54,6 +63,7 @@ export class Decisions {
   /** Resolves when all tokens have expired or are no longer needed. The caller must prevent new tokens. */
   async forgotten(asks: () => boolean): Promise<void> {
     const { store, clock } = this.#deps
+    await this.#prefetch(transactionQueries.hasTokens(clock.now()))
     while (!this.#stopped && asks() && store.hasTokens(clock.now())) await sleep(clock, FORGOTTEN_MS)
   }
 
@@ -71,12 +81,14 @@ export class Decisions {
   async #sweep(): Promise<void> {
     const { store, clock } = this.#deps
     const now = clock.now()
-    for (let tokens: string[]; (tokens = store.expiredTokens(now, PAGE)).length > 0; ) {
-      if (this.#stopped) return
+    while (true) {
+      await this.#prefetch(transactionQueries.expiredTokens(now, PAGE))
+      const tokens = this.#stopped ? [] : store.expiredTokens(now, PAGE)
+      if (tokens.length === 0) break
       await this.#forget(now, [], tokens)
     }
     for (let after = 0; !this.#stopped; ) {
-      const page = store.decisions(after, PAGE).filter(({ time }) => time < now - KEEP_MS)
+      const page = (await this.#page(after)).filter(({ time }) => time < now - KEEP_MS)
       if (page.length === 0) return
       const resolved = await this.#resolved(page)
       await this.#forget(
@@ -86,6 +98,16 @@ export class Decisions {
       )
       after = page.at(-1)!.number
     }
+  }
+
+  /** Returns no decisions once the leader has stopped. */
+  async #page(after: number): Promise<NumberedDecision[]> {
+    await this.#prefetch(transactionQueries.decisions(after, PAGE))
+    return this.#stopped ? [] : this.#deps.store.decisions(after, PAGE)
+  }
+
+  #prefetch(query: Query): Promise<unknown> | undefined {
+    return this.#deps.prefetcher.background({ queries: [query] })
   }
 
   async #forget(time: number, transactions: string[], tokens: string[]): Promise<void> {

@@ -1,4 +1,5 @@
 /** A leader's transaction interface for coordinators and other partitions. ../README.md describes the protocol. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { overloaded } from '../../model/throttling.ts'
@@ -15,8 +16,10 @@ import type {
   TokenState,
   Vote,
 } from '../../partition/transaction.ts'
+import { keysPrefetch } from '../../store/reader.ts'
 import type { Participant as ParticipantName, TransactionResult } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
+import { transactionQueries } from '../../store/transactions.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
 import type { LoadSampler } from '../load-sample.ts'
@@ -41,8 +44,6 @@ export type TransactionDeps = {
   heat: LoadSampler
   clock: Clock
   logger: Logger
-  /** Resolves when the actions' rows are in memory. Returns undefined if the disk is fast. */
-  prefetch(actions: Action[]): Promise<void> | undefined
   /** Resolves when writes may proceed. Returns undefined if they may now. */
   room(): Promise<void> | undefined
 }
@@ -59,7 +60,7 @@ export class Transactions {
     const shared = { ...deps, store: store.transactions, evaluator: new Evaluator(batches, locks) }
     this.#deps = deps
     this.#participant = new Participant(shared)
-    this.#decisions = new Decisions(shared)
+    this.#decisions = new Decisions({ ...shared, prefetcher: deps.applier.prefetcher })
     this.#decider = new Decider(shared)
     this.#watches = new ReadValidation(store.reader, locks, clock, epoch)
   }
@@ -76,17 +77,17 @@ export class Transactions {
 
   /** This method, `check` and `commit` may throw NotLeading and ThrottlingException. */
   async prepare(request: PrepareRequest): Promise<Vote> {
-    await this.#open(request.actions)
+    await this.#open(request)
     return this.#participant.prepare(request)
   }
 
   async check(request: CheckRequest): Promise<CheckAnswer> {
-    await this.#open(request.actions)
+    await this.#open(request)
     return this.#decider.check(request)
   }
 
   async commit(request: CommitRequest): Promise<CommitAnswer> {
-    await this.#open(request.actions)
+    await this.#open(request)
     if (request.participants.length > 0 || request.token) this.#decisions.schedule()
     return this.#decider.commit(request)
   }
@@ -95,12 +96,17 @@ export class Transactions {
     this.#decider.abandon(transaction)
   }
 
-  token(token: Token): TokenState | undefined {
+  async token(token: Token): Promise<TokenState | undefined> {
+    if (this.#isCold) await this.#prefetch([], undefined, token)
     this.#deps.leaderLease.check()
     return this.#decider.token(token)
   }
 
-  outcome(transaction: string, participant: ParticipantName): Promise<TransactionResult | 'running'> {
+  async outcome(transaction: string, participant: ParticipantName): Promise<TransactionResult | 'running'> {
+    if (this.#isCold) {
+      await this.#prefetch([], transaction)
+      this.#deps.leaderLease.check()
+    }
     this.#decisions.schedule()
     return this.#decider.outcome(transaction, participant)
   }
@@ -115,7 +121,11 @@ export class Transactions {
   }
 
   /** See read-validation.ts. */
-  read(keys: Buffer[], watch: boolean): ReadAnswer {
+  read(keys: Buffer[], watch: boolean): ReadAnswer | Promise<ReadAnswer> {
+    return this.#isCold ? this.#prefetch(keys).then(() => this.#read(keys, watch)) : this.#read(keys, watch)
+  }
+
+  #read(keys: Buffer[], watch: boolean): ReadAnswer {
     this.#reading()
     for (const key of keys) this.#deps.heat.count(key)
     return this.#watches.read(keys, watch)
@@ -145,11 +155,34 @@ export class Transactions {
     checkServing(this.#deps.applier.schema)
   }
 
-  async #open(actions: Action[]): Promise<void> {
+  get #isCold(): boolean {
+    return this.#deps.applier.prefetcher.isNeeded
+  }
+
+  #prefetch(keys: Buffer[], transaction?: string, token?: Token): Promise<void> {
+    const { queries } = keysPrefetch(keys)
+    if (transaction) queries.push(transactionQueries.decision(transaction))
+    if (token) queries.push(transactionQueries.token(token.token))
+    return this.#deps.applier.prefetcher.request({ queries })
+  }
+
+  async #open({
+    actions,
+    transaction,
+    token,
+  }: {
+    actions: Action[]
+    transaction: string
+    token?: Token
+  }): Promise<void> {
     const { room, batches, heat } = this.#deps
     for (const { key } of actions) heat.count(key)
-    const prefetch = this.#deps.prefetch(actions)
-    if (prefetch) await prefetch
+    if (this.#isCold)
+      await this.#prefetch(
+        actions.map(({ key }) => key),
+        transaction,
+        token,
+      )
     const wait = room()
     if (wait) await wait
     if (batches.isFull) throw overloaded('log-backlog')

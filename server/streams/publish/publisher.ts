@@ -19,7 +19,10 @@ import type { BusMessage, ChangeBus, Channel } from './bus.ts'
 /** The part of a local leader that a publisher uses. */
 export type PublishedLeader = {
   readonly leads: boolean
-  changes: { read(request: ChangesRequest): ChangesPage | undefined; grown(ms: number): Promise<void> }
+  changes: {
+    read(request: ChangesRequest): ChangesPage | undefined | Promise<ChangesPage | undefined>
+    grown(ms: number): Promise<void>
+  }
 }
 
 /** `from` is the saved position of the first unpublished change. */
@@ -121,7 +124,7 @@ export class Publisher {
     const last = await bus.last(this.#channel)
     const sequence = last && this.#context.names.sequenceOf(last.id)
     if (sequence !== undefined) this.#from = sequence + 1n
-    else if (!last) this.#from = this.#firstKept(await bus.since(this.#channel.stream))
+    else if (!last) this.#from = await this.#firstKept(await bus.since(this.#channel.stream))
     else logger.error({ ...this.#channel, ...last }, 'skipping a foreign message on a Tavola subject')
     this.#place = last?.place ?? 0
   }
@@ -130,13 +133,13 @@ export class Publisher {
    * Finds the start for an empty channel. Published changes are sent again, unless they are older than the retention or
    * were trimmed before `since`.
    */
-  #firstKept(since = 0): bigint {
+  async #firstKept(since = 0): Promise<bigint> {
     const { clock, retentionMs } = this.#deps
     const expired = Math.max(clock.now() - retentionMs, since)
     let [from, until] = [0n, this.#from]
     while (from < until) {
       const middle = (from + until) / 2n
-      const row = this.#first(middle)
+      const row = await this.#first(middle)
       if (row && row.sequence < until && row.time <= expired) from = row.sequence + 1n
       else until = middle
     }
@@ -146,7 +149,8 @@ export class Publisher {
   async #publish(): Promise<void> {
     const { clock } = this.#deps
     const begin = clock.now()
-    const page = this.leader.changes.read({ label: this.#stream.label, from: this.#from, ...PAGE })
+    const page = await this.leader.changes.read({ label: this.#stream.label, from: this.#from, ...PAGE })
+    if (!this.#isRunning()) return
     const rows = page?.rows ?? []
     this.#waitingSince = rows[0]?.time
     if (rows.length > 0) {
@@ -184,13 +188,13 @@ export class Publisher {
   }
 
   /** Returns the first change at or after `from`. */
-  #first(from: bigint): ChangeRow | undefined {
-    return this.leader.changes.read({ label: this.#stream.label, from, ...FIRST })?.rows[0]
+  async #first(from: bigint): Promise<ChangeRow | undefined> {
+    return (await this.leader.changes.read({ label: this.#stream.label, from, ...FIRST }))?.rows[0]
   }
 
-  #noteWaiting(): void {
+  async #noteWaiting(): Promise<void> {
     try {
-      this.#waitingSince = this.#first(this.#from)?.time
+      this.#waitingSince = (await this.#first(this.#from))?.time
     } catch {
       // Leadership was lost, and the new leader reports the lag.
     }
@@ -200,7 +204,7 @@ export class Publisher {
     const { clock, logger } = this.#deps
     if (!this.#isRunning()) return
     this.#failures += 1
-    this.#noteWaiting()
+    await this.#noteWaiting()
     const fields = { err: error, stream: this.#channel.stream }
     if (this.#failures === 10) logger.warn(fields, 'cannot publish changes to NATS; keeping them and retrying')
     await sleep(clock, Math.min(RETRY_MS * this.#failures, MAX_RETRY_MS))

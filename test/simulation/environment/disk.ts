@@ -3,10 +3,13 @@
  * synced data and a random prefix of the remaining WAL, possibly with a flipped bit. A full disk refuses commits,
  * checkpoints and new files.
  */
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
+import { sleep } from '../../../server/base/clock.ts'
 import type { FileSystem } from '../../../server/base/filesystem.ts'
 import type { Checkpointer } from '../../../server/store/checkpointer.ts'
+import type { Disk } from '../../../server/store/disk-threads.ts'
 import { type OpenStore, Store } from '../../../server/store/store.ts'
 import type { Random } from '../../campaigns/random.ts'
 import type { Process } from './process.ts'
@@ -14,6 +17,8 @@ import type { Process } from './process.ts'
 const WAL_HEADER = 32
 /** How long a checkpoint or a copy takes, in milliseconds. */
 const WORK_MS = 5
+/** A few accesses to a slow disk take up to this long. */
+const SLOW_MS = 200
 
 type OpenFile = {
   store: Store
@@ -32,10 +37,12 @@ export class NodeDisk {
   readonly folder: string
   isFull = false
   #working = 0
+  readonly #isSlow: boolean
   readonly #choices: Random
   readonly #open = new Map<string, OpenFile>()
 
-  constructor(folder: string, choices: Random) {
+  constructor(folder: string, choices: Random, isSlow = false) {
+    this.#isSlow = isSlow
     this.folder = folder
     this.#choices = choices
     mkdirSync(folder, { recursive: true })
@@ -45,6 +52,7 @@ export class NodeDisk {
     const store = new Store(path, partition, tailBytes)
     this.#open.set(path, { store, beside: undefined, synced: 0, salt: '' })
     this.#guard(path, store)
+    if (this.#isSlow) this.#makeCold(store)
     return store
   }
 
@@ -103,7 +111,11 @@ export class NodeDisk {
           }
         })
       })
+    const wait = () => sleep(clock, this.#choices.next() * (this.#choices.chance(0.02) ? SLOW_MS : WORK_MS))
+    const read = () => wait().then(() => 0)
+    const disk: Disk = { prefetch: read, rehearse: read, probe: wait }
     return {
+      disk: this.#isSlow ? disk : undefined,
       checkpoint: path => work(() => this.#checkpoint(path, 'PASSIVE')),
       restartWal: (path, truncate) => work(() => this.#restartWal(path, truncate)),
       whileOpen: async (_, task) => task(),
@@ -161,6 +173,14 @@ export class NodeDisk {
       rest[place] = rest[place]! ^ (1 << this.#choices.below(8))
     }
     return rest
+  }
+
+  /** Replaces the measurements of real time with choices, and lets small files behave like large ones. */
+  #makeCold(store: Store): void {
+    Object.defineProperty(store, 'isLarge', { value: true })
+    Object.defineProperty(store.connection.slowReads, 'isCold', { get: () => this.#choices.chance(0.5) })
+    const fullness = () => (store.writer.isOpen && this.#choices.chance(0.2) ? 5 : 0)
+    Object.defineProperty(store.writer, 'fullness', { get: fullness })
   }
 
   /** Makes a full disk fail inside the transaction, as it does in SQLite. */

@@ -21,7 +21,7 @@ test('filling continues across leader changes', async t => {
   for (let i = 0; i < 5; i++) await fill.put(item('a', i), true)
   await fill.done()
   t.is(trouble.length, 0)
-  t.is(leader.history.rows(undefined).rows.length, 5)
+  t.is((await leader.history.rows(undefined)).rows.length, 5)
 })
 
 test('invalid items are refused, and throttled ones are retried', async t => {

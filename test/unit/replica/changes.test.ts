@@ -18,10 +18,10 @@ function schemaOf(version: number, label?: string, viewType: StreamViewType = 'N
 }
 
 const write = (y: number, key = 'a') => put(item(key, 1, { y: N(y) }))
-const read = ({ leader }: LedPartition, label: string, from = 0n, limit = MANY) =>
-  leader.changes.read({ label, from, limit, maxBytes: 1e6 })!
+const read = async ({ leader }: LedPartition, label: string, from = 0n, limit = MANY) =>
+  (await leader.changes.read({ label, from, limit, maxBytes: 1e6 }))!
 const valuesOf = (rows: ChangeRow[]) => rows.map(({ newImage }) => Number(JSON.parse(newImage!).y.N))
-const values = (led: LedPartition, label: string) => valuesOf(read(led, label).rows)
+const values = async (led: LedPartition, label: string) => valuesOf((await read(led, label)).rows)
 
 test('writes keep their order relative to a schema change while the log is slow', async t => {
   const led = await lead({ schema: schemaOf(1) })
@@ -50,7 +50,7 @@ test('writes keep their order relative to a schema change while the log is slow'
     ['one', 29],
     ['two', 49],
   ] as const) {
-    const { rows } = read(led, label)
+    const { rows } = await read(led, label)
     const single = rows.filter(row => row.key[4] === 'a'.charCodeAt(0))
     t.deepEqual(valuesOf(single), [first, ...[1, 2, 3, 4, 5, 6].map(i => first + i)])
     for (const [i, row] of single.entries()) if (i > 0) t.is(row.oldImage, single[i - 1]!.newImage)
@@ -62,12 +62,12 @@ test('writes keep their order relative to a schema change while the log is slow'
 test('a new leader, with or without its file, has the same changes', async t => {
   const led = await lead({ schema: schemaOf(1, 's') })
   for (let i = 0; i < 5; i++) await led.leader.write(write(i))
-  const before = read(led, 's').rows
+  const before = (await read(led, 's')).rows
   led.leader.stop('moved')
   const { log, store } = led
   for (const options of [{ log, store }, { log }]) {
     const next = await lead({ ...options, schema: schemaOf(1, 's') })
-    t.deepEqual(read(next, 's').rows, before)
+    t.deepEqual((await read(next, 's')).rows, before)
     next.leader.stop('moved')
   }
 })
@@ -77,20 +77,20 @@ test('a reader resumes at its position and sees the end of a closed shard', asyn
   const { leader } = led
   const state = leader.changes.shard('s')!
   t.is(state.until, undefined)
-  const empty = read(led, 's')
+  const empty = await read(led, 's')
   t.deepEqual([empty.rows, empty.resume], [[], state.next])
   for (let i = 0; i < 5; i++) await leader.write(write(i))
-  const first = read(led, 's', empty.resume, 2)
+  const first = await read(led, 's', empty.resume, 2)
   t.is(first.rows.length, 2)
-  const rest = read(led, 's', first.resume)
+  const rest = await read(led, 's', first.resume)
   t.is(rest.rows.length, 3)
-  t.is(read(led, 's', rest.resume).resume, rest.resume)
+  t.is((await read(led, 's', rest.resume)).resume, rest.resume)
   await leader.adopt(schemaOf(2))
   await leader.write(write(9))
-  const last = read(led, 's', rest.resume)
+  const last = await read(led, 's', rest.resume)
   t.deepEqual([last.rows, last.resume], [[], undefined])
-  t.is(read(led, 's', 0n, 5).rows.length, 5)
-  t.is(leader.changes.read({ label: 'none', from: 0n, limit: 1, maxBytes: 1 }), undefined)
+  t.is((await read(led, 's', 0n, 5)).rows.length, 5)
+  t.is(await leader.changes.read({ label: 'none', from: 0n, limit: 1, maxBytes: 1 }), undefined)
   leader.stop('the test is over')
 })
 
@@ -101,8 +101,8 @@ test('the cache of recent changes agrees with the file', async t => {
     const { leader, store } = led
     const told: ChangeRow[] = []
     let from = 0n
-    const follow = (limit: number) => {
-      const { rows, resume } = read(led, 's', from, limit)
+    const follow = async (limit: number) => {
+      const { rows, resume } = await read(led, 's', from, limit)
       told.push(...rows)
       from = resume!
     }
@@ -111,10 +111,10 @@ test('the cache of recent changes agrees with the file', async t => {
       void leader.write(i % 17 === 0 ? long : write(i, `${i % 5}`))
       if (i % 3 !== 0) await leader.write(write(i))
       if (i % 19 === 0) await leader.adopt(schemaOf(2 + i, 's', viewType))
-      if (i % 7 === 0) read(led, 's', from + 3n, 1)
-      if (i % 4 !== 0) follow(i % 11 === 0 ? 1 : MANY)
+      if (i % 7 === 0) await read(led, 's', from + 3n, 1)
+      if (i % 4 !== 0) await follow(i % 11 === 0 ? 1 : MANY)
     }
-    while (told.length < read(led, 's').rows.length) follow(MANY)
+    while (told.length < (await read(led, 's')).rows.length) await follow(MANY)
     t.deepEqual(told.map(plain), [...changesFrom(store.changes, 0n, 2n ** 62n)].map(plain))
     leader.stop('the test is over')
   }
@@ -136,13 +136,13 @@ test('expired changes and ended streams are trimmed', async t => {
   advance(1000)
   await leader.write(write(7))
   await leader.changes.trim(start - 60_000)
-  t.is(read(led, 'one').rows.length, 451)
-  t.is(read(led, 'one').trimmed, 0n)
+  t.is((await read(led, 'one')).rows.length, 451)
+  t.is((await read(led, 'one')).trimmed, 0n)
   await leader.changes.trim(clock.now() - 500)
   t.is(leader.changes.shard('one'), undefined)
-  t.deepEqual(values(led, 'two'), [7])
+  t.deepEqual(await values(led, 'two'), [7])
   t.true(leader.changes.shard('two')!.trimmed > 0n)
-  t.true(leader.changes.shard('two')!.trimmed < read(led, 'two').rows[0]!.sequence)
+  t.true(leader.changes.shard('two')!.trimmed < (await read(led, 'two')).rows[0]!.sequence)
   t.deepEqual(
     store.changes.streams().map(({ label }) => label),
     ['two'],

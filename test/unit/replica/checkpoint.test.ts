@@ -6,15 +6,18 @@ import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { MemoryLogStore } from '../../../server/log/memory.ts'
+import type { TableSchema } from '../../../server/model/schema.ts'
 import { Applier } from '../../../server/replica/applier.ts'
 import { ReplicaCheckpoint } from '../../../server/replica/checkpoint.ts'
 import { Replica } from '../../../server/replica/replica.ts'
 import { noCheckpointer, ThreadCheckpointer } from '../../../server/store/checkpointer.ts'
+import type { Disk } from '../../../server/store/disk-threads.ts'
+import { reencryptionPrefetch } from '../../../server/store/reencrypt.ts'
 import { Store } from '../../../server/store/store.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { item, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
-import { alone, clock, endless, NotedIndexes } from './fakes.ts'
+import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
+import { alone, clock, endless, NotedIndexes, settled, until, watch } from './fakes.ts'
 
 test('a stalled checkpoint pauses writes only for a limited time', async t => {
   const clock = new ManualClock()
@@ -54,17 +57,17 @@ test('a checkpoint gives up while the file is being copied, and succeeds afterwa
   t.true(await saving.checkpoint(settle))
 })
 
-async function leaderOnDisk(t: ExecutionContext) {
+async function leaderOnDisk(t: ExecutionContext, table = PLAIN) {
   const path = join(await tempFolder(t), 'p.db')
   const checkpointer = new ThreadCheckpointer()
   let store!: Store
-  const openStore = () => (store = new Store(path, 'p'))
+  const openStore = () => (store = new Store(path, 'p', 1e6))
   const others = { indexes: new NotedIndexes(), peers: alone, tracer: untraced, logger: silent }
   const deps = { ...others, clock, node: 'n', logs: new MemoryLogStore(), checkpointer, openStore }
   const replica = await Replica.open('p', path, deps)
   t.teardown(() => replica.close('done').then(() => checkpointer.close()))
   const leader = await replica.lead(endless, error => t.fail(error.message))
-  await leader.adopt(partitionSchema(PLAIN))
+  await leader.adopt(partitionSchema(table))
   return { path, store, checkpointer, replica, leader }
 }
 
@@ -80,22 +83,118 @@ test('the request thread never writes a WAL header, which it would have to sync'
   t.is(await header(), restarted)
 })
 
-test('on a slow disk a thread reads first, and answers still include uncommitted rows', async t => {
-  const { path, store, checkpointer, replica, leader } = await leaderOnDisk(t)
-  const prefetch = checkpointer.prefetch.bind(checkpointer)
-  const durations: number[] = []
-  checkpointer.prefetch = async (path, query) => {
-    durations.push(await prefetch(path, query))
+const FULL_FEATURED: TableSchema = {
+  ...PLAIN,
+  indexes: [BY_DATE],
+  timeToLive: 'at',
+  stream: { label: 's', viewType: 'NEW_AND_OLD_IMAGES' },
+}
+
+/** Returns a function that lists the thread calls that succeed while some work runs. A failed call returns 0. */
+function watchCalls(disk: Disk): (work: () => unknown) => Promise<string[]> {
+  const [prefetch, rehearse] = [disk.prefetch.bind(disk), disk.rehearse.bind(disk)]
+  const calls = new Set<string>()
+  const note = (name: string) => (ms: number) => {
+    calls.add(ms > 0 ? name : 'failed')
     return 0
   }
-  store.connection.slowReads.markCold()
-  const command = put(item('a', 1))
-  await leader.write(command)
-  for (const reader of [leader, replica]) {
-    t.deepEqual(JSON.parse((await reader.get(command.key))!.json), item('a', 1))
-    t.is((await reader.range({ from: Buffer.of(0), to: Buffer.alloc(5, 255), maxBytes: 1e6 })).rows.length, 1)
+  disk.prefetch = (path, pages, lane) => prefetch(path, pages, lane).then(note(lane))
+  disk.rehearse = (path, queries) => rehearse(path, queries).then(note('rehearsal'))
+  return async work => {
+    calls.clear()
+    await work()
+    return [...calls]
   }
-  t.is(durations.filter(ms => ms !== 0).length, 5, 'a failed prefetch returns 0')
+}
+
+test('on a slow disk a thread reads first, and answers still include uncommitted rows', async t => {
+  const { path, store, checkpointer, replica, leader } = await leaderOnDisk(t, FULL_FEATURED)
+  const callsOf = watchCalls(checkpointer.disk)
+  store.connection.slowReads.markCold()
+  const written = item('a', 1, { date: S('today'), at: N(1) })
+  const { key } = put(written)
+  t.deepEqual(await callsOf(() => leader.write(put(written))), ['requests', 'rehearsal'])
+  t.is(leader.statistics().local.byDate!.items, 1, 'the rehearsal has left nothing behind')
+  const all = { from: Buffer.of(0), to: Buffer.alloc(5, 255), maxBytes: 1e6 }
+  for (const reader of [leader, replica]) {
+    t.deepEqual(await callsOf(async () => t.deepEqual(JSON.parse((await reader.get(key))!.json), written)), [
+      'requests',
+    ])
+    t.deepEqual(await callsOf(async () => t.is((await reader.range(all)).rows.length, 1)), ['requests'])
+  }
+  t.deepEqual(await callsOf(() => leader.transactions.read([key], false)), ['requests'])
+  t.deepEqual(await callsOf(() => leader.transactions.token({ token: 't', request: 'r' })), ['requests'])
+  t.deepEqual(await callsOf(() => replica.prepare()), ['requests'])
   await replica.close('done')
   await t.throwsAsync(readFile(`${path}-wal`), { code: 'ENOENT' }, 'no connection is left open')
+})
+
+test('in a large warm file only bulk work uses threads, and the file is cold when it is opened again', async t => {
+  const { path, store, checkpointer, replica, leader } = await leaderOnDisk(t, FULL_FEATURED)
+  const callsOf = watchCalls(checkpointer.disk)
+  store.connection.slowReads.observe = () => {}
+  t.deepEqual(await callsOf(() => leader.history.rows(undefined)), [])
+  const large = (n: number) => put(item('a', n, { text: S('x'.repeat(300_000)) }))
+  for (let n = 0; n < 4; n++) t.deepEqual(await callsOf(() => leader.write(large(n))), [])
+  t.deepEqual(await callsOf(() => leader.get(large(0).key)), [])
+  for (const read of [
+    () => leader.history.rows(undefined),
+    () => leader.changes.read({ label: 's', from: 0n, limit: 10, maxBytes: 1e6 }),
+    () => leader.expiries.sweep(() => {}),
+    () => leader.transactions.settled(),
+    () => replica.digest({ position: replica.progress.applied, maxBytes: 1e9 }),
+    () => replica.maintain(() => {}, reencryptionPrefetch),
+  ])
+    t.deepEqual(await callsOf(read), ['background'], String(read))
+  for (const change of [() => leader.expiries.build(), () => leader.changes.trim(clock.now() + 1000)])
+    t.deepEqual(await callsOf(change), ['background', 'rehearsal'], String(change))
+  await replica.close('done')
+  const reopened = new Store(path, 'p')
+  t.true(reopened.connection.slowReads.isCold)
+  reopened.close()
+})
+
+/** Starts a leader in memory whose disk answers at once until the test replaces its methods. */
+async function leaderWithFakeDisk(t: ExecutionContext) {
+  const disk: Disk = { prefetch: async () => 0, rehearse: async () => 0, probe: async () => {} }
+  const [clock, store, failures] = [new ManualClock(), new Store(':memory:', 'p'), [] as Error[]]
+  const others = { indexes: new NotedIndexes(), peers: alone, tracer: untraced, logger: silent, node: 'n', clock }
+  const storage = { logs: new MemoryLogStore(), checkpointer: { ...noCheckpointer, disk }, openStore: () => store }
+  const replica = await Replica.open('p', ':memory:', { ...others, ...storage })
+  t.teardown(() => replica.close('done'))
+  const leader = await replica.lead(endless, error => failures.push(error))
+  await leader.adopt(partitionSchema(PLAIN))
+  return { disk, clock, store, failures, replica, leader }
+}
+
+test('while the disk takes no writes, nothing is committed, writes wait and reads continue', async t => {
+  const { disk, store, replica, leader } = await leaderWithFakeDisk(t)
+  const thaw = Promise.withResolvers<void>()
+  disk.probe = () => thaw.promise
+  await Promise.all(Array.from({ length: 1100 }, (_, n) => leader.write(put(item('a', n)))))
+  const waiting = [replica.flush(), replica.checkpoint(), leader.write(put(item('b', 1)))].map(watch)
+  await settled()
+  t.true(waiting.every(({ outcome }) => outcome === 'pending'))
+  t.true(store.writer.fullness > 4)
+  t.truthy(await leader.get(put(item('a', 1)).key))
+  thaw.resolve()
+  await until(() => waiting.every(({ outcome }) => outcome === 'done'))
+  t.true(store.writer.fullness < 1)
+})
+
+test('a leader whose disk answers no reads steps down, and a late prefetch serves nothing', async t => {
+  const { disk, clock, store, failures, leader } = await leaderWithFakeDisk(t)
+  const answer = Promise.withResolvers<number>()
+  disk.prefetch = () => answer.promise
+  store.connection.slowReads.assumeCold()
+  const read = async () => leader.transactions.read([put(item('a', 1)).key], false)
+  await Promise.all([t.throwsAsync(read, { message: /too slow/ }), clock.advance(4000)])
+  t.true(leader.leads)
+  const second = t.throwsAsync(read, { message: /too slow/ })
+  await clock.advance(2000)
+  const late = t.throwsAsync(read, { message: /lease/ })
+  await clock.advance(2000)
+  t.regex(failures.join(), /its disk is stalled/)
+  answer.resolve(0)
+  await Promise.all([second, late])
 })

@@ -55,7 +55,7 @@ test('only expired items are deleted, once and as service deletions', async t =>
   t.is(await sweep(led), 130)
   t.deepEqual(left(led), ['ancient', 'later', 'never'])
   t.is(await sweep(led), 0)
-  const { rows } = leader.changes.read({ label: 's', from: 0n, limit: 1000, maxBytes: 1e9 })!
+  const { rows } = (await leader.changes.read({ label: 's', from: 0n, limit: 1000, maxBytes: 1e9 }))!
   const removed = rows.filter(({ after }) => after === undefined)
   t.deepEqual([removed.length, removed.every(({ byService }) => byService)], [130, true])
   t.true(rows.filter(({ after }) => after !== undefined).every(({ byService }) => !byService))

@@ -76,7 +76,7 @@ test('pages of rows follow one another, whatever is written in between', async t
   let after: Buffer | undefined
   let pages = 0
   do {
-    const page = leader.history.rows(after)
+    const page = await leader.history.rows(after)
     seen.push(...page.rows.map(({ json }) => JSON.parse(json).s.N))
     after = page.next
     pages += 1

@@ -8,10 +8,8 @@ import { MemoryLogStore } from '../../../server/log/memory.ts'
 import { LocalMetadata } from '../../../server/metadata/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
-
 import { until } from '../replica/fakes.ts'
 import { ID, startHost } from './host.ts'
-
 
 test('a partition whose file is gone is not taken for a new one', async t => {
   const folder = await tempFolder(t)

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
+import { Readable } from 'node:stream'
 import test from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import { ThreadCheckpointer } from '../../../server/store/checkpointer.ts'
@@ -10,6 +11,7 @@ import { isDamage } from '../../../server/store/failure.ts'
 import type { ChangeRow, Image, RowRange } from '../../../server/store/rows.ts'
 import { SlowReads } from '../../../server/store/slow-reads.ts'
 import { Store } from '../../../server/store/store.ts'
+import { TempRows } from '../../../server/store/temp-rows.ts'
 import fc from '../../helpers/fast-check.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
@@ -416,4 +418,33 @@ test('a file is cold only if statements are slow while the process reads from a 
   t.deepEqual([isColdAfter(0.1, 8), isColdAfter(0.1, 8)], [false, false], 'a fast disk')
   t.deepEqual([isColdAfter(1, 8), isColdAfter(1, 8)], [false, false], 'occasional reads')
   t.true(isColdAfter(30, 8))
+})
+
+test('a file that is assumed cold needs an unbroken series of fast prefetches to become warm', t => {
+  let blocks = 0
+  const reads = new SlowReads(() => blocks++)
+  reads.assumeCold()
+  const fast: number[] = Array(199).fill(0.1)
+  for (const ms of [...fast, 2, ...fast]) reads.observePrefetch(ms)
+  t.true(reads.isCold)
+  reads.observePrefetch(0.1)
+  t.false(reads.isCold)
+})
+
+test('temporary rows are filtered and listed across batches, with and without encryption', async t => {
+  const keyOf = (json: string) => Buffer.from(json.padStart(4))
+  const all = Array.from({ length: 1200 }, (_, n) => String(n))
+  for (const rows of [new TempRows(), new TempRows(true)]) {
+    for (const json of all.slice(1).reverse()) await rows.put(keyOf(json), json)
+    await rows.put(keyOf('1'), undefined, 7)
+    for (const json of ['0', '1']) await rows.remember(keyOf(json), 'é')
+    t.deepEqual(await Readable.from(rows.filter(Readable.from(all), keyOf, 'absent')).toArray(), ['0'])
+    const [first, ...others] = await Readable.from(rows.rows()).toArray()
+    t.deepEqual(first, { key: keyOf('1'), json: null, before: 'é', time: 7 })
+    t.deepEqual(
+      others.map(({ json }) => json),
+      all.slice(2),
+    )
+    await rows.close()
+  }
 })
