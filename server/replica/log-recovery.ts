@@ -37,9 +37,9 @@ export async function checkLogMatches(store: Store, log: PartitionLog, { state }
 export function checkStart({ path }: Store, start: Position, applied: Position): void {
   if (start <= applied + 1) return
   throw new Behind(
-    `The partition file ${path} and its log disagree: the file has applied entry ${applied}, the log begins at ${start}. ` +
-      'The file is outdated and lacks acknowledged writes. If no other replica exists, put the current file back, ' +
-      'or restore the whole data folder from one backup; nothing was changed.',
+    `The partition file ${path} and its log disagree: the file has applied entry ${applied}, ` +
+      `the log begins at ${start}. The file is outdated and lacks acknowledged writes. If no other replica exists, ` +
+      'put the current file back, or restore the whole data folder from one backup; nothing was changed.',
   )
 }
 

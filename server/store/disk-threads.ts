@@ -54,7 +54,7 @@ export class DiskThreads implements Disk {
     await utimes(path, now, now).catch(() => {})
   }
 
-  /** Makes probes wait for `sync` if it is slow. Otherwise dirty pages would pile up until the kernel blocks a commit. */
+  /** Makes probes wait for `sync` if it is slow. Otherwise dirty pages pile up until the kernel blocks a commit. */
   watchSync(sync: Promise<void>): Promise<void> {
     this.#lastSync = { startedAt: performance.now(), done: sync.catch(() => {}) }
     return sync

@@ -86,7 +86,7 @@ export class FileEncryption {
     this.#state = state
   }
 
-  /** Moves on from the state `from`, unless a newer key or a late entry has added work. Call it within a transaction. */
+  /** Moves on from the state `from`, unless a newer key or a late entry has added work. Call it in a transaction. */
   advance(from: EncryptionState, phase: EncryptionPhase, position?: number): void {
     const state = this.#state
     if (state?.keys.keyId === from.keys.keyId && state.phase === from.phase && state.position === from.position)
