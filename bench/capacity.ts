@@ -8,8 +8,8 @@ const { values, positionals } = parseArgs({
     seconds: { type: 'string' },
     /** The number of processes of each server, for `accuracy`. */
     processes: { type: 'string', default: '1' },
-    /** The number of turns of each server, for `cost`. */
-    rounds: { type: 'string', default: '9' },
+    /** The number of rounds, for `cost` and `overload`. */
+    rounds: { type: 'string' },
     operations: { type: 'string', default: 'GetItem,PutItem' },
     /** `no` measures `overload` and `cost` without the queue. */
     'fair-queue': { type: 'string', default: 'yes' },
@@ -26,13 +26,18 @@ switch (positionals[0]) {
     await (await import('./capacity/accuracy.ts')).measureAccuracy(seconds(8), values.processes)
     break
   case 'overload':
-    await (await import('./capacity/overload.ts')).measureOverload(operations, seconds(2), values['fair-queue'])
+    await (await import('./capacity/overload.ts')).measureOverload(
+      operations,
+      seconds(3),
+      Number(values.rounds ?? 5),
+      values['fair-queue'],
+    )
     break
   case 'cost':
     await (await import('./capacity/cost.ts')).measureCost(
       operations,
       seconds(1),
-      Number(values.rounds),
+      Number(values.rounds ?? 15),
       values['fair-queue'],
     )
     break
