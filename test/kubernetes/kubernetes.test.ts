@@ -130,7 +130,8 @@ onKubernetes(() => {
     // Through the service's address, and from a pod by names alone.
     const any = (await (await fetch(await kubernetes.reach('any.default:80'))).json()) as { name: string }
     t.regex(any.name, /^web-[012]$/)
-    const ask = `for (const u of ['http://web-1.web:${PORT}', 'http://any']) fetch(u).then(r => r.json()).then(r => console.log(u, r.name))`
+    const ask = `const get = u => fetch(u, { signal: AbortSignal.timeout(5000) }).catch(() => get(u))
+      for (const u of ['http://web-1.web:${PORT}', 'http://any']) get(u).then(r => r.json()).then(r => console.log(u, r.name))`
     await kubectl(['run', 'asks', '--image=tavola', '--restart=Never', '--command', '--', 'node', '-e', ask])
     await kubectl(['wait', 'pod/asks', '--for=jsonpath={.status.phase}=Succeeded', '--timeout=60s'])
     const [asks] = await kubernetes.pods('default', 'run=asks')
