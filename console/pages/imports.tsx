@@ -110,10 +110,10 @@ export function BucketFields() {
   )
 }
 
-export function JobState({ state, failure }: { state: string; failure?: string }) {
+export function JobState({ state, failure, fraction }: { state: string; failure?: string; fraction?: number }) {
   return (
     <>
-      <State state={state} /> {state === 'IN_PROGRESS' && <progress aria-label="In progress" />}
+      <State state={state} /> {state === 'IN_PROGRESS' && <progress aria-label="In progress" value={fraction} />}
       {failure && <p class="wrap">{failure}</p>}
     </>
   )

@@ -18,6 +18,7 @@ import { dataFileWriter, NoExportKey } from './encryption.ts'
 import { ExportFiles } from './export-files.ts'
 import { EXPORTS, type ExportRecord, type ExportRequest } from './exports.ts'
 import { ionChange, ionItem } from './ion-writer.ts'
+import { JobRecord } from './job-record.ts'
 import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
 import { RetryLimit } from './retry-limit.ts'
 import { Damaged } from './sealed.ts'
@@ -59,13 +60,14 @@ export class ExportJob implements JobSource {
   }
 
   async #export(entry: MetadataEntry, record: ExportRecord, stopped: Stopped, count: Count): Promise<void> {
-    const { metadata, clock } = this.#deps
+    const stored = new JobRecord<ExportRecord>(this.#deps, entry.key)
     let written = 0
     const counting: Count = items => {
       written += items
       count(items)
     }
-    const outcome = await this.#write(record, stopped, counting).then(
+    const writing = stored.reportDuring(this.#write(record, stopped, counting), () => ({ written }))
+    const outcome = await writing.then(
       result => ({ status: 'COMPLETED' as const, result }),
       error => {
         throwIfStopped(stopped)
@@ -73,8 +75,7 @@ export class ExportJob implements JobSource {
         return { status: 'FAILED' as const, failure }
       },
     )
-    const value = JSON.stringify({ ...record, ...outcome, endedAt: clock.now() } satisfies ExportRecord)
-    await metadata.commit({ guards: [{ key: entry.key, version: entry.version }], puts: [{ key: entry.key, value }] })
+    await stored.update({ ...outcome, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
   }
 

@@ -35,6 +35,8 @@ export type ExportRecord = {
   status: 'IN_PROGRESS' | 'COMPLETED' | 'FAILED'
   startedAt: number
   endedAt?: number
+  /** The items that the running attempt has written so far. */
+  written?: number
   /** The result is set when the status is COMPLETED. */
   result?: { manifest: string; items: number; bytes: number }
   /** The failure is set when the status is FAILED. */

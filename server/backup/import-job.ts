@@ -20,9 +20,9 @@ import { BucketDenied, BucketMissing, type Buckets, type ObjectStore } from '../
 import { fieldsOf, headersOf, itemOfRow, RowRefused } from './csv.ts'
 import { decryptedFile } from './encryption.ts'
 import { Fill } from './fill.ts'
-import { ImportProgress } from './import-progress.ts'
 import { IMPORTS, type ImportCounts, type ImportRecord, type ImportRequest } from './imports.ts'
 import { loadIon } from './ion-reader.ts'
+import { JobRecord } from './job-record.ts'
 import type { Count, JobSource, Stopped, Task } from './job-runner.ts'
 import { FileRefused, type Line, linesOf } from './lines.ts'
 import { same } from './restore-job.ts'
@@ -78,17 +78,19 @@ export class ImportJob implements JobSource {
   }
 
   async #import({ key }: MetadataEntry, record: ImportRecord, stopped: Stopped, count: Count): Promise<void> {
-    const { metadata, clock } = this.#deps
+    const stored = new JobRecord<ImportRecord>(this.#deps, key)
     const counts: ImportCounts = { bytes: 0, processed: 0, imported: 0, errors: 0 }
-    const progress = new ImportProgress(this.#deps, key, record, counts, count)
-    const failure = await this.#run(record, counts, stopped).finally(() => progress.end())
+    let counted = 0
+    const failure = await stored.reportDuring(this.#run(record, counts, stopped), () => {
+      count(counts.processed - counted)
+      counted = counts.processed
+      return { counts: { ...counts, imported: counts.processed - counts.errors } }
+    })
     if (stopped()) return
     const outcome: Pick<ImportRecord, 'status' | 'failure'> = failure
       ? { status: 'FAILED', failure }
       : { status: 'COMPLETED' }
-    const value = JSON.stringify({ ...record, ...outcome, counts, endedAt: clock.now() } satisfies ImportRecord)
-    // No guard is needed, because only this job changes a record that is IN_PROGRESS.
-    await metadata.commit({ guards: [], puts: [{ key, value }] })
+    await stored.update({ ...outcome, counts, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
   }
 

@@ -2,6 +2,7 @@
 
 import type { AdmissionOptions } from '../admission/options.ts'
 import type { ReportPublisher } from '../admission/report-keys.ts'
+import { exportProgress } from '../api/backup/export-progress.ts'
 import { tableActivityReport } from '../api/insights/activity.ts'
 import { contributorInsightsReport } from '../api/insights/report.ts'
 import { operations, streamsOperations } from '../api/operations.ts'
@@ -126,6 +127,7 @@ export async function buildRequestPath(
     console: options.console,
     consolePort: options.consolePort,
     pages: {
+      '/export-progress': exportProgress,
       '/table-activity': tableActivityReport(() => readActivity(base)),
       '/contributor-insights': contributorInsightsReport({ windows: group.insightsWindows }),
     },

@@ -1,10 +1,12 @@
 /** Uses the console in Chromium, against an open embedded server and a cluster that requires keys. */
+
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type AttributeValue, DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import type { Request } from 'playwright-core'
+import { ExportFiles } from '../../server/backup/export-files.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { Receiver } from '../helpers/receiver.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
@@ -280,6 +282,43 @@ scenario('a table is imported from a bucket, changed and deleted', async t => {
   await user.fill({ 'Type imported to confirm': 'imported' })
   await user.confirm('Delete')
   await until(async () => !(await db.listTables()).TableNames!.includes('imported'))
+})
+
+scenario('an export to a bucket shows its progress', async t => {
+  const TableName = 'exported'
+  const resumed = Promise.withResolvers<void>()
+  const { write } = ExportFiles.prototype
+  let lines = 0
+  ExportFiles.prototype.write = async function (line) {
+    if (++lines > 3) await resumed.promise
+    return write.call(this, line)
+  }
+  t.teardown(() => {
+    ExportFiles.prototype.write = write
+    resumed.resolve()
+  })
+  await mkdir(join(temp.path, 'exports'))
+  await createTable(
+    TableName,
+    ['a', 'b', 'c', 'd'].map(id => note(id, 'text')),
+  )
+  await until(async () => (await db.describeTable({ TableName })).Table!.ItemCount === 4)
+  await db.updateContinuousBackups({
+    TableName,
+    PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true },
+  })
+  await open(TableName, 'backups')
+  await user.sees('Restore to this time')
+  await open(TableName, 'transfer')
+  await user.press('Export to a bucket')
+  await user.fill({ Bucket: 'exports' })
+  await user.confirm('Export')
+  await user.page.getByRole('row', { name: /In progress.* 3$/ }).waitFor()
+  t.is(await user.field('In progress').getAttribute('value'), '0.75')
+  const { ExportArn } = (await db.listExports()).ExportSummaries![0]!
+  t.is((await db.describeExport({ ExportArn })).ExportDescription!.ItemCount, undefined)
+  resumed.resolve()
+  await user.page.getByRole('row', { name: /Completed.* 4$/ }).waitFor()
 })
 
 scenario('the live view shows changes, and a trigger shows its lag and error', async t => {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { gzipSync } from 'node:zlib'
+import { constants, deflateRawSync, gzipSync } from 'node:zlib'
 import test from 'ava'
 import { headline, nodeState, replicaText, type ClusterStatus as ShownStatus } from '../../console/model/cluster.ts'
 import { csvLines } from '../../console/model/csv.ts'
@@ -149,6 +149,19 @@ test('an unreadable upload is refused with its cause and place', async t => {
     ['{}', /lacks the table's key: id/],
   ]
   for (const [file, message] of cases) await t.throwsAsync(itemsOf(file), { message })
+})
+
+test('an upload that expands to 8 GiB is refused within a memory cap', t => {
+  const mebibyte = deflateRawSync(Buffer.alloc(1024 ** 2), { finishFlush: constants.Z_FULL_FLUSH })
+  const input = Buffer.concat([gzipSync('').subarray(0, 10), ...Array(8192).fill(mebibyte)])
+  const program = `
+    const { readItemFile } = await import(process.argv[1])
+    const { message } = await readItemFile(new Blob(await process.stdin.toArray())).catch(error => error)
+    console.log(JSON.stringify({ message, peakKb: process.resourceUsage().maxRSS }))`
+  const flags = ['--max-old-space-size=64', '--input-type=module', '-e', program, join(FOLDER, 'model/item-file.ts')]
+  const { message, peakKb } = JSON.parse(execFileSync(process.execPath, flags, { input }).toString())
+  t.regex(message, /up to 128 MiB/)
+  t.true(peakKb < 1024 ** 2)
 })
 
 test('code snippets keep text as it is and decode binary values', t => {

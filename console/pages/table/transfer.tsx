@@ -95,10 +95,22 @@ function dataPrefix({ ExportManifest, ExportType, S3Prefix }: Export): string | 
   return ExportManifest && ExportType !== 'INCREMENTAL_EXPORT' ? ExportManifest.replace(/[^/]*$/, 'data/') : S3Prefix
 }
 
-function Exports({ table: { TableArn } }: { table: Table }) {
+/** This is an estimate, because the table may have had more or fewer items at the time of the export. */
+function fractionOf({ ExportType, ItemCount }: Export, table: Table): number | undefined {
+  const isKnown = ExportType !== 'INCREMENTAL_EXPORT' && ItemCount && ItemCount <= table.ItemCount
+  return isKnown ? ItemCount / table.ItemCount : undefined
+}
+
+function Exports({ table }: { table: Table }) {
+  const { TableArn } = table
   const client = useClient()
-  const describe = async (ExportArn: string) =>
-    (await client.call<{ ExportDescription: Export }>('DescribeExport', { ExportArn })).ExportDescription
+  async function describe(ExportArn: string): Promise<Export> {
+    const { ExportDescription: job } = await client.call<{ ExportDescription: Export }>('DescribeExport', { ExportArn })
+    if (job.ExportStatus !== 'IN_PROGRESS') return job
+    // During an upgrade, the server that answers may lack this route.
+    const progress = await client.request<object>('/export-progress', { query: { ExportArn } }).catch(() => ({}))
+    return { ...job, ...progress }
+  }
   async function list(): Promise<Export[]> {
     const all = await client.list<Export>('ListExports', { TableArn }, 'ExportSummaries')
     // The ID in an export's ARN begins with its time.
@@ -144,7 +156,12 @@ function Exports({ table: { TableArn } }: { table: Table }) {
             columns={[
               ['Bucket', job => job.S3Bucket],
               ['Prefix', dataPrefix],
-              ['State', job => <JobState state={job.ExportStatus} failure={job.FailureMessage} />],
+              [
+                'State',
+                job => (
+                  <JobState state={job.ExportStatus} failure={job.FailureMessage} fraction={fractionOf(job, table)} />
+                ),
+              ],
               ['Started', job => dateTime(job.StartTime)],
               ['Items', job => (job.ItemCount === undefined ? '–' : number(job.ItemCount)), 'right'],
             ]}

@@ -1,10 +1,12 @@
 /** Validates export requests and converts export records to API responses. */
+
 import type { ExportRecord, ExportRequest } from '../../backup/exports.ts'
 import { dynamo, validation } from '../../model/errors.ts'
 import type { TableRecord } from '../../model/table.ts'
 import type { Call } from '../operation.ts'
 import { enumeration, structure, timestamp } from '../shape/shape.ts'
 import { SECOND } from '../table/limits.ts'
+import { parseJobArn } from './arn.ts'
 
 export const exportType = enumeration(['INCREMENTAL_EXPORT', 'FULL_EXPORT'])
 
@@ -125,4 +127,12 @@ function invalid(message: string) {
 
 function iso(time: number): string {
   return new Date(time).toISOString()
+}
+
+/** Errors: ValidationException, ExportNotFoundException. */
+export async function findExport(call: Call, arn: string): Promise<ExportRecord> {
+  const { table, id } = parseJobArn(call, 'export', arn)
+  const record = await call.backup.exports.find(table, id)
+  if (!record) throw dynamo('ExportNotFoundException', `Export not found: Export not found: ${arn}`)
+  return record
 }

@@ -89,6 +89,9 @@ const MAPPINGS: Record<string, Mapping> = {
   ),
   ExportTableToPointInTime: exportTable,
   DescribeExport: on(member('ExportArn')),
+  ExportProgress: (input: Names, resources) => [
+    { action: 'dynamodb:DescribeExport', resource: resources.plain(input.ExportArn!) },
+  ],
   ListExports: on(member('TableArn')),
   ImportTable: importTable,
   DescribeImport: on(member('ImportArn')),

@@ -4,6 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { ExportJob } from '../../../server/backup/export-job.ts'
 import { type ExportRecord, type ExportRequest, exportsPrefix } from '../../../server/backup/exports.ts'
+import { JobRecord } from '../../../server/backup/job-record.ts'
 import { MemoryBuckets } from '../../../server/objects/memory.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/objects/s3/s3.ts'
@@ -131,6 +132,15 @@ test('an empty export has one data file', async t => {
   t.like(record, { status: 'COMPLETED', result: { items: 0, bytes: 0 } })
   t.deepEqual(await linesOf(bucket, `AWSDynamoDB/${record.id}/data/`), [])
   t.is((await all(bucket.list(`AWSDynamoDB/${record.id}/data/`))).length, 1)
+})
+
+test('late progress does not change a finished job', async t => {
+  const world = await archived()
+  await world.round()
+  const { record } = await exported(world, {})
+  const name = `${exportsPrefix(realm, 'Plain')}${record.id}`
+  await new JobRecord<ExportRecord>(world, name).update({ written: 7 })
+  t.deepEqual(JSON.parse((await world.metadata.get(name))!.value), record)
 })
 
 test('an export from a damaged archive fails', async t => {
