@@ -1,6 +1,6 @@
 /**
  * Parses a large JSON text in slices. A scan finds brackets and commas, and passes runs of whole members to JSON.parse.
- * Every other byte goes through JSON.parse too, so the same texts are accepted, with the same result.
+ * Every other byte goes through JSON.parse too, so texts within the limits give the same result.
  */
 
 import type { JsonObject } from '../api/shape/scalar.ts'
@@ -17,6 +17,25 @@ const CLOSE_BRACKET = 0x5d
 const OPEN_BRACE = 0x7b
 const CLOSE_BRACE = 0x7d
 
+/**
+ * Wide maps and sets are slow to check, so a request may have only MAX_WIDTH members beyond the first NARROW of each.
+ * No valid item reaches the limit, because members must differ, so the further ones take two bytes or more.
+ */
+export const MAX_WIDTH = 250_000
+const NARROW = 256
+/** The objects in arrays up to this depth are the entries of batches and transactions. Each has the limit to itself. */
+const ENTRY_DEPTH = 3
+
+export class TooWide extends Error {
+  /** The names of the members that enclose the place where the limit was exceeded. */
+  readonly path: string[]
+
+  constructor(path: string[]) {
+    super('the JSON text has too many members')
+    this.path = path
+  }
+}
+
 type Members = unknown[] | JsonObject
 
 /** An array or object. The numbers are positions in the text. */
@@ -31,6 +50,12 @@ type Container = {
   value: Members | undefined
   /** The value of the current member, if that was parsed on its own. */
   child: Container | undefined
+  /** The name of the current member, once it was needed. */
+  name: string | undefined
+  /** The number of further members that add nothing to the width. */
+  free: number
+  /** The width of the text before this container. */
+  widthBefore: number
 }
 
 export class SlicedParser {
@@ -41,6 +66,7 @@ export class SlicedParser {
   #position = 0
   /** The current step ends at this position. */
   #limit = 0
+  #width = 0
   #root: Container | undefined
 
   /** `text` is UTF-8 and should hold an object or array. */
@@ -50,7 +76,7 @@ export class SlicedParser {
     this.#maxDepth = maxDepth
   }
 
-  /** Processes about one slice. The last step returns the value. Errors: SyntaxError, also for excess depth. */
+  /** Processes about one slice. The last step returns the value. Errors: TooWide; SyntaxError, also for depth. */
   step(): Members | undefined {
     const text = this.#text
     let i = this.#position
@@ -70,7 +96,17 @@ export class SlicedParser {
   }
 
   #open(at: number): void {
-    const container = { open: at, close: at, parsed: at, member: at, value: undefined, child: undefined }
+    const container = {
+      open: at,
+      close: at,
+      parsed: at,
+      member: at,
+      value: undefined,
+      child: undefined,
+      name: undefined,
+      free: NARROW,
+      widthBefore: this.#width,
+    }
     expect(this.#stack.push(container) <= this.#maxDepth)
   }
 
@@ -81,6 +117,7 @@ export class SlicedParser {
     container.close = at
     if (container.value && container.parsed < at) this.#parseRun(container, at)
     const parent = this.#stack.at(-1)
+    if (parent && this.#stack.length <= ENTRY_DEPTH && this.#isArray(parent)) this.#width = container.widthBefore
     if (!parent) {
       this.#root = container
       this.#limit = at
@@ -98,6 +135,30 @@ export class SlicedParser {
     if (child || at - parsed >= this.#sliceBytes) this.#parseRun(container, at, child)
     container.member = at
     container.child = undefined
+    container.name = undefined
+    this.#countMember(container)
+  }
+
+  /** Attribute lists are exempt: their elements are quick to check, and a valid item can have 400,000. */
+  #countMember(container: Container): void {
+    if (--container.free === 0 && this.#isArray(container) && this.#memberName(this.#stack.at(-2)) === 'L')
+      container.free = this.#text.length
+    if (container.free < 0 && ++this.#width > MAX_WIDTH)
+      throw new TooWide(this.#stack.slice(0, -1).flatMap(parent => this.#memberName(parent) ?? []))
+  }
+
+  #isArray({ open }: Container): boolean {
+    return this.#text[open] === OPEN_BRACKET
+  }
+
+  /** Returns the name of an object's current member. */
+  #memberName(container: Container | undefined): string | undefined {
+    if (!container || this.#isArray(container)) return undefined
+    return (container.name ??= parseJson<string>(this.#nameText(container)))
+  }
+
+  #nameText({ member }: Container): string {
+    return this.#text.toString('utf8', member + 1, endOfString(this.#text, this.#text.indexOf(QUOTE, member)) + 1)
   }
 
   /** Adds the members up to the delimiter at `end`. With `child`, the run consists of the member that has this value. */

@@ -3,9 +3,10 @@
 import { isUtf8 } from 'node:buffer'
 import { tooDeep } from '../api/shape/attribute-value.ts'
 import type { JsonObject } from '../api/shape/scalar.ts'
-import { service } from '../model/errors.ts'
+import { refusals } from '../model/error-texts.ts'
+import { type DynamoError, service } from '../model/errors.ts'
 import { parseJson } from '../model/json.ts'
-import { nestsDeeper, SlicedParser } from './json-slices.ts'
+import { MAX_WIDTH, nestsDeeper, SlicedParser, TooWide } from './json-slices.ts'
 
 /** Bodies up to this size parse quickly, however they nest. The depth of larger ones is checked first. */
 const HARMLESS_BYTES = 64 * 1024
@@ -29,7 +30,7 @@ export function parseObject(body: Buffer): JsonObject {
   return parse(body.toString())
 }
 
-/** Has the results and errors of `parseObject`, but waits for `nextStep` between the slices of a large body. */
+/** Works like `parseObject`, but waits for `nextStep` between the slices of a large body, and limits its width. */
 export async function parseObjectInSteps(
   body: Buffer,
   steps: { nextStep(): Promise<void> },
@@ -43,9 +44,21 @@ export async function parseObjectInSteps(
       const value = parser.step()
       if (value) return value as JsonObject
     }
-  } catch {
+  } catch (error) {
+    if (error instanceof TooWide) throw tooWide(error)
     throw nestsDeeper(body, MAX_DEPTH) ? tooDeep() : service('SerializationException')
   }
+}
+
+/** Returns DynamoDB's error for the oversized parameter, if it has one. */
+function tooWide({ path }: TooWide): DynamoError {
+  // The members of RequestItems are table names.
+  for (const name of path.slice(path[0] === 'RequestItems' ? 2 : 0)) {
+    if (name === 'Item') return refusals.itemTooLarge()
+    if (name === 'AttributeUpdates') return refusals.updateTooLarge()
+    if (/^ExpressionAttribute(Names|Values)$/.test(name)) return refusals.placeholdersTooLarge(name)
+  }
+  return refusals.tooWide(MAX_WIDTH)
 }
 
 export function queryParameters(url: string): JsonObject {

@@ -68,6 +68,7 @@ export const refusals = {
   jsonNull: (name?: string) => olderOnly(name === undefined ? NULL_VALUE : `${NULL_VALUE}: ${name} is null`),
   falseNull: () => both(`${INVALID}Null attribute value types must have the value of true`),
   tooDeep: () => both(TOO_DEEP),
+  tooWide: (limit: number) => validation(`The maps, sets and lists of the request have more than ${limit} members`),
   emptyName: () => both(`${INVALID}Empty attribute name`),
   longName: (limit: number) => both(`${INVALID}An attribute name may not be longer than ${limit} bytes`),
   emptyStringSet: () => both(`${INVALID}An string set  may not be empty`),

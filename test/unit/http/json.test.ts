@@ -77,6 +77,35 @@ test('the limit of depth is the same, and takes precedence over a syntax error',
       )
 })
 
+const strings = (count: number) => `[${'"a",'.repeat(count - 1)}"a"]`
+const parseWide = (text: string) => parseObjectInSteps(Buffer.from(text), NO_WAIT)
+
+test('a request that is too wide gets the error of the oversized parameter', async t => {
+  const half = `{"SS":${strings(130_000)}}`
+  const values = `{"a":${half},"b":{"L":[${half}]}}`
+  const cases: [string, RegExp][] = [
+    [`{"Item":${values}}`, /^Item size has exceeded/],
+    [`{"RequestItems":{"AttributeUpdates":[{"PutRequest":{ "\\u0049tem" :${values}}}]}}`, /^Item size has exceeded/],
+    [`{"ExpressionAttributeValues":${values}}`, /^ExpressionAttributeValues exceeds max size/],
+    [`{"AttributeUpdates":{${'"a":{},'.repeat(260_000)}"a":{}}}`, /^Item size to update/],
+    [`{"TransactItems":[${'{},'.repeat(260_000)}{}]}`, /more than 250000 members/],
+    [`{"AttributesToGet":${strings(250_257)}}`, /more than 250000 members/],
+  ]
+  for (const [text, message] of cases) await t.throwsAsync(parseWide(text), { code: 'ValidationException', message })
+})
+
+test('the limit of width admits the widest items, also in batches and transactions', async t => {
+  const item = `{"Item":{"a":{"BS":${strings(204_800)}}}}`
+  const texts = [
+    `{"AttributesToGet":${strings(250_256)}}`,
+    `{"Item":{"a":{"L":[${Array(409_000).fill('{"S":""}')}]}}}`,
+    `{"Item":{"a":{"L":[${Array(1590).fill(`{"BS":${strings(256)}}`)}]}}}`,
+    `{"RequestItems":{"table":[{"PutRequest":${item}},{"PutRequest":${item}}]}}`,
+    `{"TransactItems":[{"Put":${item}},{"Put":${item}}]}`,
+  ]
+  for (const text of texts) await t.notThrowsAsync(parseWide(text))
+})
+
 test.serial('the event loop turns between the slices of simultaneous large bodies', async t => {
   const harness = await start(t)
   const { parse } = JSON

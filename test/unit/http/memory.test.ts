@@ -96,3 +96,16 @@ test.serial('400 large requests fit in limited memory, and small ones are answer
   t.true(done > 10 && smallMs.length > 3)
   t.true(peak < 700, `800 MiB of requests took ${peak} MiB`)
 })
+
+test.serial('an item with a million attributes is refused in limited memory', async t => {
+  const env = { NODE_OPTIONS: '--max-old-space-size=128' }
+  const server = await spawnTavola(['--in-memory', '--processes', '1'], { env })
+  t.teardown(async () => void (await server.kill()))
+  const attributes = Array.from({ length: 1_000_000 }, (_, i) => `"a${i}":{}`)
+  const response = await fetch(server.endpoint, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': 'DynamoDB_20120810.PutItem' },
+    body: `{"TableName":"wide","Item":{${attributes}}}`,
+  })
+  t.like(await response.json(), { message: 'Item size has exceeded the maximum allowed size' })
+})
