@@ -127,7 +127,9 @@ export class ApiEndpoint {
     if (json === undefined) throw service('SerializationException')
     const input = decode(operation.input, json)
     const admit = () => (gate ? gate.guard.admitOperation(caller!, input) : DEFAULT_ACCOUNT)
-    return andThen(admit(), account =>
+    // Decoding and validating a large input are long steps of their own.
+    const admitted = body.content.length > SMALL_BODY_BYTES ? this.#budget.nextStep().then(admit) : admit()
+    return andThen(admitted, account =>
       andThen(this.#deps.call(account, id, meter, request.headers.host), call => run(operation, input, call, admit)),
     )
   }

@@ -130,7 +130,7 @@ function checkCount(shape: Shape & { kind: 'map' }, map: JsonObject, path: strin
 
 function checkEntries(shape: Shape & { kind: 'map' }, map: JsonObject, path: string, violations: Violations): void {
   if (shape.keys !== undefined) checkKeys(shape.keys, shape, map, path, violations)
-  if (someValue(map, value => breaksOwnLimits(shape.of, value)))
+  if (hasOwnLimits(shape.of) && someValue(map, value => breaksOwnLimits(shape.of, value)))
     report(shape, map, path, `Map value must satisfy constraint: [${limitsOf(shape.of).join(', ')}]`, violations)
   if (!isContainer(shape.of)) return
   for (const key in map) {
@@ -164,6 +164,11 @@ function checkInside(shape: Shape, value: unknown, path: string, at: string | nu
   else if (shape.kind === 'list') checkElements(shape, value as unknown[], inside, violations)
   else if (shape.kind === 'map') checkEntries(shape, value as JsonObject, inside, violations)
   else if (shape.kind === 'item') checkKeys(ATTRIBUTE_NAME, shape, value as JsonObject, inside, violations)
+}
+
+function hasOwnLimits(shape: Shape): boolean {
+  const { min, max, pattern } = shape as StringShape
+  return shape.kind === 'enumeration' || (min ?? max ?? pattern) !== undefined
 }
 
 /** Whether an element or key violates what `limitsOf` lists for its shape. */
