@@ -1,6 +1,7 @@
 /** A minimal DynamoDB client, which leaves the CPU to the server. */
 
 import { hash } from 'node:crypto'
+import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { quickCanonicalHash } from '../server/auth/canonical-request.ts'
 import { SecretKey } from '../server/auth/secret-key.ts'
@@ -46,9 +47,11 @@ export function encodeRequest(port: number, operation: string, body: object): Bu
   return Buffer.from(`${head.join('\r\n')}\r\n\r\n${text}`)
 }
 
-/** One keep-alive connection, one request at a time. */
+/** One keep-alive connection, one request at a time. It reconnects only after `Connection: close`, as SDKs do. */
 export class Connection {
-  readonly #socket: Socket
+  readonly #port: number
+  #socket: Socket
+  #isCloseAnnounced = false
   #chunks: Buffer[] = []
   #received = 0
   /** The status and the body's position in the current response, once its head has arrived. */
@@ -56,20 +59,31 @@ export class Connection {
   #waiting: { resolve: (body: Buffer) => void; reject: (error: Error) => void } | undefined
 
   static async open(port: number): Promise<Connection> {
-    const socket = connect({ host: '127.0.0.1', port, noDelay: true })
-    await new Promise<void>((resolve, reject) => socket.once('connect', resolve).once('error', reject))
-    return new Connection(socket)
+    const connection = new Connection(port)
+    await once(connection.#socket, 'connect')
+    return connection
   }
 
-  private constructor(socket: Socket) {
-    this.#socket = socket
+  private constructor(port: number) {
+    this.#port = port
+    this.#socket = this.#connect()
+  }
+
+  #connect(): Socket {
+    const socket = connect({ host: '127.0.0.1', port: this.#port, noDelay: true })
+    const lost = (error?: Error) => {
+      if (socket === this.#socket) this.#waiting?.reject(error ?? new Error('the connection was closed'))
+    }
     socket.on('data', chunk => this.#receive(chunk))
-    const lost = (error?: Error) => this.#waiting?.reject(error ?? new Error('the connection was closed'))
-    socket.on('error', lost).on('close', () => lost())
+    return socket.on('error', lost).on('close', () => lost())
   }
 
   /** The answer's body. Errors: Refusal for any answer but 200; the connection is lost. */
   send(request: Buffer): Promise<Buffer> {
+    if (this.#isCloseAnnounced) {
+      this.close()
+      this.#socket = this.#connect()
+    }
     return new Promise((resolve, reject) => {
       if (this.#socket.destroyed) return reject(new Error('the connection was closed'))
       this.#waiting = { resolve, reject }
@@ -83,6 +97,7 @@ export class Connection {
 
   close(): void {
     this.#waiting = undefined
+    this.#isCloseAnnounced = false
     this.#socket.destroy()
   }
 
@@ -110,6 +125,7 @@ export class Connection {
     const start = received.indexOf('\r\n\r\n') + 4
     if (start < 4) return undefined
     const head = received.toString('latin1', 0, start)
+    this.#isCloseAnnounced = /\r\nconnection: *close/i.test(head)
     const length = Number(/\r\ncontent-length: *(\d+)/i.exec(head)?.[1])
     if (!(length >= 0)) {
       this.#waiting?.reject(new Error(`an answer without a length: ${head}`))

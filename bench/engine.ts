@@ -48,9 +48,11 @@ async function turn(pool: Buffer[]): Promise<number[]> {
   const end = performance.now() + TURN_MS
   let sent = 0
   async function send(connection: Connection): Promise<void> {
-    while (performance.now() < end) await connection.send(pool[sent++ % pool.length]!)
+    const { localPort } = connection
+    while (performance.now() < end && connection.localPort === localPort)
+      await connection.send(pool[sent++ % pool.length]!)
   }
-  // The server may close some connections to rebalance them.
+  // The server may move some connections to another process. They then stop sending.
   await Promise.allSettled(connections.filter(({ localPort }) => diverted.includes(`:${localPort} `)).map(send))
   const costs = pids.map((pid, i) => (mainThreadMicroseconds(pid) - before[i]!) / sent)
   for (const connection of connections) connection.close()

@@ -1,4 +1,5 @@
 /** Tests malformed HTTP, time-outs, draining and TLS. */
+
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import test from 'ava'
+import { Connection } from '../../../bench/client.ts'
 import { issue, read } from '../../helpers/certificates.ts'
 import { AUTHORIZATION, Harness, requestText, start, until } from './harness.ts'
 
@@ -120,6 +122,15 @@ for (const koaOnly of [false, true]) {
     t.is(await back.server.connections(), 0)
   })
 }
+
+test('the load generator follows a connection that is shed', async t => {
+  const harness = await start(t)
+  const connection = await Connection.open(harness.port)
+  t.teardown(() => connection.close())
+  harness.server.shed(2)
+  for (let i = 0; i < 4; i++) await connection.send(Buffer.from(requestText('Empty')))
+  t.is(harness.telemetry.served, 4)
+})
 
 test('a client that closes its side after a request still gets the response', async t => {
   const harness = await start(t)
