@@ -3,12 +3,6 @@
  * This process calls the node directly, because API servers would use up a small machine. It needs Linux.
  */
 
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { binaries } from '../scripts/cluster/binaries.ts'
-import { EtcdCluster } from '../scripts/cluster/etcd.ts'
-import { freePorts } from '../scripts/cluster/ports.ts'
-import { Server } from '../scripts/cluster/process.ts'
 import { tableSchema } from '../server/api/item/schema.ts'
 import { systemClock as clock } from '../server/base/clock.ts'
 import { silent } from '../server/base/logger.ts'
@@ -23,12 +17,12 @@ import { callLeader, sliceOf } from '../server/router/leader-client.ts'
 import { type RpcCaller, RpcClient } from '../server/rpc/client.ts'
 import { nothing } from '../server/rpc/codecs.ts'
 import { Directory } from '../server/rpc/directory.ts'
-import { load, mainThreadMicroseconds, makeFolder, onServerCores, processTree, useAllCores } from './process.ts'
+import { load, mainThreadMicroseconds, processTree, useAllCores } from './process.ts'
 import { table as markdownTable } from './report.ts'
+import { startSite, startSmallCluster } from './small-cluster.ts'
 import { median } from './statistics.ts'
 import { keyOf, tableOf } from './workload.ts'
 
-const MAIN = fileURLToPath(new URL('../bin/tavola.js', import.meta.url))
 const TABLE = tableOf(10_000)
 const CALLERS = 256
 const ROUNDS = 5
@@ -53,9 +47,7 @@ const CALLS: Record<string, (leader: PartitionLeader, key: Buffer) => unknown> =
 }
 
 useAllCores(true)
-const folder = await makeFolder()
-const etcd = new EtcdCluster({ binary: (await binaries()).etcd, folder, port: await freePorts(2), members: 1 })
-await etcd.start()
+const site = await startSite()
 const nodes = [await startNode('1'), await startNode('2'), await startNode('auto')]
 const lines: string[][] = []
 for (const call of Object.keys(CALLS)) {
@@ -81,13 +73,10 @@ console.log(markdownTable(['read', '--processes', 'running', 'calls/s', 'ratio',
 process.exit(0)
 
 async function startNode(processes: string): Promise<Node> {
-  const [prefix, port] = [`bench-${processes}`, await freePorts(3)]
-  const flags = ['--node=one', '--log=etcd', `--rpc-port=${port + 2}`, `--processes=${processes}`]
-  const storage = await start('storage', prefix, port + 1, flags)
-  const server = await start('server', prefix, port, ['--partitions=8', '--processes=1'])
+  const { storage, server, port, prefix } = await startSmallCluster(site, processes)
   await load({ kind: 'fill', port, table: TABLE })
   await server.stop()
-  const metadata = new EtcdMetadata({ endpoints: etcd.urls, prefix: `${prefix}/`, leaseSeconds: 5, clock })
+  const metadata = new EtcdMetadata({ endpoints: site.etcd.urls, prefix: `${prefix}/`, leaseSeconds: 5, clock })
   const entry = await metadata.get(tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, TABLE.name))
   const directory = new Directory({
     metadata,
@@ -100,16 +89,6 @@ async function startNode(processes: string): Promise<Node> {
   const keys = Array.from({ length: TABLE.items }, (_, i) => rowKey(tableSchema(table).key, keyOf(i)))
   const rows = keys.map(key => ({ partition: sliceOf(table.partitions, key).id, key }))
   return { processes, pid: storage.pid!, directory, rows }
-}
-
-async function start(role: string, prefix: string, port: number, flags: string[]): Promise<Server> {
-  const name = `${prefix}-${role}`
-  const common = [`--etcd=${etcd.urls}`, `--prefix=${prefix}`, `--port=${port}`, `--data-dir=${join(folder, name)}`]
-  const command = onServerCores([process.execPath, MAIN, role, ...common, ...flags])
-  const ready = async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok
-  const server = new Server({ name, command, log: join(folder, `${name}.log`), ready })
-  await server.start()
-  return server
 }
 
 async function turn({ pid, directory, rows }: Node, call: string, seconds: number): Promise<Turn> {
