@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { isRefused } from './client.ts'
 import { type Kubernetes, startKubernetes } from './kubernetes.ts'
-import type { Claim, Pod } from './objects.ts'
+import type { Claim, EndpointSlice, Pod } from './objects.ts'
 import { onKubernetes } from './on-kubernetes.ts'
 
 const PORT = 8080
@@ -127,11 +127,21 @@ onKubernetes(() => {
       claims.map(({ status }) => status?.capacity?.storage),
       ['1Gi', '1Gi', '1Gi'],
     )
+    // Kubernetes may publish an endpoint a second after its pod is ready. Until then, the pod's name does not resolve.
+    await until(async () => {
+      const slices = await client.list<EndpointSlice>('/apis/discovery.k8s.io/v1/namespaces/default/endpointslices')
+      const published = (service: string) =>
+        slices
+          .flatMap(({ metadata, endpoints }) => (metadata.name.startsWith(service) && endpoints) || [])
+          .filter(({ conditions }) => conditions?.ready)
+          .map(({ addresses }) => addresses[0])
+      return ['web', 'any'].every(service => new Set(published(service)).size === pods.length)
+    })
     // Through the service's address, and from a pod by names alone.
     const any = (await (await fetch(await kubernetes.reach('any.default:80'))).json()) as { name: string }
     t.regex(any.name, /^web-[012]$/)
-    const ask = `const get = u => fetch(u, { signal: AbortSignal.timeout(5000) }).catch(() => get(u))
-      for (const u of ['http://web-1.web:${PORT}', 'http://any']) get(u).then(r => r.json()).then(r => console.log(u, r.name))`
+    const ask = `for (const url of ['http://web-1.web:${PORT}', 'http://any'])
+      fetch(url).then(response => response.json()).then(({ name }) => console.log(url, name))`
     await kubectl(['run', 'asks', '--image=tavola', '--restart=Never', '--command', '--', 'node', '-e', ask])
     await kubectl(['wait', 'pod/asks', '--for=jsonpath={.status.phase}=Succeeded', '--timeout=60s'])
     const [asks] = await kubernetes.pods('default', 'run=asks')
