@@ -5,10 +5,12 @@ import { join } from 'node:path'
 import { Server } from '../../scripts/cluster/process.ts'
 import type { KubernetesBinaries } from '../../scripts/kubernetes/binaries.ts'
 import { type Access, Client } from './client.ts'
+import { bridgeAddress, type Family, NETWORKS } from './network/addresses.ts'
 
 export type ControlPlaneOptions = {
   binaries: KubernetesBinaries
   folder: string
+  families: Family[]
   /** The time after which a silent node becomes NotReady. */
   nodeGraceSeconds: number
   /** The default time after which pods are evicted from such a node. */
@@ -20,9 +22,7 @@ export type ControlPlane = {
   programs: Record<'etcd' | 'apiserver' | 'controllers' | 'scheduler', Server>
 }
 
-/** Endpoints may not be on 127.0.0.1, so it has an address among the pods. */
-export const API_SERVER = '10.244.255.1:6443'
-export const SERVICE_NETWORK = '10.96.0.0/16'
+const API_PORT = 6443
 /** The API server needs five CPU seconds to start, which can take minutes on a busy machine. */
 const PATIENCE_MS = 180_000
 const ETCD = 'http://127.0.0.1:2379'
@@ -36,7 +36,7 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
   const apiserver = apiserverOf(options, token)
   await etcd.start()
   await apiserver.start()
-  const access = { url: `https://${API_SERVER}`, token, ca: await readFile(join(folder, 'apiserver.crt'), 'utf8') }
+  const access = { url: apiUrl(options.families), token, ca: await readFile(join(folder, 'apiserver.crt'), 'utf8') }
   const kubeconfig = join(folder, 'kubeconfig-inside')
   await writeFile(kubeconfig, kubeconfigOf(access))
   const [controllers, scheduler] = [controllersOf(options, kubeconfig), schedulerOf(options, kubeconfig)]
@@ -54,6 +54,11 @@ export function kubeconfigOf({ url, token, ca }: Access): string {
     users: [{ name: 'admin', user: { token } }],
     contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
   })
+}
+
+function apiUrl([primary]: Family[]): string {
+  const address = bridgeAddress(primary!)
+  return `https://${primary === 'IPv6' ? `[${address}]` : address}:${API_PORT}`
 }
 
 async function writeKeys(folder: string, token: string): Promise<void> {
@@ -88,27 +93,28 @@ function etcdOf({ binaries, folder }: ControlPlaneOptions): Server {
   return program('etcd', binaries.etcd, folder, flags, ready)
 }
 
-function apiserverOf({ binaries, folder, evictionSeconds }: ControlPlaneOptions, token: string): Server {
-  const [address, port] = API_SERVER.split(':')
+function apiserverOf({ binaries, folder, families, evictionSeconds }: ControlPlaneOptions, token: string): Server {
   const flags = {
     'etcd-servers': ETCD,
     'cert-dir': folder,
     // With this address, the self-signed certificate also covers localhost.
     'bind-address': '0.0.0.0',
-    'secure-port': port!,
-    'advertise-address': address!,
-    'service-cluster-ip-range': SERVICE_NETWORK,
+    'secure-port': API_PORT,
+    'advertise-address': bridgeAddress(families[0]!),
+    'service-cluster-ip-range': families.map(family => NETWORKS[family].services).join(),
     'service-account-issuer': 'https://kubernetes.default.svc',
     'service-account-signing-key-file': join(folder, 'accounts.key'),
     'service-account-key-file': join(folder, 'accounts.pub'),
     'token-auth-file': join(folder, 'tokens.csv'),
     'authorization-mode': 'RBAC',
+    // OpenShift enables this plugin, which requires extra permissions for owner references.
+    'enable-admission-plugins': 'OwnerReferencesPermissionEnforcement',
     'default-not-ready-toleration-seconds': evictionSeconds,
     'default-unreachable-toleration-seconds': evictionSeconds,
   }
   const ready = async () => {
     const ca = await readFile(join(folder, 'apiserver.crt'), 'utf8')
-    const client = new Client({ url: `https://${API_SERVER}`, token, ca })
+    const client = new Client({ url: apiUrl(families), token, ca })
     await client.read('/readyz')
     client.close()
     return true

@@ -6,23 +6,23 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { kubernetesBinariesHere } from '../../scripts/kubernetes/binaries.ts'
 import { Client } from './client.ts'
-import { API_SERVER, SERVICE_NETWORK, startControlPlane } from './control-plane.ts'
+import { startControlPlane } from './control-plane.ts'
 import { provideDisks } from './kubelet/disks.ts'
 import { imagesOf } from './kubelet/images.ts'
 import { Node } from './kubelet/node.ts'
+import { NETWORKS } from './network/addresses.ts'
 import { serveNames } from './network/dns.ts'
 import { followEndpoints } from './network/endpoints.ts'
 import { openGateway } from './network/gateway.ts'
 import { openNetwork } from './network/pods.ts'
+import { enforcePolicies } from './network/policies.ts'
 import { Services } from './network/services.ts'
 import { type Asked, GATEWAY, type InsideOptions } from './protocol.ts'
 
-const NAME_SERVER = '10.96.0.10'
-
 async function main(options: InsideOptions): Promise<void> {
-  const { folder, zones, nodesPerZone } = options
+  const { folder, zones, nodesPerZone, families, assignedUser } = options
   process.on('disconnect', () => process.exit(0))
-  await openNetwork([API_SERVER.split(':')[0]!], [SERVICE_NETWORK])
+  await openNetwork(families)
   const binaries = kubernetesBinariesHere()
   const control = join(folder, 'control')
   await mkdir(control)
@@ -30,11 +30,12 @@ async function main(options: InsideOptions): Promise<void> {
   const client = new Client(access)
   const services = new Services()
   services.endpoints = await followEndpoints(client, services)
-  await Promise.all([serveNames(NAME_SERVER, services.endpoints), openGateway(join(folder, GATEWAY))])
+  await Promise.all([serveNames(NETWORKS[families[0]!].dns, services.endpoints), openGateway(join(folder, GATEWAY))])
+  if (options.networkPolicies) await enforcePolicies(client)
   const images = { ...imagesOf(binaries), ...options.images }
   const nodes = Array.from({ length: zones * nodesPerZone }, (_, i) => {
-    const names = { name: `node-${i + 1}`, zone: `zone-${(i % zones) + 1}`, network: `10.244.${i + 1}` }
-    const shared = { client, images, folder: join(folder, 'pods'), nameServer: NAME_SERVER }
+    const names = { name: `node-${i + 1}`, zone: `zone-${(i % zones) + 1}`, number: i + 1 }
+    const shared = { client, images, folder: join(folder, 'pods'), families, assignedUser }
     return new Node({ ...names, ...shared })
   })
   await provideDisks(client, join(folder, 'disks'), name => nodes.find(node => node.name === name)!.zone)

@@ -85,13 +85,14 @@ export type Pod = KubeObject & {
   status?: {
     phase?: string
     podIP?: string
+    podIPs?: { ip: string }[]
     containerStatuses?: { name: string; restartCount: number; ready: boolean }[]
     conditions?: { type: string; status: string }[]
   }
 }
 
 export type Service = KubeObject & {
-  spec: { clusterIP?: string; ports?: { name?: string; port: number; protocol?: string }[] }
+  spec: { clusterIP?: string; clusterIPs?: string[]; ports?: { name?: string; port: number; protocol?: string }[] }
 }
 
 export type EndpointSlice = KubeObject & {

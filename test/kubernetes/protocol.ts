@@ -1,5 +1,6 @@
 /** The messages between a test and the process that runs its cluster. */
 import type { Images } from './kubelet/images.ts'
+import type { Family } from './network/addresses.ts'
 
 export type InsideOptions = {
   folder: string
@@ -7,6 +8,12 @@ export type InsideOptions = {
   nodesPerZone: number
   nodeGraceSeconds: number
   evictionSeconds: number
+  /** The IP families of pods and Services. The first is the primary one. */
+  families: Family[]
+  /** Enforces NetworkPolicies, which needs nftables. */
+  networkPolicies?: boolean
+  /** Runs all containers as this user, in group 0 and without capabilities. */
+  assignedUser?: number
   /** Additional images. */
   images?: Images
 }

@@ -2,7 +2,8 @@
 import { type Client, isRefused } from '../client.ts'
 import type { Container, EnvVar, KeySelector, Pod } from '../objects.ts'
 
-export type Place = { ip: string; hostIP: string }
+/** `ips` has one address per IP family, and `ip` is the first. */
+export type Place = { ip: string; ips: string[]; hostIP: string }
 
 type Values = Record<string, string>
 
@@ -50,8 +51,9 @@ export function substituted(text: string, values: Values): string {
 }
 
 /** A field of the pod, as the downward API names it. */
-export function fieldOf(pod: Pod, path: string, { ip, hostIP }: Place): string {
-  if (path === 'status.podIP' || path === 'status.podIPs') return ip
+export function fieldOf(pod: Pod, path: string, { ip, ips, hostIP }: Place): string {
+  if (path === 'status.podIP') return ip
+  if (path === 'status.podIPs') return ips.join()
   if (path === 'metadata.labels')
     return Object.entries(pod.metadata.labels ?? {})
       .map(([name, value]) => `${name}="${value}"`)

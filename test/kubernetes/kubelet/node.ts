@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { type Client, isRefused } from '../client.ts'
 import { type Following, follow } from '../follow.ts'
+import { addressOf, type Family } from '../network/addresses.ts'
 import type { Pod } from '../objects.ts'
 import type { Images } from './images.ts'
 import { forget, PodRunner } from './pod.ts'
@@ -11,10 +12,11 @@ export type NodeOptions = {
   images: Images
   name: string
   zone: string
-  /** The address prefix of its pods, such as `10.244.1`. */
-  network: string
+  /** The node's part of its pods' addresses. */
+  number: number
+  families: Family[]
   folder: string
-  nameServer: string
+  assignedUser?: number
 }
 
 const STATUS_MS = 10_000
@@ -91,15 +93,20 @@ export class Node {
   }
 
   #run(pod: Pod): void {
-    const { client, images, folder, network, nameServer } = this.#options
-    const place = { ip: `${network}.${++this.#addresses}`, hostIP: `${network}.1` }
-    const runner = new PodRunner(pod, { client, images, folder: join(folder, pod.metadata.uid), place, nameServer })
+    const { client, images, folder, assignedUser } = this.#options
+    const ips = this.#addressesOf(++this.#addresses)
+    const place = { ip: ips[0]!, ips, hostIP: this.#addressesOf(1)[0]! }
+    const runner = new PodRunner(pod, { client, images, folder: join(folder, pod.metadata.uid), place, assignedUser })
     this.#pods.set(pod.metadata.uid, runner)
     runner.run().catch(error => console.error(`pod ${pod.metadata.name}:`, error))
   }
 
+  #addressesOf(host: number): string[] {
+    return this.#options.families.map(family => addressOf(family, this.#options.number, host))
+  }
+
   async #sayStatus(): Promise<void> {
-    const { client, name, network } = this.#options
+    const { client, name } = this.#options
     const time = new Date().toISOString()
     const holds = { Ready: 'True', MemoryPressure: 'False', DiskPressure: 'False', PIDPressure: 'False' }
     const conditions = Object.entries(holds).map(([type, status]) => {
@@ -107,7 +114,7 @@ export class Node {
     })
     const room = { cpu: '64', memory: '256Gi', pods: '500' }
     const addresses = [
-      { type: 'InternalIP', address: `${network}.1` },
+      { type: 'InternalIP', address: this.#addressesOf(1)[0] },
       { type: 'Hostname', address: name },
     ]
     const status = { capacity: room, allocatable: room, addresses, conditions }

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, isRefused } from '../client.ts'
+import { familyOf, NETWORKS } from '../network/addresses.ts'
 import { addPod, insideNetwork, removePod } from '../network/pods.ts'
 import type { Container, Pod } from '../objects.ts'
 import { type Launched, launch } from './container.ts'
@@ -19,8 +20,7 @@ export type PodOptions = {
   /** The pod's folder. */
   folder: string
   place: Place
-  /** The address of the cluster's DNS server. */
-  nameServer: string
+  assignedUser?: number
 }
 
 const PATH = '/opt/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -101,18 +101,19 @@ export class PodRunner {
   }
 
   async #prepare(): Promise<void> {
-    const { client, folder, place, nameServer } = this.#options
+    const { client, folder, place } = this.#options
+    const nameServer = NETWORKS[familyOf(place.ip)].dns
     const { name, namespace } = this.#pod.metadata
     const hostname = this.#pod.spec.hostname ?? name
     const domains = [`${namespace}.svc.cluster.local`, 'svc.cluster.local', 'cluster.local']
     const etc: Record<string, string> = {
       'resolv.conf': `nameserver ${nameServer}\nsearch ${domains.join(' ')}\noptions ndots:5 timeout:1 attempts:3\n`,
-      hosts: `127.0.0.1 localhost\n${place.ip} ${hostname}\n`,
+      hosts: `127.0.0.1 localhost\n::1 localhost\n${place.ips.map(ip => `${ip} ${hostname}\n`).join('')}`,
       'nsswitch.conf': 'hosts: files dns\n',
       passwd: 'root:x:0:0::/:/bin/sh\n',
       hostname: `${hostname}\n`,
     }
-    await addPod(place.ip)
+    await addPod(place.ips)
     await mkdir(join(folder, 'etc'), { recursive: true })
     for (const [file, content] of Object.entries(etc)) await writeFile(join(folder, 'etc', file), content)
     while (!this.#stopping) {
@@ -195,7 +196,7 @@ export class PodRunner {
     const image = imageOf(images, container.image)
     const { metadata, spec } = this.#pod
     const own = { PATH, HOME: '/', HOSTNAME: spec.hostname ?? metadata.name, ...image.environment }
-    const service = { KUBERNETES_SERVICE_HOST: '10.96.0.1', KUBERNETES_SERVICE_PORT: '443' }
+    const service = { KUBERNETES_SERVICE_HOST: NETWORKS[familyOf(place.ip)].api, KUBERNETES_SERVICE_PORT: '443' }
     const variables = await environmentOf(client, this.#pod, container, place)
     const said = container.command ?? image.entrypoint
     const args = container.args ?? []
@@ -215,7 +216,8 @@ export class PodRunner {
     const readOnly = container.securityContext?.readOnlyRootFilesystem ?? false
     const workingDir = container.workingDir ?? image.workingDir ?? '/'
     const hostname = this.#pod.spec.hostname ?? this.#pod.metadata.name
-    return { root, image, etc: join(this.#options.folder, 'etc'), mounts, readOnly, workingDir, hostname }
+    const { folder, assignedUser: user } = this.#options
+    return { root, image, etc: join(folder, 'etc'), mounts, readOnly, workingDir, hostname, user }
   }
 
   async #execute(container: Container, given: string[], timeoutMs: number): Promise<boolean> {

@@ -13,6 +13,8 @@ export type RootOptions = {
   readOnly: boolean
   workingDir: string
   hostname: string
+  /** The user ID in a nested user namespace. That user still owns the mounted files. */
+  user?: number
 }
 
 const TOOLS = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32']
@@ -22,7 +24,8 @@ export function insideRoot(options: RootOptions, command: string[]): string[] {
   return ['unshare', '--mount', '--uts', 'sh', '-ec', script(options), 'sh', ...command]
 }
 
-function script({ root, image, etc, mounts, readOnly, workingDir, hostname }: RootOptions): string {
+function script({ root, image, etc, mounts, readOnly, workingDir, hostname, user }: RootOptions): string {
+  const identity = user === undefined ? '' : `--map-user=${user} --map-group=0`
   const tools = image.tools ? TOOLS.map(path => tool(root, path)) : []
   const files = Object.entries(image.files).map(([to, from]) => ({ from, to, readOnly: true }))
   const all = [
@@ -40,7 +43,7 @@ function script({ root, image, etc, mounts, readOnly, workingDir, hostname }: Ro
     ...ordered.map(each => bind(root, each)),
     `mkdir -p ${quoted(`${root}/tmp`)} ${quoted(root + workingDir)}`,
     ...(readOnly ? [`mount -o remount,ro ${quoted(root)}`] : []),
-    `exec unshare --root=${quoted(root)} --wd=${quoted(workingDir)} -- "$@"`,
+    `exec unshare ${identity} --root=${quoted(root)} --wd=${quoted(workingDir)} -- "$@"`,
   ].join('\n')
 }
 

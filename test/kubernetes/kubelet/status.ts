@@ -22,6 +22,7 @@ export type ContainerState = {
 
 export type PodState = {
   ip: string
+  ips: string[]
   hostIP: string
   startedAt: string
   initialized: boolean
@@ -35,13 +36,13 @@ export type Condition = { type: string; status: 'True' | 'False'; lastTransition
 
 /** The pod's `status`. `before` are its last conditions, `now` the time for those that have changed. */
 export function statusOf(state: PodState, before: Condition[], now: string) {
-  const { ip, hostIP, startedAt, initialized, init, containers } = state
+  const { ip, ips, hostIP, startedAt, initialized, init, containers } = state
   const ready = containers.length > 0 && containers.every(({ process, ready }) => process && ready)
   const conditions = { Initialized: initialized, ContainersReady: ready, Ready: ready }
   return {
     phase: phaseOf(state),
     podIP: ip,
-    podIPs: [{ ip }],
+    podIPs: ips.map(ip => ({ ip })),
     hostIP,
     startTime: startedAt,
     initContainerStatuses: init.map(containerStatus),

@@ -10,9 +10,9 @@ export async function openGateway(path: string): Promise<void> {
     socket.once('readable', () => {
       const head = (socket.read() as Buffer | null) ?? Buffer.alloc(0)
       const end = head.indexOf('\n')
-      const [host, port] = head.toString('latin1', 0, end).split(':')
+      const [host, port] = head.toString('latin1', 0, end).split(/:(?=\d+$)/)
       socket.unshift(head.subarray(end + 1))
-      join(socket, connect(Number(port), host))
+      join(socket, connect(Number(port), host!.replace(/[[\]]/g, '')))
     })
   })
   server.listen(path)

@@ -1,6 +1,7 @@
 /** What kube-proxy does, in this process: it listens on the address of each service, and passes connections on to ready pods. */
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import type { Service } from '../objects.ts'
+import { type Family, familyOf } from './addresses.ts'
 import type { Endpoints } from './endpoints.ts'
 
 export class Services {
@@ -9,33 +10,40 @@ export class Services {
   endpoints: Endpoints | undefined
 
   changed(service: Service): void {
-    const { clusterIP, ports = [] } = service.spec
-    if (!clusterIP || clusterIP === 'None') return
-    for (const { name, port, protocol } of ports) {
-      const place = `${clusterIP}:${port}`
-      if (protocol !== 'TCP' || this.#listening.has(place)) continue
-      const server = createServer(socket => this.#pass(socket, service, name))
+    for (const { place, address, port, name } of listenersOf(service)) {
+      if (this.#listening.has(place)) continue
+      const server = createServer(socket => this.#pass(socket, service, name, familyOf(address)))
       server.on('error', error => console.error(`service ${service.metadata.name}: ${error.message}`))
-      server.listen(port, clusterIP)
+      server.listen(port, address)
       this.#listening.set(place, server)
     }
   }
 
-  gone({ spec: { clusterIP, ports = [] } }: Service): void {
-    for (const { port } of ports) {
-      this.#listening.get(`${clusterIP}:${port}`)?.close()
-      this.#listening.delete(`${clusterIP}:${port}`)
+  gone(service: Service): void {
+    for (const { place } of listenersOf(service)) {
+      this.#listening.get(place)?.close()
+      this.#listening.delete(place)
     }
   }
 
-  #pass(socket: Socket, { metadata: { namespace, name } }: Service, portName: string | undefined): void {
-    const targets = (this.endpoints?.ready(namespace, name) ?? []).flatMap(({ address, ports = [] }) =>
-      ports.filter(port => (port.name ?? '') === (portName ?? '')).map(({ port }) => ({ address, port })),
-    )
+  /** Like kube-proxy, this never translates between IP families. */
+  #pass(socket: Socket, { metadata }: Service, portName: string | undefined, family: Family): void {
+    const targets = (this.endpoints?.ready(metadata.namespace, metadata.name) ?? [])
+      .filter(({ address }) => familyOf(address) === family)
+      .flatMap(({ address, ports }) =>
+        ports.filter(port => (port.name ?? '') === (portName ?? '')).map(({ port }) => ({ address, port })),
+      )
     const { address, port } = targets[Math.floor(Math.random() * targets.length)] ?? {}
     if (address === undefined || port === undefined) socket.resetAndDestroy()
     else join(socket, connect(port, address))
   }
+}
+
+function listenersOf({ spec: { clusterIPs = [], ports = [] } }: Service) {
+  const tcp = ports.filter(({ protocol }) => protocol === 'TCP')
+  return clusterIPs
+    .filter(address => address !== 'None')
+    .flatMap(address => tcp.map(({ name, port }) => ({ place: `${address}:${port}`, address, port, name })))
 }
 
 /** Bytes go both ways until either side ends or breaks. */
