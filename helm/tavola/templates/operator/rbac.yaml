@@ -21,10 +21,10 @@ rules:
     resources: [accesskeys/status, accessroles/status, restorerehearsals/status, tablequotas/status]
     verbs: [patch]
   {{- if ne (toString .Values.operator.accessKeys) "false" }}
-  # Each AccessKey and AccessRole gets a Secret.
+  # Each AccessKey and AccessRole gets a Secret. OpenShift requires `delete` to set the owner of a restored one.
   - apiGroups: ['']
     resources: [secrets]
-    verbs: [get, create, update]
+    verbs: [get, create, update, delete]
   {{- end }}
   - apiGroups: [apps]
     resources: [statefulsets]
