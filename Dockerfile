@@ -19,8 +19,10 @@ COPY server ./server
 COPY console ./console
 COPY operator ./operator
 COPY --from=dependencies /app/operator/node_modules ./operator/node_modules
-RUN mkdir /data && chown node:node /data
-USER node
+# OpenShift runs images as an arbitrary user in group 0.
+RUN mkdir -m 775 /data && chown node:0 /data
+# This is the user `node`. Kubernetes can verify runAsNonRoot only for a numeric ID.
+USER 1000
 # The volume keeps the data of a single container. The chart mounts its own volume here in every role.
 VOLUME /data
 EXPOSE 8000

@@ -1,15 +1,20 @@
 /** Builds the image in plain folders and runs it as a pod would. `npm run e2e:image` needs root on Linux. */
-import { spawn, spawnSync } from 'node:child_process'
-import { chownSync, mkdirSync, readdirSync } from 'node:fs'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { build, contained, entrypointOf, NODE_UID, sizeOf, whyNot } from './roots.ts'
+import { build, contained, entrypointOf, sizeOf, type User, whyNot } from './roots.ts'
 
 const TIMEOUT_MS = 900_000
 const PORT = 24_800
+/** The image's own user, and an arbitrary one in group 0 as OpenShift assigns it. */
+const USERS: User[] = [
+  { uid: 1000, gid: 1000 },
+  { uid: 1_000_680_000, gid: 0 },
+]
 const isWhole = process.env.TAVOLA_TEST_E2E === '1'
 const reason = isWhole ? whyNot() : 'npm run e2e:image makes the image and runs it'
 
@@ -28,15 +33,14 @@ const LOAD_ALL = `
 if (reason === undefined) {
   let folder: Awaited<ReturnType<typeof makeTempFolder>>
   let root: string
-  let data: string
+  const dataOf = ({ uid }: User) => join(folder.path, `data-${uid}`)
 
   test.before(async t => {
     t.timeout(TIMEOUT_MS)
     folder = await makeTempFolder()
     root = await build(folder.path)
-    data = join(folder.path, 'data')
-    mkdirSync(data)
-    chownSync(data, NODE_UID, NODE_UID)
+    // A new volume gets the owner and mode of the image's folder.
+    for (const user of USERS) execFileSync('cp', ['-a', join(root, 'data'), dataOf(user)])
     const sizes = [
       'app/node_modules',
       'app/operator/node_modules',
@@ -49,8 +53,8 @@ if (reason === undefined) {
 
   test.after.always(() => folder?.remove())
 
-  const ran = (...command: string[]) => {
-    const [file, ...args] = contained(root, data, command)
+  const ran = (user: User, ...command: string[]) => {
+    const [file, ...args] = contained(root, dataOf(user), user, command)
     return spawnSync(file!, args, { encoding: 'utf8', env: { PATH: process.env.PATH, NODE_ENV: 'production' } })
   }
   const node = '/usr/local/bin/node'
@@ -64,60 +68,66 @@ if (reason === undefined) {
     t.deepEqual(readdirSync(join(root, 'usr/bin')), [], 'the played base has no tools: none is needed')
   })
 
-  test('every file loads with the installed packages', t => {
-    const { stdout, stderr } = ran(node, '--input-type=module', '-e', LOAD_ALL)
-    t.true(Number(stdout) > 100, stderr)
-  })
+  for (const user of USERS) {
+    test.serial(`user ${user.uid}: every file loads with the installed packages`, t => {
+      const { stdout, stderr } = ran(user, node, '--input-type=module', '-e', LOAD_ALL)
+      t.true(Number(stdout) > 100, stderr)
+    })
 
-  test('each role starts and names its required options', t => {
-    for (const role of ['server', 'storage', 'operator']) {
-      const { status, stderr } = ran(...entrypoint(), role)
-      t.is(status, 1, role)
-      t.regex(stderr, /--etcd.* must be given/)
-    }
-  })
+    test.serial(`user ${user.uid}: each role starts and names its required options`, t => {
+      for (const role of ['server', 'storage', 'operator']) {
+        const { status, stderr } = ran(user, ...entrypoint(), role)
+        t.is(status, 1, role)
+        t.regex(stderr, /--etcd.* must be given/)
+      }
+    })
 
-  test('the process is unprivileged and can write only to its data folder', t => {
-    const script = `
+    test.serial(`user ${user.uid}: the process is unprivileged and can write only to its data folder`, t => {
+      const script = `
       const { writeFileSync } = require('node:fs')
       const tried = ['/app/x', '/etc/x', '/data/x'].map(path => {
         try { writeFileSync(path, ''); return 'written' } catch ({ code }) { return code }
       })
       console.log(JSON.stringify([process.getuid(), process.getgid(), ...tried]))`
-    t.deepEqual(JSON.parse(ran(node, '-e', script).stdout), [NODE_UID, NODE_UID, 'EROFS', 'EROFS', 'written'])
-  })
+      t.deepEqual(JSON.parse(ran(user, node, '-e', script).stdout), [user.uid, user.gid, 'EROFS', 'EROFS', 'written'])
+    })
 
-  test('the server keeps its data and stops on a signal', async t => {
-    t.timeout(TIMEOUT_MS)
-    const Item = { id: { S: 'one' } }
-    for (const isFirst of [true, false]) {
-      const db = clientOf(PORT)
-      const [file, ...args] = contained(root, data, [...entrypoint(), '--data-dir=/data', `--port=${PORT}`])
-      const server = spawn(file!, args, { stdio: 'inherit', env: { PATH: process.env.PATH, NODE_ENV: 'production' } })
-      const ended = new Promise<number | null>(resolve => server.once('exit', resolve))
-      try {
-        const began = performance.now()
-        for (const end = began + 60_000; !(await answers()) && performance.now() < end; ) await sleep(50)
-        t.log(`it serves after ${Math.round(performance.now() - began)} ms`)
-        if (isFirst) {
-          await db.createTable({
-            TableName: 'Table',
-            BillingMode: 'PAY_PER_REQUEST',
-            AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-            KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-          })
-          await db.putItem({ TableName: 'Table', Item })
+    test.serial(`user ${user.uid}: the server keeps its data and stops on a signal`, async t => {
+      t.timeout(TIMEOUT_MS)
+      const Item = { id: { S: 'one' } }
+      for (const isFirst of [true, false]) {
+        const db = clientOf(PORT)
+        const [file, ...args] = contained(root, dataOf(user), user, [
+          ...entrypoint(),
+          '--data-dir=/data',
+          `--port=${PORT}`,
+        ])
+        const server = spawn(file!, args, { stdio: 'inherit', env: { PATH: process.env.PATH, NODE_ENV: 'production' } })
+        const ended = new Promise<number | null>(resolve => server.once('exit', resolve))
+        try {
+          const began = performance.now()
+          for (const end = began + 60_000; !(await answers()) && performance.now() < end; ) await sleep(50)
+          t.log(`it serves after ${Math.round(performance.now() - began)} ms`)
+          if (isFirst) {
+            await db.createTable({
+              TableName: 'Table',
+              BillingMode: 'PAY_PER_REQUEST',
+              AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+              KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+            })
+            await db.putItem({ TableName: 'Table', Item })
+          }
+          t.deepEqual((await db.getItem({ TableName: 'Table', Key: Item })).Item, Item)
+        } finally {
+          db.destroy()
+          // As in a container, the first process receives the signals.
+          const inside = spawnSync('pgrep', ['-P', String(server.pid)], { encoding: 'utf8' }).stdout.trim()
+          process.kill(Number(inside), 'SIGTERM')
         }
-        t.deepEqual((await db.getItem({ TableName: 'Table', Key: Item })).Item, Item)
-      } finally {
-        db.destroy()
-        // As in a container, the first process receives the signals.
-        const inside = spawnSync('pgrep', ['-P', String(server.pid)], { encoding: 'utf8' }).stdout.trim()
-        process.kill(Number(inside), 'SIGTERM')
+        t.is(await ended, 0)
       }
-      t.is(await ended, 0)
-    }
-  })
+    })
+  }
 } else test.skip(reason, t => t.pass())
 
 function entrypoint(): string[] {

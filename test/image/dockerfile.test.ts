@@ -36,7 +36,7 @@ test('every copied path exists, is in the build context, and is copied once', t 
 })
 
 test('the final stage is unprivileged and installs nothing', t => {
-  t.is(settingOf(last, 'USER'), 'node')
+  t.is(settingOf(last, 'USER'), '1000', 'runAsNonRoot needs a numeric ID')
   t.deepEqual(JSON.parse(settingOf(last, 'ENTRYPOINT')!), ['node', 'bin/tavola.js'])
   const runs = last.steps.filter(({ keyword }) => keyword === 'RUN').map(({ text }) => text)
   t.false(runs.some(text => /npm|apt/.test(text)))

@@ -17,10 +17,11 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { CHECKOUT, copiesOf, readDockerfile, type Stage, settingOf } from './dockerfile.ts'
 
+export type User = { uid: number; gid: number }
+
 /** As in the base image. */
 const USERS = 'root:x:0:0:root:/root:/bin/sh\nnode:x:1000:1000::/home/node:/bin/sh\n'
 const GROUPS = 'root:x:0:\nnode:x:1000:\n'
-export const NODE_UID = 1000
 /** Where tools are, or links to where they are. */
 const TOOLS = ['/bin', '/sbin', '/lib', '/lib64', '/usr']
 
@@ -105,12 +106,12 @@ async function run(command: string, root: string, workingDir: string): Promise<v
 }
 
 /** The command that runs `command` in a root as a container would: read-only, without rights, `/data` its only folder. */
-export function contained(root: string, data: string, command: string[]): string[] {
+export function contained(root: string, data: string, { uid, gid }: User, command: string[]): string[] {
   const script = [
     'mount -t tmpfs none /mnt && mkdir /mnt/root && mount --bind "$1" /mnt/root && mount -o remount,bind,ro /mnt/root',
     'mount --bind "$2" /mnt/root/data && mount -t proc proc /mnt/root/proc && mount -t tmpfs none /mnt/root/tmp',
     'shift 2',
-    `exec unshare --root=/mnt/root --wd=/app --setgid=${NODE_UID} --setuid=${NODE_UID} -- "$@"`,
+    `exec unshare --root=/mnt/root --wd=/app --setgid=${gid} --setuid=${uid} -- "$@"`,
   ].join(' && ')
   return ['unshare', '--mount', '--pid', '--fork', '--kill-child', 'sh', '-ec', script, 'sh', root, data, ...command]
 }
