@@ -65,7 +65,7 @@ endToEnd(() => {
 
   test.before(async t => {
     t.timeout(TIMEOUT_MS)
-    kubernetes = await startKubernetes()
+    kubernetes = await startKubernetes({ networkPolicies: true })
     const names = ['etcd', 'nats'].map(name => `DNS:${name}.${OUTSIDE}.svc`)
     const { ca, certificate, key } = await issue(kubernetes.folder, 'ours', names)
     const data = {

@@ -15,7 +15,8 @@ const TableName = 'Orders'
 const TIMEOUT_MS = 300_000
 const STORAGE = 'app.kubernetes.io/component=storage'
 const UNHARMED = { failures: [], lost: [] }
-const withPods = process.env.TAVOLA_TEST_E2E === '1' ? test.serial : test.serial.skip
+const isEndToEnd = process.env.TAVOLA_TEST_E2E === '1'
+const withPods = isEndToEnd ? test.serial : test.serial.skip
 
 let kubernetes: Kubernetes
 let tavola: Installation
@@ -35,7 +36,7 @@ onKubernetes(
   () => {
     test.before(async t => {
       t.timeout(TIMEOUT_MS)
-      kubernetes = await startKubernetes({ evictionSeconds: 5 })
+      kubernetes = await startKubernetes({ evictionSeconds: 5, networkPolicies: isEndToEnd })
       tavola = new Installation(kubernetes)
       await kubectl(`create namespace ${NAMESPACE}`)
       await kubectl(`label namespace ${NAMESPACE} pod-security.kubernetes.io/enforce=restricted`)

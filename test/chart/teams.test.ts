@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import test from 'ava'
 import { CHECKOUT } from '../image/dockerfile.ts'
-import { tavolaImage } from '../kubernetes/kubelet/images.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 import { endToEnd } from '../kubernetes/on-kubernetes.ts'
 import { Installation, SMALL } from './installation.ts'
+import { applicationImage } from './script-pod.ts'
 import { testDefaults } from './teams/defaults.ts'
 import { testIsolation } from './teams/isolation.ts'
 import { testMistakes, testUninstall } from './teams/mistakes.ts'
@@ -16,14 +16,14 @@ endToEnd(() => {
 
   test.before(async () => {
     const s3 = execFileSync('sh', [join(CHECKOUT, 'scripts/s3-server')], { encoding: 'utf8' }).trim()
-    const application = tavolaImage()
-    application.files['/app/node_modules'] = join(CHECKOUT, 'test/node_modules')
+    const application = applicationImage()
     const images = { application, s3: { entrypoint: ['/s3'], files: { '/s3': s3 }, tools: true } }
     tavola = new Installation(await startKubernetes({ images }))
     for (const name of ['red', 'blue', 'trusted']) await tavola.kubernetes.kubectl(['create', 'namespace', name])
     // The definitions are installed separately, as many platform teams do.
     await tavola.kubernetes.kubectl(['apply', '--server-side', '-f', join(CHECKOUT, 'crds')])
-    await tavola.helm([...SMALL, 'crds.install=false', 'storage.namespaces={trusted}', 'console.enabled=true'])
+    const tracing = 'extraEnv[0].name=OTEL_SERVICE_NAME,extraEnv[0].value=shop'
+    await tavola.helm([...SMALL, tracing, 'crds.install=false', 'storage.namespaces={trusted}', 'console.enabled=true'])
     await tavola.rolledOut()
   })
 

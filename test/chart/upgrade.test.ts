@@ -36,7 +36,8 @@ endToEnd(() => {
 
   test.before(async () => {
     released = await makeTempFolder()
-    tavola = new Installation(await startKubernetes({ images: { released: await extractRelease(released.path) } }))
+    const images = { released: await extractRelease(released.path) }
+    tavola = new Installation(await startKubernetes({ images, networkPolicies: true }))
     const values = [...SMALL, 'storage.replicas=2', 'tables.replicas=2', 'image.repository=released']
     await tavola.helm(values, [], join(released.path, 'helm/tavola'))
     await tavola.rolledOut()

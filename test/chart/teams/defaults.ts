@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE, until } from '../installation.ts'
-import { runInPod } from '../script-pod.ts'
+import { runAsServer, runInPod } from '../script-pod.ts'
 
 export function testDefaults(tavola: () => Installation): void {
   test.serial('the first key works over HTTPS, and other keys do not', async t => {
@@ -56,12 +56,12 @@ export function testDefaults(tavola: () => Installation): void {
   })
 
   test.serial('commands work with the environment of a server pod', async t => {
-    const [server] = await tavola().kubernetes.pods(NAMESPACE, 'app.kubernetes.io/component=server')
-    const { env, volumeMounts } = server!.spec.containers[0]!
-    for (const name of ['status', 'top']) {
-      const container = { image: 'tavola', command: ['node', 'bin/tavola.js', name], env, volumeMounts }
-      const pod = { volumes: server!.spec.volumes }
-      t.regex(await runInPod(tavola(), `${NAMESPACE}/${name}`, '', { container, pod }), /small/)
-    }
+    for (const name of ['status', 'top']) t.regex(await runAsServer(tavola(), name, name), /small/)
+    const diagnostics = await runAsServer(tavola(), 'support', 'support')
+    t.regex(diagnostics, /small/)
+    const { token } = await tavola().secret(`${SERVICE}-metrics`)
+    const { key } = await tavola().secret(`${SERVICE}-encryption`)
+    for (const secret of ['classified', 'PRIVATE KEY', token!, key!, (await tavola().key()).secretAccessKey])
+      t.false(diagnostics.includes(secret), secret)
   })
 }

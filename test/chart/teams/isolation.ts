@@ -5,7 +5,7 @@ import { Lambda } from '@aws-sdk/client-lambda'
 import test, { type ExecutionContext } from 'ava'
 import { signRequest } from '../../../server/auth/sign.ts'
 import { ALLOW_ALL, type Installation, KEYS, NAMESPACE, REGION, until } from '../installation.ts'
-import { runInPod } from '../script-pod.ts'
+import { runInPod, withRole } from '../script-pod.ts'
 
 const Key = { id: { S: 'one' } }
 
@@ -160,16 +160,12 @@ export function testIsolation(tavola: () => Installation): void {
     await tavola().condition('AccessRole', 'red/reader')
     const copy = { metadata: { name: 'reader' }, stringData: await tavola().secret('reader', 'red') }
     await tavola().kubernetes.client.create('/api/v1/namespaces/blue/secrets', copy)
-    const sources = [{ serviceAccountToken: { audience: 'tavola', path: 'token' } }, { secret: { name: 'reader' } }]
-    const pod = { volumes: [{ name: 'tavola', projected: { sources } }] }
-    const volumeMounts = [{ name: 'tavola', mountPath: '/var/run/secrets/tavola' }]
-    const container = { envFrom: [{ secretRef: { name: 'reader' } }], volumeMounts }
     const script = `
       import { DynamoDB } from '@aws-sdk/client-dynamodb'
       if (!process.env.AWS_ENDPOINT_URL_STS || !process.env.AWS_ENDPOINT_URL_DYNAMODB) throw new Error('no endpoints')
       console.log((await new DynamoDB().listTables()).TableNames.join())`
-    t.is(await runInPod(tavola(), 'red/app', script, { pod, container }), 'only-red,orders')
-    await t.throwsAsync(runInPod(tavola(), 'blue/app', script, { pod, container }), { message: /AccessDenied/ })
+    t.is(await runInPod(tavola(), 'red/app', script, withRole('reader')), 'only-red,orders')
+    await t.throwsAsync(runInPod(tavola(), 'blue/app', script, withRole('reader')), { message: /AccessDenied/ })
   })
 
   test.serial('deleting an AccessKey revokes it', async t => {

@@ -6,6 +6,7 @@ import test from 'ava'
 import { kubernetesBinariesHere } from '../../../scripts/kubernetes/binaries.ts'
 import { CHECKOUT } from '../../image/dockerfile.ts'
 import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE, until } from '../installation.ts'
+import { runAsServer } from '../script-pod.ts'
 
 const STALLED = { type: 'Stalled' }
 
@@ -90,7 +91,7 @@ export function testMistakes(tavola: () => Installation): void {
     for (const line of (await logs(server!)).split('\n').filter(Boolean)) t.notThrows(() => JSON.parse(line), line)
   })
 
-  test.serial('an unreachable store appears in conditions and metrics, and backups finish when it is up', async t => {
+  test.serial('an unreachable store appears in conditions, metrics and status until it is up', async t => {
     await kubectl(
       `create secret generic s3 -n ${NAMESPACE} --from-literal=AWS_ACCESS_KEY_ID=test --from-literal=AWS_SECRET_ACCESS_KEY=secret`,
     )
@@ -112,6 +113,7 @@ export function testMistakes(tavola: () => Installation): void {
     const metrics = async () =>
       (await tavola().get(`${(await tavola().https()).endpoint}/metrics`, { authorization })).body
     await until('the alert would fire', async () => (await metrics()).includes('tavola_backup_store_up 0'))
+    t.regex(await runAsServer(tavola(), 'problems', 'status', '--json').catch(String), /BackupStoreUnavailable/)
     const serve = 'mkdir -p /data/backups && exec /s3 --access test --secret secret --quiet posix --nometa /data'
     await tavola().kubernetes.kubectl([
       'run',
@@ -129,6 +131,12 @@ export function testMistakes(tavola: () => Installation): void {
     ])
     await tavola().condition('Backup', 'trusted/waiting')
     t.regex((await plugin('backup', 'orders')).stdout, /available/)
+  })
+
+  test.serial('tracing variables reach servers and storage nodes, also after an upgrade', async t => {
+    const pods = await tavola().kubernetes.pods(NAMESPACE, 'app.kubernetes.io/component in (server, storage)')
+    for (const { spec } of pods)
+      t.is(spec.containers[0]!.env!.find(({ name }) => name === 'OTEL_SERVICE_NAME')?.value, 'shop')
   })
 }
 
