@@ -4,6 +4,8 @@ import type { Service } from '../objects.ts'
 import { type Family, familyOf } from './addresses.ts'
 import type { Endpoints } from './endpoints.ts'
 
+const CONNECT_MS = 3000
+
 export class Services {
   readonly #listening = new Map<string, Server>()
   /** Set before any connection can come. */
@@ -35,8 +37,17 @@ export class Services {
       )
     const { address, port } = targets[Math.floor(Math.random() * targets.length)] ?? {}
     if (address === undefined || port === undefined) socket.resetAndDestroy()
-    else join(socket, connect(port, address))
+    else join(socket, connectToPod(port, address))
   }
+}
+
+/** The client is already connected to this proxy, so its own connection timeout cannot detect a dead pod. */
+function connectToPod(port: number, host: string): Socket {
+  const socket = connect({ port, host, timeout: CONNECT_MS }, () => socket.setTimeout(0))
+  return socket.once('timeout', () => {
+    console.error(`the endpoint ${host} does not answer`)
+    socket.destroy()
+  })
 }
 
 function listenersOf({ spec: { clusterIPs = [], ports = [] } }: Service) {
