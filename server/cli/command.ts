@@ -109,10 +109,12 @@ function greeting({ endpoint }: RunningNode, config: NodeConfig): string {
     return `Tavola's operator is running. Its health and metrics are on ${endpoint}. Ctrl-C stops it.`
   const { role, dataDir, region } = config
   const place = dataDir === undefined ? 'in memory; nothing is kept' : `durable in ${dataDir}`
+  // The image listens on all addresses, but a client needs a specific one.
+  const local = endpoint.replace(/\/\/(\[::\]|0\.0\.0\.0):/, '//localhost:')
   return `Tavola serves the DynamoDB API on ${endpoint} (${role === 'server' ? 'for its cluster' : place}). Ctrl-C stops it. Try:
 
-  AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local aws dynamodb list-tables --endpoint-url ${endpoint} --region ${region}
-${consoleGreeting(endpoint, config)}`
+  AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local aws dynamodb list-tables --endpoint-url ${local} --region ${region}
+${consoleGreeting(local, config)}`
 }
 
 /**
