@@ -116,10 +116,8 @@ test('stream records of expired items name the service', async t => {
   t.deepEqual(records[1]!.dynamodb!.OldImage, { pk: { S: 'a' }, expires: { N: String(Item.expires) } })
 })
 
-test('an item stays when its expiry time is extended', async t => {
-  const TableName = await makeTable(db, { key: 'pk:S' })
-  await enable(TableName)
-  const soon = seconds(2)
+/** Writes items that expire at `soon` and extends all but one. Returns whether that was done in time. */
+async function extendBefore(TableName: string, soon: number): Promise<boolean> {
   await fill(
     docs,
     TableName,
@@ -133,8 +131,17 @@ test('an item stays when its expiry time is extended', async t => {
   await docs.transactWrite({
     TransactItems: [{ Update: action }, { Put: { TableName, Item: { pk: 'other' } } }],
   })
+  return seconds(0) < soon
+}
+
+test('an item stays when its expiry time is extended', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  await enable(TableName)
+  // On a busy machine the items can expire before they are extended.
+  let lifetime = 2
+  while (!(await extendBefore(TableName, seconds(lifetime)))) lifetime *= 2
   const stay = ['other', 'put', 'remove', 'transaction', 'update']
-  await new Promise(resolve => setTimeout(resolve, 2500))
+  await new Promise(resolve => setTimeout(resolve, lifetime * 1000 + 500))
   t.deepEqual(await left(TableName, stay), stay)
 })
 
