@@ -161,7 +161,8 @@ test('records that match no filter are skipped', async t => {
   t.deepEqual(
     eventsTo('filtered')
       .flatMap(({ Records }) => Records)
-      .map(({ eventName, dynamodb }) => `${eventName} ${dynamodb.Keys.pk.S}`),
+      .map(({ eventName, dynamodb }) => `${eventName} ${dynamodb.Keys.pk.S}`)
+      .sort(),
     ['INSERT 2', 'INSERT 4', 'REMOVE 3'],
   )
 })
