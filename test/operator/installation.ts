@@ -90,7 +90,9 @@ function server(replicas: number, auth: Auth): object[] {
 function component(name: string, replicas: number, port: number, container: object): object[] {
   const labels = { ...LABELS, 'app.kubernetes.io/component': name }
   const volumes = [{ name: 'data', emptyDir: {} }]
-  const template = { metadata: { labels }, spec: { containers: [container], volumes } }
+  // The only etcd member has no persistent volume, so it must not be in the zone that tests take down.
+  const nodeSelector = name === 'etcd' ? { 'topology.kubernetes.io/zone': 'zone-1' } : {}
+  const template = { metadata: { labels }, spec: { containers: [container], volumes, nodeSelector } }
   return [
     {
       ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } },
