@@ -271,6 +271,7 @@ pods:
 # Environment variables for API servers and storage nodes, such as OTEL_EXPORTER_OTLP_ENDPOINT for tracing.
 extraEnv: []
 # Omits runAsUser, runAsGroup and fsGroup from all pods, for platforms that assign them, such as OpenShift.
+# With operator.accessKeys, it also lets the operator delete Secrets, which OpenShift requires to adopt a restored one.
 omitUserIds: false
 # With nats.uniqueZones, etcd and NATS pods wait for this many zones instead of sharing one.
 # 0 chooses 3 if the built-in NATS needs three zones anyway.

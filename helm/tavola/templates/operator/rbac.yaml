@@ -24,7 +24,7 @@ rules:
   # Each AccessKey and AccessRole gets a Secret. OpenShift requires `delete` to set the owner of a restored one.
   - apiGroups: ['']
     resources: [secrets]
-    verbs: [get, create, update, delete]
+    verbs: [get, create, update{{ if .Values.omitUserIds }}, delete{{ end }}]
   {{- end }}
   - apiGroups: [apps]
     resources: [statefulsets]
