@@ -58,6 +58,13 @@ An \`AT_TIMESTAMP\` iterator starts at the first record written in or after the 
 oldest record acts as \`TRIM_HORIZON\`. A time more than one second in the future is refused. Records carry the time of
 their partition's leader, so around a change of leader the position is only as exact as the storage nodes' clocks.
 
+## Very wide requests
+
+The maps, sets and lists of a request may have 250,000 members in total, not counting the first 256 of each or the
+elements of \`L\` values. Each write of a batch and each action of a transaction has this limit to itself. An item of
+400 KB cannot reach it. A wider request is refused before its other checks, with DynamoDB's size error if the parameter
+has one. Checking it would delay other requests by seconds.
+
 ## Changing several table settings
 
 As in DynamoDB, a change of deletion protection, encryption, table class or warm throughput must be alone in its
