@@ -3,13 +3,13 @@ import test from 'ava'
 import { startTestNode } from '../helpers/node.ts'
 import { randomOf } from './random.ts'
 import { checkContents } from './soak/check.ts'
-import { judge, TOLERANCE, type Window } from './soak/judge.ts'
+import { judge, type Window } from './soak/judge.ts'
 import { askOf, CREATE_TABLES, fillOf } from './soak/mix.ts'
 import { openDriver } from './soak/pace.ts'
 import { runSoak } from './soak/soak.ts'
 
 /** Speed and drift depend on the machine's load, so only `npm run soak` judges them. */
-test('a short soak loses no acknowledged write and keeps the log short', async t => {
+test('a short soak loses no acknowledged write', async t => {
   const seed = 3
   const { windows } = await runSoak({
     items: 1000,
@@ -21,7 +21,6 @@ test('a short soak loses no acknowledged write and keeps the log short', async t
     progress: line => t.log(line),
   })
   t.is(windows.length, 4)
-  t.true(windows.every(({ logMb }) => logMb <= TOLERANCE.log))
 })
 
 test('a lost update, and only that, is noticed', async t => {

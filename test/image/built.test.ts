@@ -1,15 +1,17 @@
 /** Builds the image in plain folders and runs it as a pod would. `npm run e2e:image` needs root on Linux. */
+
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { freePorts } from '../../scripts/cluster/ports.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
 import { build, contained, entrypointOf, sizeOf, type User, whyNot } from './roots.ts'
 
 const TIMEOUT_MS = 900_000
-const PORT = 24_800
+const PORT = await freePorts(1)
 /** The image's own user, and an arbitrary one in group 0 as OpenShift assigns it. */
 const USERS: User[] = [
   { uid: 1000, gid: 1000 },

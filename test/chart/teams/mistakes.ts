@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { kubernetesBinariesHere } from '../../../scripts/kubernetes/binaries.ts'
 import { CHECKOUT } from '../../image/dockerfile.ts'
@@ -58,6 +59,29 @@ export function testMistakes(tavola: () => Installation): void {
     await table('recoverable', { continuousBackups: { pointInTimeRecoveryEnabled: true }, deletionPolicy: 'Delete' })
     t.regex((await tavola().condition('Table', 'trusted/recoverable', STALLED)).message, /store/)
     await kubectl('delete table recoverable -n trusted --timeout=120s')
+  })
+
+  test.serial("Terraform's combined update is refused with its cause, and works in two steps", async t => {
+    const db = new DynamoDB(await tavola().clientConfig())
+    const TableName = 'combined'
+    const describe = async () => (await db.describeTable({ TableName })).Table!
+    const update = async (changes: object) => {
+      await until('the table is active', async () => (await describe()).TableStatus === 'ACTIVE')
+      await db.updateTable({ TableName, ...changes })
+    }
+    await db.createTable({
+      TableName,
+      BillingMode: 'PAY_PER_REQUEST',
+      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+      KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    })
+    const limit = { OnDemandThroughput: { MaxReadRequestUnits: 100 } }
+    const protection = { DeletionProtectionEnabled: true }
+    await t.throwsAsync(update({ ...limit, ...protection }), { message: /must be the only operation/ })
+    for (const changes of [limit, protection]) await update(changes)
+    t.like(await describe(), { ...limit, ...protection })
+    await update({ DeletionProtectionEnabled: false })
+    await db.deleteTable({ TableName })
   })
 
   test.serial('a retained table can be listed with kubectl', async t => {
