@@ -1,6 +1,7 @@
 /**
  * Tracks the followers of the partitions led here, so that the log is kept for them (INV-R6). A follower that is down
- * for longer than the grace period no longer holds the log, and copies a file when it returns.
+ * for longer than the grace period no longer holds the log, and copies a file when it returns. Of several followers,
+ * the furthest always holds the log, because trimmed entries would otherwise exist on the leader's disk alone.
  */
 
 import type { Clock } from '../base/clock.ts'
@@ -67,14 +68,16 @@ export class FollowerProgress {
     this.#progress.delete(partition)
   }
 
-  /** Returns the position that is durable in the files of all followers within their grace period. */
+  /** Returns the position that is durable in the files of all followers that still hold the log. */
   durable(partition: string): Position {
     const heard = this.#progress.get(partition)
     if (!heard || heard.size === 0) return Number.POSITIVE_INFINITY
     const isLong = this.#deps.logBytes() > this.#grace.bytes
     const grace = isLong ? Math.min(this.#grace.ms, SHORT_GRACE_MS) : this.#grace.ms
     const since = this.#deps.clock.monotonic() - grace
-    return Math.min(...[...heard.values()].map(({ durable, at }) => (at < since ? Number.POSITIVE_INFINITY : durable)))
+    const all = [...heard.values()]
+    const furthest = all.length > 1 ? Math.max(...all.map(({ durable }) => durable)) : Number.POSITIVE_INFINITY
+    return Math.min(furthest, ...all.filter(({ at }) => at >= since).map(({ durable }) => durable))
   }
 
   /** Polls each node once for all partitions that it shares with this one. */

@@ -1,5 +1,7 @@
 /** The keys of a simulated cluster, and the checks of encryption. */
+import crypto from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { TABLES } from '../../server/cluster/records.ts'
 import { partitionIds } from '../../server/cluster/table-partitions.ts'
 import { DataKey, HEADER_BYTES } from '../../server/encryption/data-key.ts'
@@ -7,6 +9,7 @@ import { FileKeyProvider, type NamedKey } from '../../server/encryption/provider
 import { KEYS, type KeyRecord } from '../../server/encryption/records.ts'
 import { TableKeys, type TableKeysDeps } from '../../server/encryption/table-keys.ts'
 import type { TableRecord } from '../../server/model/table.ts'
+import type { Random } from '../campaigns/random.ts'
 import type { CheckContext } from './checks/checks.ts'
 import type { World } from './world.ts'
 
@@ -40,6 +43,20 @@ export class SimKeys {
   forProcess(deps: TableKeysDeps): TableKeys {
     return new TableKeys(deps, { providers: [this.#provider], bytesPerSecond: 100_000, checkMs: 200 })
   }
+}
+
+/**
+ * Draws keys and salts from the seed, until the returned function is called. They decide the order of rows in a file,
+ * and with it the number of steps of a conversion.
+ */
+export function seedKeys(choices: Random): () => void {
+  const { randomBytes } = crypto
+  const replace = (by: unknown) => {
+    Object.assign(crypto, { randomBytes: by })
+    syncBuiltinESMExports()
+  }
+  replace((size: number) => Buffer.from(Array.from({ length: size }, () => choices.below(256))))
+  return () => replace(randomBytes)
 }
 
 /** Reports every encryption that repeats a key, salt and counter (INV-E1), until the returned function is called. */

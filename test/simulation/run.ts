@@ -4,12 +4,13 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { FORMAT } from '../../server/store/format.ts'
+import { randomOf } from '../campaigns/random.ts'
 import { type CheckContext, checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'
 import { Clients, isTrouble } from './clients.ts'
 import { Consumers } from './consumers.ts'
 import { type Coverage, met } from './coverage.ts'
-import { watchNonces } from './encryption.ts'
+import { seedKeys, watchNonces } from './encryption.ts'
 import { inject } from './faults.ts'
 import { History } from './history.ts'
 import { unmetRecoveryConditions } from './recovery-conditions.ts'
@@ -61,6 +62,7 @@ class Stuck extends Error {
 export function run(script: Script, options: RunOptions = {}): RunResult {
   const { seed, setup } = script
   const folder = mkdtempSync(join(process.platform === 'linux' ? '/dev/shm' : tmpdir(), 'tavola-simulation-'))
+  const unseedKeys = seedKeys(randomOf(seed, 4))
   const world = new World({ ...worldOptions(setup), seed, loud: options.loud }, folder)
   world.trace.keeps = options.keeps ?? false
   const history = new History()
@@ -76,6 +78,7 @@ export function run(script: Script, options: RunOptions = {}): RunResult {
   } finally {
     world.close()
     stopWatching()
+    unseedKeys()
     process.off('unhandledRejection', rejected)
   }
   failures.push(...history.complaints, ...world.defects)

@@ -9,17 +9,14 @@ import { run, runSoon } from './run.ts'
 const LONG_RUNS_MS = 6_000
 const SHORT_RUNS_MS = 12_000
 
-// Encryption and conversion together are not exactly repeatable; see README.md. This seed draws both.
-for (const without of ['encryption', 'convertsAt'])
-  test.serial(`the same seed is the same run, event by event, without ${without}`, async t => {
-    const drawn = drawScript(7)
-    const script = { ...drawn, setup: { ...drawn.setup, [without]: undefined } }
-    const first = await runSoon(script)
-    t.deepEqual(first.failures, [])
-    t.true(first.events > 1000)
-    t.is((await runSoon(script)).hash, first.hash)
-    t.not((await runSoon({ ...script, seed: 8 })).hash, first.hash)
-  })
+test.serial('the same seed is the same run, event by event', async t => {
+  const script = drawScript(7)
+  const first = await runSoon(script)
+  t.deepEqual(first.failures, [])
+  t.true(first.events > 1000)
+  t.is((await runSoon(script)).hash, first.hash)
+  t.not((await runSoon({ ...script, seed: 8 })).hash, first.hash)
+})
 
 for (const [file, { story, script }] of readRegressions())
   test.serial(`regression: ${file}`, async t => {
