@@ -3,9 +3,9 @@
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { quickCanonicalHash } from '../server/auth/canonical-request.ts'
-import { SecretKey } from '../server/auth/secret-key.ts'
-import { ALGORITHM, basicDate, parseScope } from '../server/auth/signature.ts'
+import { quickCanonicalHash } from '../server/gateway/signing/canonical-request.ts'
+import { SecretKey } from '../server/gateway/signing/secret-key.ts'
+import { ALGORITHM, basicDate, parseScope } from '../server/gateway/signing/signature.ts'
 import { targetOf } from './workload.ts'
 
 /** This is the key in credentials.yaml. */

@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs'
 import modules from 'node:module'
 import { fileURLToPath } from 'node:url'
 
-/** Imports a module of server/cli/ and calls its `run`. The published package has the compiled modules in lib/. */
+/** Imports a module of server/main/cli/ and calls its `run`. The published package has the compiled modules in lib/. */
 export async function runModule(name) {
   // The cache holds executable code, so it must not be in the shared temporary folder.
   modules.enableCompileCache(fileURLToPath(new URL('../node_modules/.cache/tavola', import.meta.url)))
-  const isSource = existsSync(new URL(`../server/cli/${name}.ts`, import.meta.url))
+  const isSource = existsSync(new URL(`../server/main/cli/${name}.ts`, import.meta.url))
   const folder = new URL(isSource ? '../server/' : '../lib/server/', import.meta.url).href
   const [extension, format] = isSource ? ['.ts', 'module-typescript'] : ['.js', 'module']
   // Node.js checks the disk and the package scope for every import statement, which takes a quarter of the start time.
@@ -20,7 +20,7 @@ export async function runModule(name) {
       return { url: new URL(specifier, context.parentURL).href, format, shortCircuit: true }
     },
   })
-  const { run } = await import(`${folder}cli/${name}${extension}`)
+  const { run } = await import(`${folder}main/cli/${name}${extension}`)
   await run(process.argv)
   hooks.deregister()
   modules.flushCompileCache()

@@ -47,7 +47,7 @@ Backups and point-in-time recovery are refused in a cluster without a [backup st
 - As in DynamoDB, a Query page that ends on an inclusive bound of the table's sort key has no \`LastEvaluatedKey\`, and a
   start key on that bound is refused. A table that an earlier version created accepts it and returns an empty page.
 - As in DynamoDB, an update with only REMOVE or DELETE creates no item, and \`list_append\` cannot be nested.
-- DynamoDB words the same error differently per operation. \`server/model/error-texts.ts\` contains these rules.
+- DynamoDB words the same error differently per operation. \`server/data/model/error-texts.ts\` contains these rules.
 
 ## PartiQL
 

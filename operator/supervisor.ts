@@ -4,8 +4,8 @@
  * a restored etcd can be older than the caches.
  */
 import { Periodic } from '../server/base/periodic.ts'
-import { fenceKey, readInstallation } from '../server/cluster/installation.ts'
-import type { Metadata } from '../server/metadata/metadata.ts'
+import { fenceKey, readInstallation } from '../server/cluster/state/installation.ts'
+import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import { Mappings } from './dataplane/mappings.ts'
 import { Records } from './dataplane/records.ts'

@@ -1,9 +1,9 @@
 /** Connects the watches, the work queue and the reconcilers of the elected operator. */
 
-import { ROLES, USERS } from '../server/access/records.ts'
 import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
-import type { Metadata } from '../server/metadata/metadata.ts'
+import { ROLES, USERS } from '../server/gateway/access/records.ts'
+import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import type { Mappings } from './dataplane/mappings.ts'
 import type { Records } from './dataplane/records.ts'

@@ -1,6 +1,6 @@
 /** Simulates three servers over each trace and draws the plots of docs/capacity.md. */
 import { mkdir, writeFile } from 'node:fs/promises'
-import { DEFAULT_BURST_SECONDS, provisionedLimit } from '../../server/capacity/limits.ts'
+import { DEFAULT_BURST_SECONDS, provisionedLimit } from '../../server/data/capacity/limits.ts'
 import { chart, type Panel } from '../chart.ts'
 import { mean, simulate, type Trace } from './simulate.ts'
 import { DAY_SECONDS, daily, movingHotKey, spiky, steady } from './traces.ts'

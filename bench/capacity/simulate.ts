@@ -1,6 +1,6 @@
 /** Runs the admission code of several processes over a trace of writes, in simulated time. */
-import { Gate } from '../../server/capacity/gate.ts'
-import { Ledger, type ReportEntry, ROUND_MS } from '../../server/capacity/ledger.ts'
+import { Gate } from '../../server/data/capacity/gate.ts'
+import { Ledger, type ReportEntry, ROUND_MS } from '../../server/data/capacity/ledger.ts'
 import {
   DEFAULT_TABLE_UNITS,
   earnedThroughput,
@@ -8,7 +8,7 @@ import {
   onDemandLimit,
   type Peak,
   trackPeak,
-} from '../../server/capacity/limits.ts'
+} from '../../server/data/capacity/limits.ts'
 
 export type Trace = {
   seconds: number

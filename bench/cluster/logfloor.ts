@@ -3,7 +3,7 @@
  * flight for each stream and batches what arrives meanwhile.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JetStream } from '../../server/log/jetstream/connection.ts'
+import { JetStream } from '../../server/ports/log/jetstream/connection.ts'
 import type { Light } from './measures.ts'
 import type { World } from './world.ts'
 

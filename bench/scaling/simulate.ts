@@ -1,9 +1,9 @@
 /** Runs the scaling decisions over a trace, with simple models of a table, a pool and a volume. */
 import { decidePods, decideVolumeBytes, type PodDecision } from '../../operator/specs/scaling-policy.ts'
-import { changeThroughput } from '../../server/api/table/throughput.ts'
-import { decideCapacity, SCALE_IN_PERIODS, type Settings } from '../../server/autoscaling/target-tracking.ts'
-import { DynamoError } from '../../server/model/errors.ts'
-import type { ProvisionedThroughput } from '../../server/model/table.ts'
+import { DynamoError } from '../../server/data/model/errors.ts'
+import type { ProvisionedThroughput } from '../../server/data/model/table.ts'
+import { decideCapacity, SCALE_IN_PERIODS, type Settings } from '../../server/services/autoscaling/target-tracking.ts'
+import { changeThroughput } from '../../server/services/dynamodb/tables/throughput.ts'
 import { daily, movingHotKey, spiky, steady } from '../capacity/traces.ts'
 
 /** `hotRange` returns the key range that gets half of the requests, if there is one. */

@@ -1,6 +1,6 @@
 /** Samples a cluster's partitions, leaders, CPU use and latency. */
 import type { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import type { ClusterStatus } from '../../server/controller/cluster-status.ts'
+import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
 import { cpuMicroseconds } from '../process.ts'
 import type { Crowd } from './crowd.ts'
 import type { Sample } from './report.ts'

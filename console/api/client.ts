@@ -1,5 +1,5 @@
 /** Sends signed requests to the server that the page came from. */
-import { parseJson } from '../../server/model/json.ts'
+import { parseJson } from '../../server/data/model/json.ts'
 import type { Table } from '../model/types.ts'
 import { type Credentials, canonicalQuery, signedHeaders } from './sign.ts'
 

@@ -1,5 +1,5 @@
 /** Checks the values of an item before it is sent, because DynamoDB's errors do not say which attribute is wrong. */
-import { base64, exactNumber } from '../../server/item-files/scalars.ts'
+import { base64, exactNumber } from '../../server/data/item-files/scalars.ts'
 import { shortened } from './format.ts'
 import type { Item, Value, ValueType } from './types.ts'
 import { literal, setMembers, typeOf } from './values.ts'

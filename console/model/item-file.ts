@@ -1,7 +1,7 @@
 /** Reads and checks a file for an upload. The formats and their rules are those of `tavola load`. */
-import type { CsvPreview } from '../../server/item-files/csv-items.ts'
-import { type ItemFile, openItemFile } from '../../server/item-files/item-file.ts'
-import type { Choices, ColumnType, OptionName } from '../../server/item-files/options.ts'
+import type { CsvPreview } from '../../server/data/item-files/csv-items.ts'
+import { type ItemFile, openItemFile } from '../../server/data/item-files/item-file.ts'
+import type { Choices, ColumnType, OptionName } from '../../server/data/item-files/options.ts'
 import { number } from './format.ts'
 import { keyNames } from './schema.ts'
 import type { Item, Table, Value, ValueType } from './types.ts'

@@ -1,5 +1,5 @@
 /** Reads an item that a user typed as plain JSON or DynamoDB JSON. Numbers stay text, and errors have a position. */
-import { JsonNumber } from '../../server/item-files/json-parser.ts'
+import { JsonNumber } from '../../server/data/item-files/json-parser.ts'
 import { checkedItem, type Path, ValueError } from './item-check.ts'
 import { WRAPPERS } from './item-json.ts'
 import { type JsonNode, jsonTree } from './json-tree.ts'

@@ -7,7 +7,7 @@ import {
   JsonParser,
   skipBlanks,
   unexpected,
-} from '../../server/item-files/json-parser.ts'
+} from '../../server/data/item-files/json-parser.ts'
 import { TextError } from './text-problem.ts'
 
 export type JsonNode = {

@@ -1,5 +1,5 @@
 /** Finds the first mistake in a PartiQL statement, with the server's own parser. */
-import { syntaxError } from '../../server/partiql/parser.ts'
+import { syntaxError } from '../../server/data/partiql/parser.ts'
 import type { TextProblem } from './text-problem.ts'
 
 const CLOSERS: Record<string, string> = { '(': ')', '[': ']', '{': '}', '<<': '>>' }

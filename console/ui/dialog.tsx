@@ -1,7 +1,7 @@
 /** Modal dialogs, and the button that opens a form for one API request. */
 import type { ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { parseJson } from '../../server/model/json.ts'
+import { parseJson } from '../../server/data/model/json.ts'
 import type { FormValues } from '../model/types.ts'
 import { Button, Form } from './controls.tsx'
 import { useAction, useClient } from './hooks.ts'

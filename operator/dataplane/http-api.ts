@@ -3,11 +3,11 @@
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { text } from 'node:stream/consumers'
-import { operatorCredentials } from '../../server/access/accounts.ts'
-import { ACCOUNT_HEADER } from '../../server/access/records.ts'
-import { type Credentials, type OutgoingRequest, signRequest } from '../../server/auth/sign.ts'
 import { readPem } from '../../server/base/text-file.ts'
-import type { Metadata } from '../../server/metadata/metadata.ts'
+import { operatorCredentials } from '../../server/gateway/access/accounts.ts'
+import { ACCOUNT_HEADER } from '../../server/gateway/access/records.ts'
+import { type Credentials, type OutgoingRequest, signRequest } from '../../server/gateway/signing/sign.ts'
+import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 import { type Answer, type Api, ApiError } from './api.ts'
 
 /** The paths of PEM files. They are read for each request, so that renewals take effect. */

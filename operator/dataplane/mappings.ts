@@ -1,15 +1,15 @@
 /** Reads event source mappings and their streams from the metadata. */
 
 import type { Clock } from '../../server/base/clock.ts'
-import type { Realm } from '../../server/cluster/records.ts'
-import type { Metadata } from '../../server/metadata/metadata.ts'
-import { qualifiedName } from '../../server/model/account.ts'
-import { StreamCache } from '../../server/streams/publish/stream-cache.ts'
-import { shardsOf } from '../../server/streams/shards.ts'
-import { type Progress, readProgress } from '../../server/triggers/progress.ts'
-import type { TriggerRecord } from '../../server/triggers/records.ts'
-import { targetKey } from '../../server/triggers/targets.ts'
-import { TriggerCache } from '../../server/triggers/trigger-cache.ts'
+import type { Realm } from '../../server/cluster/state/records.ts'
+import { qualifiedName } from '../../server/data/model/account.ts'
+import type { Metadata } from '../../server/ports/metadata/metadata.ts'
+import { StreamCache } from '../../server/services/streams/publish/stream-cache.ts'
+import { shardsOf } from '../../server/services/streams/shards.ts'
+import { type Progress, readProgress } from '../../server/services/triggers/progress.ts'
+import type { TriggerRecord } from '../../server/services/triggers/records.ts'
+import { targetKey } from '../../server/services/triggers/targets.ts'
+import { TriggerCache } from '../../server/services/triggers/trigger-cache.ts'
 
 export class Mappings {
   readonly #metadata: Metadata

@@ -1,12 +1,19 @@
 /** The operator's cached view of the metadata. Tables are identified by their qualified names. */
 
-import { accountOfNamespace, type NamespaceRecord } from '../../server/access/accounts.ts'
-import { NAMESPACES } from '../../server/access/records.ts'
-import { type BackupRecord, backupsPrefix } from '../../server/backup/records.ts'
-import { holdersOf, PARTITIONS, parsePartition, type Realm, realmOf, TABLES } from '../../server/cluster/records.ts'
-import type { Metadata, MetadataEntry } from '../../server/metadata/metadata.ts'
-import { DEFAULT_ACCOUNT, parseQualifiedName, qualifiedName } from '../../server/model/account.ts'
-import type { TableRecord } from '../../server/model/table.ts'
+import {
+  holdersOf,
+  PARTITIONS,
+  parsePartition,
+  type Realm,
+  realmOf,
+  TABLES,
+} from '../../server/cluster/state/records.ts'
+import { DEFAULT_ACCOUNT, parseQualifiedName, qualifiedName } from '../../server/data/model/account.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
+import { accountOfNamespace, type NamespaceRecord } from '../../server/gateway/access/accounts.ts'
+import { NAMESPACES } from '../../server/gateway/access/records.ts'
+import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
+import { type BackupRecord, backupsPrefix } from '../../server/services/backup/records.ts'
 import type { KubeObject } from '../kube/objects.ts'
 import type { Table } from '../resources/table.ts'
 import type { Placement } from '../specs/pool.ts'

@@ -1,4 +1,9 @@
 /** The operator's view of table auto scaling. It reads the metadata, and leaves validation to the API. */
+
+import { realmOf } from '../../server/cluster/state/records.ts'
+import { qualifiedName } from '../../server/data/model/account.ts'
+import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
+import { WatchedMap } from '../../server/ports/metadata/watched-map.ts'
 import {
   ACTIVITIES,
   type Activity,
@@ -8,12 +13,8 @@ import {
   type Target,
   type TargetId,
   targetArn,
-} from '../../server/autoscaling/records.ts'
-import { TargetStore } from '../../server/autoscaling/store.ts'
-import { realmOf } from '../../server/cluster/records.ts'
-import type { Metadata, MetadataEntry } from '../../server/metadata/metadata.ts'
-import { WatchedMap } from '../../server/metadata/watched-map.ts'
-import { qualifiedName } from '../../server/model/account.ts'
+} from '../../server/services/autoscaling/records.ts'
+import { TargetStore } from '../../server/services/autoscaling/store.ts'
 
 /** Tables have their qualified names. */
 export type ScalingListener = {

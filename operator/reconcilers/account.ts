@@ -1,6 +1,6 @@
 /** Assigns each namespace its account on first use. */
 
-import { DEFAULT_ACCOUNT, parseQualifiedName } from '../../server/model/account.ts'
+import { DEFAULT_ACCOUNT, parseQualifiedName } from '../../server/data/model/account.ts'
 import { inAccount } from '../dataplane/api.ts'
 import { poolIdOf } from '../specs/names.ts'
 import { namespaceOf } from './claims.ts'

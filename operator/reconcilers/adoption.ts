@@ -3,8 +3,8 @@
  * retained table gets none; its pods are removed when it is deleted.
  */
 
-import { DEFAULT_ACCOUNT, parseQualifiedName } from '../../server/model/account.ts'
-import type { TableRecord } from '../../server/model/table.ts'
+import { DEFAULT_ACCOUNT, parseQualifiedName } from '../../server/data/model/account.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
 import { isConflict, isNotFound } from '../kube/errors.ts'
 import { API_VERSION, CENTRAL, ORIGIN, type Settings, TABLES, type Table } from '../resources/table.ts'
 import { specOfRecord } from '../specs/mirror.ts'

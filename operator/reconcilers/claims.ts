@@ -1,5 +1,5 @@
 /** Only a Table that holds the claim on its table name gets pods and a table. */
-import { parseQualifiedName } from '../../server/model/account.ts'
+import { parseQualifiedName } from '../../server/data/model/account.ts'
 import type { Claim, Records } from '../dataplane/records.ts'
 import { type Table, tableNameOf } from '../resources/table.ts'
 import type { Context } from './context.ts'

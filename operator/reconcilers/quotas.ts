@@ -1,6 +1,13 @@
 /** Turns all TableQuotas into one record per account, which the API servers enforce. */
-import { QUOTA_NAMES, QUOTAS, type QuotaRecord, type Quotas, quotaKey } from '../../server/admission/quota-record.ts'
-import { DEFAULT_ACCOUNT } from '../../server/model/account.ts'
+
+import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
+import {
+  QUOTA_NAMES,
+  QUOTAS,
+  type QuotaRecord,
+  type Quotas,
+  quotaKey,
+} from '../../server/gateway/admission/quota-record.ts'
 import { isNotFound } from '../kube/errors.ts'
 import { bytesOf } from '../kube/quantity.ts'
 import { TABLE_QUOTAS, type TableQuota } from '../resources/quota.ts'

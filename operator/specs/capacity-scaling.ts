@@ -1,6 +1,6 @@
 /** Translates `spec.autoScaling` into calls of the Application Auto Scaling API. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { metricOf, type Target, type TargetId, wireId } from '../../server/autoscaling/records.ts'
+import { metricOf, type Target, type TargetId, wireId } from '../../server/services/autoscaling/records.ts'
 import type { CapacityScaling, CapacitySchedule } from '../resources/scaling.ts'
 import { GROUP } from '../resources/table.ts'
 import type { Normal } from './settings.ts'

@@ -1,5 +1,5 @@
 /** Converts a table's settings to fields of a spec. Pure. */
-import type { GlobalIndexRecord, KeySchemaElement, TableRecord } from '../../server/model/table.ts'
+import type { GlobalIndexRecord, KeySchemaElement, TableRecord } from '../../server/data/model/table.ts'
 import type { GlobalIndex, KeyElement, TableSpec } from '../resources/table.ts'
 import { resourceNameOf } from './names.ts'
 import { actualSettings, type Normal, type Setting } from './settings.ts'

@@ -4,9 +4,9 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { canonicalPolicy } from '../../server/api/policy/document.ts'
-import { keyArn } from '../../server/model/key-arn.ts'
-import type { GlobalIndexRecord, ProvisionedThroughput, TableRecord } from '../../server/model/table.ts'
+import { keyArn } from '../../server/data/model/key-arn.ts'
+import type { GlobalIndexRecord, ProvisionedThroughput, TableRecord } from '../../server/data/model/table.ts'
+import { canonicalPolicy } from '../../server/gateway/permissions/policy-document.ts'
 import type { GlobalIndex, KeyElement, TableSpec } from '../resources/table.ts'
 
 export type Ceilings = { read: number; write: number }

@@ -1,7 +1,7 @@
 /** Converts a StreamTrigger to requests of the Lambda API. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Signing, TriggerRecord, TriggerSettings } from '../../server/triggers/records.ts'
-import { targetKey } from '../../server/triggers/targets.ts'
+import type { Signing, TriggerRecord, TriggerSettings } from '../../server/services/triggers/records.ts'
+import { targetKey } from '../../server/services/triggers/targets.ts'
 import type { Secret } from '../kube/objects.ts'
 import type { StreamTrigger, StreamTriggerSpec } from '../resources/stream-trigger.ts'
 

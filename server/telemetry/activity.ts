@@ -5,8 +5,8 @@
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { Periodic } from '../base/periodic.ts'
-import type { LeaseKeeper } from '../cluster/lease-keeper.ts'
-import type { Metadata } from '../metadata/metadata.ts'
+import type { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
 import { type Activity, ratesBetween, type Sample, sampleOf, sumOf } from './activity-rates.ts'
 import type { Definition } from './definition.ts'
 

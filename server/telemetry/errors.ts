@@ -1,6 +1,6 @@
 /** Assigns errors to counters by their code, as CloudWatch does. */
-import type { DynamoError } from '../model/errors.ts'
-import { THROTTLING_CODES } from '../model/throttling.ts'
+import type { DynamoError } from '../data/model/errors.ts'
+import { THROTTLING_CODES } from '../data/model/throttling.ts'
 import type { TableSeries } from './series.ts'
 
 export type Access = 'read' | 'write'

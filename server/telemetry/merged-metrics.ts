@@ -2,7 +2,7 @@
 import { systemClock } from '../base/clock.ts'
 import { Histogram } from '../base/histogram.ts'
 import { withTimeout } from '../base/timeout.ts'
-import type { Tables } from '../cluster/database.ts'
+import type { Tables } from '../cluster/state/database.ts'
 import type { Definition, Reading } from './definition.ts'
 
 type Value = number | Histogram

@@ -2,9 +2,9 @@
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Histogram } from '../base/histogram.ts'
-import type { Tables } from '../cluster/database.ts'
-import type { TableRecord } from '../model/table.ts'
-import type { Leader } from '../replica/leader.ts'
+import type { Tables } from '../cluster/state/database.ts'
+import type { TableRecord } from '../data/model/table.ts'
+import type { Leader } from '../engine/replica/leader.ts'
 import type { Definition, Reading } from './definition.ts'
 
 /** The sources of an API server's metrics. */

@@ -20,7 +20,7 @@ import {
 import { NodeSDK, resources } from '@opentelemetry/sdk-node'
 import type { Logger } from '../base/logger.ts'
 import type { Span } from '../base/tracer.ts'
-import { DynamoError } from '../model/errors.ts'
+import { DynamoError } from '../data/model/errors.ts'
 import type { RequestEnd, RequestSpan, RequestTracer, TraceIds } from './tracing.ts'
 
 const NAME = 'tavola'

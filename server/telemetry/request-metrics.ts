@@ -1,5 +1,5 @@
 /** The metrics of requests, named after those of CloudWatch. */
-import type { Tables } from '../cluster/database.ts'
+import type { Tables } from '../cluster/state/database.ts'
 import type { Definition, Reading } from './definition.ts'
 import type { OperationSeries, TableSeries, UnitSeries } from './series.ts'
 import type { Telemetry } from './telemetry.ts'

@@ -1,10 +1,10 @@
 /** Measures one request: its tables, its consumed capacity, its duration and its outcome. */
 
-import { qualifiedName } from '../model/account.ts'
-import type { DynamoError } from '../model/errors.ts'
-import type { TableRecord } from '../model/table.ts'
-import { Throttled } from '../model/throttling.ts'
-import type { WriteUnits } from '../partition/command.ts'
+import { qualifiedName } from '../data/model/account.ts'
+import type { DynamoError } from '../data/model/errors.ts'
+import type { TableRecord } from '../data/model/table.ts'
+import { Throttled } from '../data/model/throttling.ts'
+import type { WriteUnits } from '../engine/partition/command.ts'
 import { type Access, countError, countRefusedPart } from './errors.ts'
 import type { Telemetry } from './telemetry.ts'
 import type { RequestSpan } from './tracing.ts'

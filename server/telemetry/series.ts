@@ -1,8 +1,8 @@
 /** The counters of requests by table and operation. They are plain numbers, so that counting is cheap. */
 import { DURATIONS, Histogram } from '../base/histogram.ts'
-import { getOwn } from '../model/item.ts'
-import type { TableRecord } from '../model/table.ts'
-import type { WriteUnits } from '../partition/command.ts'
+import { getOwn } from '../data/model/item.ts'
+import type { TableRecord } from '../data/model/table.ts'
+import type { WriteUnits } from '../engine/partition/command.ts'
 
 /** The counters of one operation on one table. */
 export class OperationSeries {

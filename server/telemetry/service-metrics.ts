@@ -1,5 +1,5 @@
 /** Metrics of etcd and of the backup store. */
-import type { EtcdSpace } from '../etcd/space.ts'
+import type { EtcdSpace } from '../ports/etcd/space.ts'
 import type { Definition, Reading } from './definition.ts'
 
 export type BackupHealth = {

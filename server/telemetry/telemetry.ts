@@ -4,9 +4,9 @@
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Logger } from '../base/logger.ts'
-import type { Tables } from '../cluster/database.ts'
-import { qualifiedName } from '../model/account.ts'
-import type { TableRecord } from '../model/table.ts'
+import type { Tables } from '../cluster/state/database.ts'
+import { qualifiedName } from '../data/model/account.ts'
+import type { TableRecord } from '../data/model/table.ts'
 import type { StepSampler } from './history/sampler.ts'
 import { RequestMeter } from './request.ts'
 import { TableSeries } from './series.ts'

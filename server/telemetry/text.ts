@@ -1,7 +1,7 @@
 /** Prints metrics in the text format of Prometheus. A table has about twenty lines per operation. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Histogram } from '../base/histogram.ts'
-import { DEFAULT_ACCOUNT, parseQualifiedName } from '../model/account.ts'
+import { DEFAULT_ACCOUNT, parseQualifiedName } from '../data/model/account.ts'
 import type { Definition, Reading } from './definition.ts'
 
 /** The event loop gets a turn after this many readings. */

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CreateTableInput } from '@aws-sdk/client-dynamodb'
-import { type Credentials, type OutgoingRequest, signRequest } from '../../server/auth/sign.ts'
+import { type Credentials, type OutgoingRequest, signRequest } from '../../server/gateway/signing/sign.ts'
 
 export const SHOP = '111111111111'
 export const BANK = '222222222222'

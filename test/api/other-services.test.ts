@@ -4,7 +4,7 @@ import { KMS } from '@aws-sdk/client-kms'
 import { Lambda } from '@aws-sdk/client-lambda'
 import { ListBucketsCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import test from 'ava'
-import { signRequest } from '../../server/auth/sign.ts'
+import { signRequest } from '../../server/gateway/signing/sign.ts'
 import { keyOf } from './access.ts'
 import { startApi } from './api.ts'
 

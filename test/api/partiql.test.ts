@@ -1,5 +1,5 @@
 import test from 'ava'
-import { openToken, sealToken } from '../../server/api/statement/token.ts'
+import { openToken, sealToken } from '../../server/services/dynamodb/statements/token.ts'
 import { eventually, fill, invalid, makeTable, refusal, sharedTable, startApi } from './api.ts'
 import { call } from './http.ts'
 

@@ -2,8 +2,8 @@
 
 import type { AttributeValue } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { iteratorText } from '../../server/streams/iterator.ts'
-import { seekTime } from '../../server/streams/seek.ts'
+import { iteratorText } from '../../server/services/streams/iterator.ts'
+import { seekTime } from '../../server/services/streams/seek.ts'
 import {
   eventually,
   fill,

@@ -8,7 +8,7 @@ import { DynamoDB, type TableCreationParameters, waitUntilTableExists } from '@a
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import type { ProcessRecord } from '../../scripts/cluster/tavola.ts'
-import type { ClusterStatus } from '../../server/controller/cluster-status.ts'
+import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { tempFolder } from '../helpers/temp.ts'
 

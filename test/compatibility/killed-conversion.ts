@@ -1,7 +1,8 @@
 /** Runs Tavola, and kills it at the step of a conversion that the variable `STEP` names. */
-import { CompactedCopy } from '../../server/replica/compaction.ts'
-import { PartitionFiles } from '../../server/storage-node/partition-files.ts'
-import { ThreadConverter } from '../../server/store/conversion/converter.ts'
+
+import { PartitionFiles } from '../../server/cluster/storage-node/partition-files.ts'
+import { CompactedCopy } from '../../server/engine/replica/compaction.ts'
+import { ThreadConverter } from '../../server/engine/store/conversion/converter.ts'
 
 type Method = (...parameters: unknown[]) => Promise<unknown>
 

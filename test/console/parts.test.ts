@@ -9,16 +9,16 @@ import { csvLines } from '../../console/model/csv.ts'
 import { SNIPPETS } from '../../console/model/snippets.ts'
 import { isSelect } from '../../console/model/statement.ts'
 import { cellText } from '../../console/model/values.ts'
-import { tableActivityReport } from '../../server/api/insights/activity.ts'
-import type { Call } from '../../server/api/operation.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import type { ClusterStatus } from '../../server/controller/cluster-status.ts'
-import { statusText } from '../../server/controller/status-text.ts'
-import { type ConsoleOptions, consoleReply } from '../../server/http/console.ts'
-import { LIBRARIES, SHARED } from '../../server/http/console-sources.ts'
-import type { HttpRequest } from '../../server/http/message.ts'
-import { LocalMetadata } from '../../server/metadata/local/local.ts'
+import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
+import { statusText } from '../../server/cluster/controller/status-text.ts'
+import { type ConsoleOptions, consoleReply } from '../../server/gateway/http/console.ts'
+import { LIBRARIES, SHARED } from '../../server/gateway/http/console-sources.ts'
+import type { HttpRequest } from '../../server/gateway/http/message.ts'
+import type { Call } from '../../server/gateway/operation.ts'
+import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
+import { tableActivityReport } from '../../server/services/dynamodb/insights/activity.ts'
 import { ActivityReporter, readActivity } from '../../server/telemetry/activity.ts'
 import type { Definition } from '../../server/telemetry/definition.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
@@ -66,7 +66,7 @@ test('every file in the import map is served, and no other file of the server', 
   const { imports } = JSON.parse(/"importmap">(.*?)</.exec(String((await get('/console/'))!.body))![1]!)
   t.truthy(imports['style-mod'], 'the dependencies of a library are included')
   for (const url of Object.values<string>(imports)) t.like(await get(`/console${url.slice(1)}`), { status: 200 }, url)
-  for (const name of ['server/http/console.ts', 'vendor/koa/lib/application.js', 'vendor/preact/package.json'])
+  for (const name of ['server/gateway/http/console.ts', 'vendor/koa/lib/application.js', 'vendor/preact/package.json'])
     t.like(await get(`/console/${name}`), { status: 404 }, name)
 })
 

@@ -8,7 +8,7 @@ import { buildQuery, defaultSearch, EQUALS, type Filter, originOf, type Search }
 import { fromParameters, toParameters } from '../../console/model/search-text.ts'
 import { isSelect, withoutValues } from '../../console/model/statement.ts'
 import type { Index, Item, KeyElement, Table } from '../../console/model/types.ts'
-import { tokenize } from '../../server/partiql/lexer.ts'
+import { tokenize } from '../../server/data/partiql/lexer.ts'
 
 const SEED = { seed: 7, numRuns: 500 }
 

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { ExecutionContext } from 'ava'
-import { DataKey } from '../../server/encryption/data-key.ts'
+import { DataKey } from '../../server/ports/encryption/data-key.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { writeKeys } from './helpers.ts'
 

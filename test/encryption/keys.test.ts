@@ -1,14 +1,14 @@
 /** The decisions of the key manager that depend on time. */
 
 import test from 'ava'
-import { checkKeyOwner } from '../../server/api/table/encryption.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import { KeyManager, OUTAGE_MS, UNUSED_MS } from '../../server/controller/encryption/key-manager.ts'
-import { DataKey } from '../../server/encryption/data-key.ts'
-import { FileKeyProvider } from '../../server/encryption/providers/file.ts'
-import { TableKeys } from '../../server/encryption/table-keys.ts'
-import { LocalMetadata } from '../../server/metadata/local/local.ts'
+import { KeyManager, OUTAGE_MS, UNUSED_MS } from '../../server/cluster/controller/encryption/key-manager.ts'
+import { DataKey } from '../../server/ports/encryption/data-key.ts'
+import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
+import { TableKeys } from '../../server/ports/encryption/table-keys.ts'
+import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
+import { checkKeyOwner } from '../../server/services/dynamodb/tables/encryption.ts'
 import { flushTasks } from '../helpers/manual-clock.ts'
 
 const master = new DataKey()

@@ -1,10 +1,10 @@
 /** The key providers must tell a refusal, which stops tables at once, from an outage, which does not. */
 import test, { type ExecutionContext } from 'ava'
-import { DataKey } from '../../server/encryption/data-key.ts'
-import { KeyRefused, KeyUnavailable } from '../../server/encryption/errors.ts'
-import { KmsKeyProvider } from '../../server/encryption/providers/kms.ts'
-import { RELOGIN_MS, VaultKeyProvider, type VaultOptions } from '../../server/encryption/providers/vault.ts'
-import { KeyWrapper } from '../../server/encryption/wrapping.ts'
+import { DataKey } from '../../server/ports/encryption/data-key.ts'
+import { KeyRefused, KeyUnavailable } from '../../server/ports/encryption/errors.ts'
+import { KmsKeyProvider } from '../../server/ports/encryption/providers/kms.ts'
+import { RELOGIN_MS, VaultKeyProvider, type VaultOptions } from '../../server/ports/encryption/providers/vault.ts'
+import { KeyWrapper } from '../../server/ports/encryption/wrapping.ts'
 import { writeKeys } from './helpers.ts'
 import { type Answer, mock, mockVault, SEALED, seal, unseal } from './key-services.ts'
 

@@ -1,7 +1,7 @@
 /** When and where partitions are split and merged. */
 import test from 'ava'
-import { type Load, nextCuts, type SplitPolicy } from '../../server/controller/resharding/split-policy.ts'
-import type { PartitionSlice } from '../../server/model/table.ts'
+import { type Load, nextCuts, type SplitPolicy } from '../../server/cluster/controller/resharding/split-policy.ts'
+import type { PartitionSlice } from '../../server/data/model/table.ts'
 import fc from '../helpers/fast-check.ts'
 
 const GB = 1e9

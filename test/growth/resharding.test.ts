@@ -1,9 +1,9 @@
 /** Partitions that are split and merged under load, by nodes that may die. */
 import test, { type ExecutionContext } from 'ava'
 import { systemRandom } from '../../server/base/random.ts'
-import { partitionKey } from '../../server/cluster/records.ts'
-import { beginResharding, type Cuts } from '../../server/controller/resharding/resharding.ts'
-import type { PartitionSlice, TableRecord } from '../../server/model/table.ts'
+import { beginResharding, type Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
+import { partitionKey } from '../../server/cluster/state/records.ts'
+import type { PartitionSlice, TableRecord } from '../../server/data/model/table.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
 import { Clients, rowsOf } from '../unit/failover/clients.ts'

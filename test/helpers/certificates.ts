@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { TlsFiles } from '../../server/process/cluster-adapters.ts'
-import type { Tls } from '../../server/rpc/tls.ts'
+import type { Tls } from '../../server/cluster/rpc/tls.ts'
+import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 
 const KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes']
 const DAYS = ['-days', '2']

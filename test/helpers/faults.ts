@@ -1,12 +1,13 @@
 /** Wraps the ports of an in-process node, so that a test can freeze or kill the node. */
 import type { Clock } from '../../server/base/clock.ts'
+import { Interrupted } from '../../server/engine/replica/errors.ts'
 import {
   type LoggedEntry,
   type LogStore,
   LogUnavailable,
   type PartitionLog,
   type Position,
-} from '../../server/log/log.ts'
+} from '../../server/ports/log/log.ts'
 import {
   type Commit,
   type Lease,
@@ -14,8 +15,7 @@ import {
   type MetadataChange,
   type MetadataEntry,
   MetadataUnavailable,
-} from '../../server/metadata/metadata.ts'
-import { Interrupted } from '../../server/replica/errors.ts'
+} from '../../server/ports/metadata/metadata.ts'
 
 /** Gates all input and output of a node. Nothing passes while it is frozen or after it is killed. */
 export class ProcessGate {

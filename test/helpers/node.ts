@@ -1,8 +1,8 @@
 /** A whole Tavola in the test's own process, on a free port. */
 import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynamodb'
 import { type Logger, silent } from '../../server/base/logger.ts'
-import type { RunningNode } from '../../server/process/common.ts'
-import { type NodeOptions, startNode } from '../../server/process/embedded.ts'
+import type { RunningNode } from '../../server/main/common.ts'
+import { type NodeOptions, startNode } from '../../server/main/embedded.ts'
 import { makeTempFolder } from './temp.ts'
 import { makeWorld } from './world.ts'
 

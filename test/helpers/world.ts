@@ -3,14 +3,14 @@
  */
 import { type Logger, silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import type { LogStore } from '../../server/log/log.ts'
-import { MemoryLogStore } from '../../server/log/memory.ts'
-import { LocalMetadata } from '../../server/metadata/local/local.ts'
-import type { Metadata } from '../../server/metadata/metadata.ts'
-import type { RunningNode } from '../../server/process/common.ts'
-import { type ServerOptions, startServer } from '../../server/process/server.ts'
-import { type RunningStorage, type StorageOptions, startStorage } from '../../server/process/storage-node.ts'
-import { noCheckpointer } from '../../server/store/checkpointer.ts'
+import { noCheckpointer } from '../../server/engine/store/checkpointer.ts'
+import type { RunningNode } from '../../server/main/common.ts'
+import { type ServerOptions, startServer } from '../../server/main/server.ts'
+import { type RunningStorage, type StorageOptions, startStorage } from '../../server/main/storage-node.ts'
+import type { LogStore } from '../../server/ports/log/log.ts'
+import { MemoryLogStore } from '../../server/ports/log/memory.ts'
+import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
+import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 
 export type World = {
   metadata: Metadata

@@ -2,7 +2,7 @@
 import { type Api, ApiError } from '../../operator/dataplane/api.ts'
 import { KubeError } from '../../operator/kube/errors.ts'
 import type { Request, Transport } from '../../operator/kube/transport.ts'
-import { type Metadata, MetadataUnavailable } from '../../server/metadata/metadata.ts'
+import { type Metadata, MetadataUnavailable } from '../../server/ports/metadata/metadata.ts'
 
 const READS = /^(Describe|List|Get)/
 

@@ -52,7 +52,7 @@ async function keepsAnItemAcrossARestart(t: ExecutionContext, project: string) {
   t.deepEqual((await second.client.getItem({ TableName, Key: { id: Item.id } })).Item, Item)
   const page = await (await fetch(`${second.endpoint}/console/`)).text()
   const { imports } = JSON.parse(/"importmap">(.*?)</.exec(page)![1]!)
-  t.is(imports['../server/model/json.ts'], './server/model/json.js')
+  t.is(imports['../server/data/model/json.ts'], './server/data/model/json.js')
   for (const file of ['main.tsx', 'model/values.ts', ...Object.values(imports)]) {
     const response = await fetch(`${second.endpoint}/console/${file}`)
     t.is(response.status, 200, await response.text())

@@ -1,10 +1,11 @@
 /** Each client sends its steps as API requests, in order, and records the results. */
-import { LogUnavailable } from '../../server/log/log.ts'
-import { LeaseLost, MetadataUnavailable } from '../../server/metadata/metadata.ts'
-import { DynamoError } from '../../server/model/errors.ts'
-import type { Item } from '../../server/model/item.ts'
-import { LeaderError } from '../../server/replica/errors.ts'
-import { RemoteError } from '../../server/rpc/errors.ts'
+
+import { RemoteError } from '../../server/cluster/rpc/errors.ts'
+import { DynamoError } from '../../server/data/model/errors.ts'
+import type { Item } from '../../server/data/model/item.ts'
+import { LeaderError } from '../../server/engine/replica/errors.ts'
+import { LogUnavailable } from '../../server/ports/log/log.ts'
+import { LeaseLost, MetadataUnavailable } from '../../server/ports/metadata/metadata.ts'
 import type { Op, Result, Value } from '../linearizability/history.ts'
 import { EPOCH } from './environment/process.ts'
 import type { History, ListEvent } from './history.ts'

@@ -1,6 +1,6 @@
 /** The faults of the simulation. */
-import type { Cuts } from '../../server/controller/resharding/resharding.ts'
-import type { TableRecord } from '../../server/model/table.ts'
+import type { Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
 import type { DiskFate } from './environment/disk.ts'
 import type { LogTrouble } from './environment/logs.ts'
 import { type Fault, type FaultStep, type Params, seconds } from './fault.ts'

@@ -1,6 +1,6 @@
 /** Faults that need a precise timing. Each waits for its moment instead of relying on chance. */
-import { type LeaderRecord, leaderKey } from '../../server/cluster/records.ts'
-import type { TableRecord } from '../../server/model/table.ts'
+import { type LeaderRecord, leaderKey } from '../../server/cluster/state/records.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Detour } from './environment/logs.ts'
 import { type Fault, seconds } from './fault.ts'
 import { TABLE } from './requests.ts'

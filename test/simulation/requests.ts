@@ -1,5 +1,5 @@
 /** Requests as a client of the API writes them. */
-import type { Item } from '../../server/model/item.ts'
+import type { Item } from '../../server/data/model/item.ts'
 import type { Op, Value } from '../linearizability/history.ts'
 import type { Json } from './roles/server.ts'
 import type { Request, Setup } from './script.ts'

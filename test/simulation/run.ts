@@ -3,7 +3,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { FORMAT } from '../../server/store/format.ts'
+import { FORMAT } from '../../server/engine/store/format.ts'
 import { randomOf } from '../campaigns/random.ts'
 import { type CheckContext, checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'

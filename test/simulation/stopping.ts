@@ -4,7 +4,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DynamoError } from '../../server/model/errors.ts'
+import { DynamoError } from '../../server/data/model/errors.ts'
 import { itemRequest, TABLE } from './requests.ts'
 import { World, type WorldOptions } from './world.ts'
 

@@ -1,9 +1,9 @@
 /** What the tests of `tavola copy` share: a source and a target behind proxies, and runs in the test's own process. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import type { Surroundings } from '../../server/transfer/copy/context.ts'
-import type { CopyOptions } from '../../server/transfer/copy/options.ts'
-import { runCopy } from '../../server/transfer/copy/run.ts'
+import type { Surroundings } from '../../server/main/transfer/copy/context.ts'
+import type { CopyOptions } from '../../server/main/transfer/copy/options.ts'
+import { runCopy } from '../../server/main/transfer/copy/run.ts'
 import { type Api, connect, fill, makeTable, type Plain, type TableSpec } from '../api/api.ts'
 import { startApiProxy } from '../helpers/api-proxy.ts'
 import { startTestNode } from '../helpers/node.ts'

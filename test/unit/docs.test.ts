@@ -5,7 +5,7 @@ import test from 'ava'
 import { OPERATIONS } from '../../docs/operations.ts'
 import { REFERENCE_PAGES, regenerate } from '../../docs/reference.ts'
 import { apiPage } from '../../docs/table.ts'
-import { operations, streamsOperations } from '../../server/api/operations.ts'
+import { operations, streamsOperations } from '../../server/services/dynamodb/operations.ts'
 
 const all = [...operations, ...streamsOperations]
 

@@ -1,7 +1,8 @@
 /** The reconcile steps that AccessKeys and AccessRoles share: a record in the metadata, then a Secret. */
-import type { IdentityRecord } from '../../../server/access/records.ts'
-import { checkExactPolicies, warningsOf } from '../../../server/access/review.ts'
-import { DEFAULT_ACCOUNT } from '../../../server/model/account.ts'
+
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import type { IdentityRecord } from '../../../server/gateway/access/records.ts'
+import { checkExactPolicies, warningsOf } from '../../../server/gateway/access/review.ts'
 import { isRefused } from '../../kube/errors.ts'
 import { type Kind, keyOf, partsOf, SECRETS } from '../../kube/kinds.ts'
 import type { KubeObject } from '../../kube/objects.ts'

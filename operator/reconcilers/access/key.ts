@@ -1,6 +1,6 @@
 /** Turns an AccessKey into a user and rotates its keys. */
-import { compileUser } from '../../../server/access/identities.ts'
-import { newAccessKey, type UserRecord, userArn, userKey } from '../../../server/access/records.ts'
+import { compileUser } from '../../../server/gateway/access/identities.ts'
+import { newAccessKey, type UserRecord, userArn, userKey } from '../../../server/gateway/access/records.ts'
 import { ACCESS_KEYS, type AccessKey, type Rotation } from '../../resources/access.ts'
 import { timeOf } from '../../specs/conditions.ts'
 import type { IdentityKind, OwnedRecord } from './identity.ts'

@@ -1,6 +1,6 @@
 /** Turns an AccessRole into a role that service accounts can assume. */
-import { compileRole } from '../../../server/access/identities.ts'
-import { type RoleRecord, roleArn, roleKey } from '../../../server/access/records.ts'
+import { compileRole } from '../../../server/gateway/access/identities.ts'
+import { type RoleRecord, roleArn, roleKey } from '../../../server/gateway/access/records.ts'
 import { ACCESS_ROLES, type AccessRole } from '../../resources/access.ts'
 import type { IdentityKind } from './identity.ts'
 

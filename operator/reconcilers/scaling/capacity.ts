@@ -1,6 +1,7 @@
 /** Applies `spec.autoScaling` of a Table, and reports scaling activities as its events. */
-import { type Activity, digestOf, type TargetId } from '../../../server/autoscaling/records.ts'
-import { parseQualifiedName } from '../../../server/model/account.ts'
+
+import { parseQualifiedName } from '../../../server/data/model/account.ts'
+import { type Activity, digestOf, type TargetId } from '../../../server/services/autoscaling/records.ts'
 import { isInvalid } from '../../dataplane/api.ts'
 import type { CapacityScaling } from '../../resources/scaling.ts'
 import { isManaged, scalingRequests } from '../../specs/capacity-scaling.ts'

@@ -6,7 +6,7 @@ import {
   type LoadRequest,
   PLANS,
   type ScalingPlan,
-} from '../../../server/cluster/scaling-records.ts'
+} from '../../../server/cluster/state/scaling-records.ts'
 import { decidePods, type PodDecision, quantityOf } from '../../specs/scaling-policy.ts'
 import type { Context } from '../context.ts'
 import { poolObservers } from './pools.ts'

@@ -3,7 +3,7 @@
  * servers do this.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { DEFAULT_ACCOUNT } from '../../../server/model/account.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import { SHARED_WITH, type Table } from '../../resources/table.ts'
 import { namespaceOf } from '../claims.ts'
 import type { Context } from '../context.ts'

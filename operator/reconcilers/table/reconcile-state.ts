@@ -1,5 +1,5 @@
 /** The state that the reconcile steps of one Table share. */
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import { isFromApi, type Settings, TABLES, type Table, tableNameOf } from '../../resources/table.ts'
 import type { Pool } from '../../specs/pool.ts'
 import { tableKeyOf } from '../claims.ts'

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../../../server/base/logger.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import { type Answer, isMissing } from '../../dataplane/api.ts'
 import { backupProblem, type ClusterState, keyProblem, liveNodes } from '../../dataplane/state.ts'
 import type { Condition } from '../../kube/objects.ts'

@@ -1,5 +1,5 @@
 /** The state of one reconciliation of a StreamTrigger. */
-import type { TriggerRecord } from '../../../server/triggers/records.ts'
+import type { TriggerRecord } from '../../../server/services/triggers/records.ts'
 import { isBusy, isMissing } from '../../dataplane/api.ts'
 import type { StreamTrigger } from '../../resources/stream-trigger.ts'
 import { rivalOf } from '../../specs/triggers.ts'

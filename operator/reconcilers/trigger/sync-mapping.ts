@@ -1,5 +1,5 @@
 /** Creates and updates a trigger's mapping, and replaces it when the table gets a new stream. */
-import type { Signing, TriggerRecord } from '../../../server/triggers/records.ts'
+import type { Signing, TriggerRecord } from '../../../server/services/triggers/records.ts'
 import { isBusy, isInvalid } from '../../dataplane/api.ts'
 import { KubeError } from '../../kube/errors.ts'
 import { SECRETS } from '../../kube/kinds.ts'

@@ -1,6 +1,6 @@
 /** The few calls that the campaign makes, without retries: a call either answers, or was cut off by the kill. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 
 const CREATE_MS = 60_000
 

@@ -1,6 +1,6 @@
 /** Items that nobody changes: they make a new index take many pages to build, so that kills find it half-way. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { type Api, TABLE } from './api.ts'
 
 const COUNT = 3000

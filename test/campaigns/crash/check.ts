@@ -1,6 +1,6 @@
 /** Checks after a restart that every item has a possible state and that the indexes match the table. */
 import { isDeepStrictEqual } from 'node:util'
-import { getOwn, type Item } from '../../../server/model/item.ts'
+import { getOwn, type Item } from '../../../server/data/model/item.ts'
 import { type Api, scanAll, TABLE } from './api.ts'
 import { checkBallast } from './ballast.ts'
 import type { Writer } from './writer.ts'

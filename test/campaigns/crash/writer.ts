@@ -2,7 +2,7 @@
  * A writer of its own keys, one request at a time, that remembers what each key may hold: after an acknowledgement one
  * state; after a request that was cut off two, the one before and the one after.
  */
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { type Api, ApiError, COUNTER, CutOff, TABLE } from './api.ts'
 

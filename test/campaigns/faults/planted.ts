@@ -19,12 +19,12 @@ export const BUGS: Record<string, Bug> = {
   'no-fence': {
     changes: [
       {
-        file: 'server/log/jetstream/connection.ts',
+        file: 'server/ports/log/jetstream/connection.ts',
         from: 'header.set(EXPECTED_LAST_SEQUENCE, String(position - 1))',
         to: '',
       },
       {
-        file: 'server/log/jetstream/connection.ts',
+        file: 'server/ports/log/jetstream/connection.ts',
         from: "if (seq === position) return { kind: 'stored' }",
         to: "if (seq !== undefined) return { kind: 'stored' }",
       },
@@ -34,9 +34,13 @@ export const BUGS: Record<string, Bug> = {
   /** Writes are applied and acknowledged before the log has them. */
   'early-answer': {
     changes: [
-      { file: 'server/replica/pipeline.ts', from: 'entry, durable: false, trace', to: 'entry, durable: true, trace' },
       {
-        file: 'server/replica/pipeline.ts',
+        file: 'server/engine/replica/pipeline.ts',
+        from: 'entry, durable: false, trace',
+        to: 'entry, durable: true, trace',
+      },
+      {
+        file: 'server/engine/replica/pipeline.ts',
         from: 'this.#inFlight.push(proposal)',
         to: 'this.#inFlight.push(proposal)\n      this.#schedule()',
       },
@@ -47,11 +51,15 @@ export const BUGS: Record<string, Bug> = {
   'no-lease': {
     changes: [
       {
-        file: 'server/metadata/etcd/lease.ts',
+        file: 'server/ports/metadata/etcd/lease.ts',
         from: 'aborted ? 0 : this.#validUntil',
         to: 'aborted ? 0 : Number.POSITIVE_INFINITY',
       },
-      { file: 'server/metadata/etcd/lease.ts', from: 'if (rest <= 0) this.#lost.abort()', to: 'if (rest <= 0) return' },
+      {
+        file: 'server/ports/metadata/etcd/lease.ts',
+        from: 'if (rest <= 0) this.#lost.abort()',
+        to: 'if (rest <= 0) return',
+      },
     ],
     faults: ['zone-cut', 'standstill'],
   },

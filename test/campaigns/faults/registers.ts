@@ -11,7 +11,7 @@ import {
   PutItemCommand,
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import type { Op, Operation, Recorder, Result, Value } from '../../linearizability/history.ts'
 import { TABLE } from '../crash/api.ts'
 import { keyOf } from './table.ts'

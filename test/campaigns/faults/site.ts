@@ -13,9 +13,9 @@ import {
   PARTITIONS as PARTITION_RECORDS,
   parsePartition,
   tableKey,
-} from '../../../server/cluster/records.ts'
-import { EtcdMetadata } from '../../../server/metadata/etcd/etcd.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+} from '../../../server/cluster/state/records.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { makeTempFolder, type TempFolder } from '../../helpers/temp.ts'
 import { TABLE } from '../crash/api.ts'
 import { Disk } from './disk.ts'

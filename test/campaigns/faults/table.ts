@@ -1,7 +1,7 @@
 /** The table of the registers: with an index and a stream, made of several partitions. */
 import type { CreateTableCommandInput } from '@aws-sdk/client-dynamodb'
-import { hashOfRow, rowKey } from '../../../server/codec/key.ts'
-import type { KeySchema } from '../../../server/model/schema.ts'
+import { hashOfRow, rowKey } from '../../../server/data/codec/key.ts'
+import type { KeySchema } from '../../../server/data/model/schema.ts'
 import { TABLE } from '../crash/api.ts'
 import type { IndexShape } from '../crash/check.ts'
 

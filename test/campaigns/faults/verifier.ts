@@ -1,7 +1,7 @@
 /** Verifies after each fault that no acknowledged write was lost and no answer was wrong. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { check } from '../../linearizability/checker.ts'
 import type { Operation, Value } from '../../linearizability/history.ts'
 import { type Api, ApiError, apiOf, CutOff, scanAll, TABLE } from '../crash/api.ts'

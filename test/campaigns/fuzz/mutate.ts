@@ -1,5 +1,5 @@
 /** Mutates the structure of a request while keeping it valid JSON. */
-import { setOwn } from '../../../server/model/item.ts'
+import { setOwn } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { garbleExpression, hostileExpression, soup } from './expressions.ts'
 import { type ApiRequest, OPERATIONS, validRequest } from './requests.ts'

@@ -1,5 +1,5 @@
 /** Valid requests to the service of streams. */
-import { iteratorText } from '../../../server/streams/iterator.ts'
+import { iteratorText } from '../../../server/services/streams/iterator.ts'
 import { type Api, createTable } from '../crash/api.ts'
 import { type Make, maybe } from './parts.ts'
 import { ask } from './service.ts'

@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import type { ClusterStatus } from '../../../server/controller/cluster-status.ts'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { spawnTavola } from '../../helpers/process.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { TABLE } from '../crash/api.ts'

@@ -3,7 +3,7 @@
  * its position, no deposed writer may append after its successor, and followers must see the same log.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LogStore, Position } from '../../../server/log/log.ts'
+import type { LogStore, Position } from '../../../server/ports/log/log.ts'
 import { type Random, randomOf } from '../random.ts'
 import { LogFollower } from './follower.ts'
 import { check, Ledger } from './ledger.ts'

@@ -1,6 +1,6 @@
 /** Follows a partition's log, entry by entry, as a replica does. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type LogStore, LogUnavailable, type Position } from '../../../server/log/log.ts'
+import { type LogStore, LogUnavailable, type Position } from '../../../server/ports/log/log.ts'
 
 export class LogFollower {
   readonly seen = new Map<Position, string>()

@@ -1,5 +1,5 @@
 /** Records the acknowledged entries of one log. */
-import type { Position } from '../../../server/log/log.ts'
+import type { Position } from '../../../server/ports/log/log.ts'
 
 /** An entry: its writer's session, and its place in that session, where 0 is the entry that begins it. */
 export type Written = { session: string; number: number; filler: string }

@@ -1,9 +1,9 @@
 /** The clusters under test and their faults. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { systemClock } from '../../../server/base/clock.ts'
-import { EtcdLogStore } from '../../../server/log/etcd/etcd.ts'
-import { JetStreamLogStore } from '../../../server/log/jetstream/jetstream.ts'
-import type { LogStore } from '../../../server/log/log.ts'
+import { EtcdLogStore } from '../../../server/ports/log/etcd/etcd.ts'
+import { JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
+import type { LogStore } from '../../../server/ports/log/log.ts'
 import { startEtcd, startNats } from '../../helpers/cluster.ts'
 
 export const FAULTS = ['kill', 'freeze', 'wipe'] as const

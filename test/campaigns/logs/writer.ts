@@ -1,6 +1,6 @@
 /** A writer that repeatedly claims a partition and appends until it is deposed. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type LogStore, LogUnavailable, PositionConflict } from '../../../server/log/log.ts'
+import { type LogStore, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
 import type { Random } from '../random.ts'
 import type { Ledger, Written } from './ledger.ts'
 

@@ -1,5 +1,5 @@
 /** Compares batches of statements with the equivalent single requests. */
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { type Verdict, writtenAs } from './check.ts'
 import { canonical, expectEqual, type Json, type Send } from './client.ts'

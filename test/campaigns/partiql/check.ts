@@ -1,5 +1,5 @@
 /** Runs a statement and its equivalent requests and compares the results. */
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import {
   answerOf,

@@ -1,5 +1,5 @@
 /** Generates random conditions and formats them as WHERE clauses and as expressions. */
-import type { AttributeValue } from '../../../server/model/item.ts'
+import type { AttributeValue } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import {
   expressionPath,

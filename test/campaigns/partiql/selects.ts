@@ -1,5 +1,5 @@
 /** Generates SELECT statements with the equivalent GetItem, Query or Scan requests. */
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import {
   ANY_TERMS,

@@ -1,5 +1,5 @@
 /** Formats names and values for statements and for expressions. */
-import type { AttributeValue } from '../../../server/model/item.ts'
+import type { AttributeValue } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 
 export type Path = [string, ...(string | number)[]]

@@ -1,5 +1,5 @@
 /** Creates pairs of identical tables, one for item requests and one for statements. */
-import type { Item, ScalarType } from '../../../server/model/item.ts'
+import type { Item, ScalarType } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { answerOf, expectEqual, type Json, type Send, sorted } from './client.ts'
 import { keyValue, otherAttributes } from './values.ts'

@@ -1,5 +1,5 @@
 /** Generates values, paths and items from small domains, so that conditions often match. */
-import type { AttributeValue, Item, ScalarType } from '../../../server/model/item.ts'
+import type { AttributeValue, Item, ScalarType } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import type { Path } from './text.ts'
 

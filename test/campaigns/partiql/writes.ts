@@ -1,5 +1,5 @@
 /** Generates INSERT, UPDATE and DELETE statements with the equivalent item requests. */
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { anyCondition, type Condition, inExpression, inStatement } from './conditions.ts'
 import {

@@ -1,7 +1,7 @@
 /** Checks after the soak that every acknowledged write is present. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { type Api, apiOf } from '../crash/api.ts'
 import { GLOBAL, INDEXED, LOCAL, PLAIN } from './mix.ts'
 

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { type Api, apiOf, createTable } from '../crash/api.ts'

@@ -1,6 +1,6 @@
 /** Maintains a copy of the table from its stream, and resumes after every crash. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import type { Api } from '../crash/api.ts'
 
 export type Change = {

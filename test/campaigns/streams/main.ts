@@ -1,7 +1,7 @@
 /** Runs Tavola with short intervals for TTL sweeps, splits and merges. */
 import { silent } from '../../../server/base/logger.ts'
-import { readConfig } from '../../../server/cli/config.ts'
-import { startNode } from '../../../server/process/embedded.ts'
+import { readConfig } from '../../../server/main/cli/config.ts'
+import { startNode } from '../../../server/main/embedded.ts'
 
 const config = readConfig(process.argv)
 if (config.role !== 'embedded') throw new Error('the campaign runs one process')

@@ -1,7 +1,7 @@
 /**
  * Writes a few shared items with every kind of write. Each write has a unique mark by which its records are counted.
  */
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { type Api, ApiError, CutOff } from '../crash/api.ts'
 import type { Random } from '../random.ts'
 

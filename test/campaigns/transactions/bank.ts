@@ -1,7 +1,7 @@
 /** The tables of the campaign and their invariants. */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import { type Api, ApiError, createTable } from '../crash/api.ts'
 
 export const ACCOUNTS = 'Accounts'

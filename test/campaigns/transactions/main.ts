@@ -1,9 +1,9 @@
 /** Runs Tavola and kills it at the step named in the environment: `MOMENT='{"kind":"prepare",...}'`. */
 import { writeSync } from 'node:fs'
 import { silent } from '../../../server/base/logger.ts'
-import { readConfig } from '../../../server/cli/config.ts'
-import type { LogStore, PartitionLog } from '../../../server/log/log.ts'
-import { startNode } from '../../../server/process/embedded.ts'
+import { readConfig } from '../../../server/main/cli/config.ts'
+import { startNode } from '../../../server/main/embedded.ts'
+import type { LogStore, PartitionLog } from '../../../server/ports/log/log.ts'
 import { kindsOf, type Moment } from './moments.ts'
 
 const moment = JSON.parse(process.env.MOMENT!) as Moment

@@ -1,5 +1,5 @@
 /** The protocol steps at which the process can be killed. */
-import { decodeEntry } from '../../../server/partition/entry.ts'
+import { decodeEntry } from '../../../server/engine/partition/entry.ts'
 
 /** The kinds of log entries. `write` covers single writes and single-partition transactions. */
 export const KINDS = ['prepare', 'commit', 'abort', 'resolve', 'token', 'write'] as const

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { FORMAT } from '../../../server/store/format.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { plant } from '../faults/planted.ts'
 
@@ -30,5 +30,5 @@ export async function ofCommit(commit: string, more: string[] = []): Promise<Bui
 /** Returns a build that supports one more format version. */
 export function next(): Promise<Build> {
   const [from, to] = [FORMAT, FORMAT + 1].map(format => `export const FORMAT = ${format}`) as [string, string]
-  return plant({ changes: [{ file: 'server/store/format.ts', from, to }], faults: [] })
+  return plant({ changes: [{ file: 'server/engine/store/format.ts', from, to }], faults: [] })
 }

@@ -3,7 +3,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import { Lambda } from '@aws-sdk/client-lambda'
 import test, { type ExecutionContext } from 'ava'
-import { signRequest } from '../../../server/auth/sign.ts'
+import { signRequest } from '../../../server/gateway/signing/sign.ts'
 import { ALLOW_ALL, type Installation, KEYS, NAMESPACE, REGION, until } from '../installation.ts'
 import { runInPod, withRole } from '../script-pod.ts'
 

@@ -8,7 +8,7 @@ import {
   LogUnavailable,
   type PartitionLog,
   PositionConflict,
-} from '../../../server/log/log.ts'
+} from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
 import { type Declare, skipped } from '../../helpers/skipping.ts'
 

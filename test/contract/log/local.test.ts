@@ -1,5 +1,5 @@
 import { silent } from '../../../server/base/logger.ts'
-import { LocalLogStore } from '../../../server/log/local/local.ts'
+import { LocalLogStore } from '../../../server/ports/log/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { logContract } from './contract.ts'
 

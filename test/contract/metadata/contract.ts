@@ -1,7 +1,7 @@
 /** What every adapter of the metadata port must do: INV-M1 to INV-M4. */
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { LeaseLost, type Metadata, type MetadataChange } from '../../../server/metadata/metadata.ts'
+import { LeaseLost, type Metadata, type MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 import { type Declare, skipped } from '../../helpers/skipping.ts'
 
 export type MetadataFixture = {

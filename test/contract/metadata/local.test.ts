@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { metadataContract } from './contract.ts'
 

@@ -1,5 +1,5 @@
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { metadataContract } from './contract.ts'
 
 metadataContract(

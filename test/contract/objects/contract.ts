@@ -1,6 +1,12 @@
 /** What every adapter of the object store port must do. */
 import test, { type ExecutionContext } from 'ava'
-import { type Buckets, deleteAll, getWhole, ObjectMissing, type ObjectStore } from '../../../server/objects/objects.ts'
+import {
+  type Buckets,
+  deleteAll,
+  getWhole,
+  ObjectMissing,
+  type ObjectStore,
+} from '../../../server/ports/objects/objects.ts'
 
 export type ObjectsUnderTest = {
   /** An empty store. */

@@ -1,4 +1,4 @@
-import { MemoryBuckets, MemoryObjectStore } from '../../../server/objects/memory.ts'
+import { MemoryBuckets, MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { objectsContract } from './contract.ts'
 
 objectsContract(

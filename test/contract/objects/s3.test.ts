@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import { S3Buckets, S3Connection, S3ObjectStore } from '../../../server/objects/s3/s3.ts'
+import { S3Buckets, S3Connection, S3ObjectStore } from '../../../server/ports/objects/s3/s3.ts'
 import { missingS3, startS3 } from '../../helpers/s3.ts'
 import { groupUnless } from '../../helpers/skipping.ts'
 import { objectsContract } from './contract.ts'

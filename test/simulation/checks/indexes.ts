@@ -1,6 +1,6 @@
 /** Checks that indexes match their table. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { INDEX, LATE_INDEX, LOCAL_INDEX, TABLE } from '../requests.ts'
 import type { CheckContext } from './checks.ts'
 

@@ -1,6 +1,6 @@
 /** Checks that streams contain every change once and in order, and that replaying them yields the table. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { TABLE } from '../requests.ts'
 import type { Json } from '../roles/server.ts'
 import type { CheckContext } from './checks.ts'

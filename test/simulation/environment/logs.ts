@@ -7,8 +7,8 @@ import {
   type PartitionLog,
   type Position,
   PositionConflict,
-} from '../../../server/log/log.ts'
-import { LogExtent } from '../../../server/log/log-extent.ts'
+} from '../../../server/ports/log/log.ts'
+import { LogExtent } from '../../../server/ports/log/log-extent.ts'
 import { asked, type Line } from './link.ts'
 
 /** The timeout of a call. */

@@ -9,7 +9,7 @@ import {
   type MetadataChange,
   type MetadataEntry,
   MetadataUnavailable,
-} from '../../../server/metadata/metadata.ts'
+} from '../../../server/ports/metadata/metadata.ts'
 import type { Random } from '../../campaigns/random.ts'
 import { asked, type Line, type Timer } from './link.ts'
 

@@ -1,9 +1,9 @@
 /** The dependencies that all simulated processes share. */
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import { LeaseKeeper } from '../../../server/cluster/lease-keeper.ts'
-import { DEFAULT_ACCOUNT } from '../../../server/model/account.ts'
-import type { Common } from '../../../server/process/common.ts'
+import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import type { Common } from '../../../server/main/common.ts'
 import type { Line } from '../environment/link.ts'
 import { SimMetadata } from '../environment/metadata.ts'
 import type { Process } from '../environment/process.ts'

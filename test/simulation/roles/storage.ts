@@ -1,10 +1,10 @@
 /** A simulated storage node, assembled like process/storage-node.ts. */
 
-import { Shutdown } from '../../../server/process/shutdown.ts'
-import { createStorageHost } from '../../../server/process/storage-host.ts'
-import { Directory } from '../../../server/rpc/directory.ts'
-import { remoteNodeClient } from '../../../server/rpc/node-client.ts'
-import type { PartitionHost } from '../../../server/storage-node/host.ts'
+import { Shutdown } from '../../../server/base/shutdown.ts'
+import { Directory } from '../../../server/cluster/rpc/directory.ts'
+import { remoteNodeClient } from '../../../server/cluster/rpc/node-client.ts'
+import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
+import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
 import { SimLogs } from '../environment/logs.ts'
 import type { Process } from '../environment/process.ts'
 import { answer, askerOf } from '../environment/rpc.ts'

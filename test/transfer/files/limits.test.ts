@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 
-const READER = fileURLToPath(new URL('../../../server/item-files/item-file.ts', import.meta.url))
+const READER = fileURLToPath(new URL('../../../server/data/item-files/item-file.ts', import.meta.url))
 
 /** Each file is a start and a text that is repeated, for ever unless a size in MB is given. */
 const PROGRAM = `

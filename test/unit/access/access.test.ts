@@ -2,12 +2,18 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import test from 'ava'
-import { accountOfNamespace, derivedAccount, operatorCredentials } from '../../../server/access/accounts.ts'
-import { type AuditEntry, recipientsOf } from '../../../server/access/audit/audit-log.ts'
-import { BufferedSink, MAX_PENDING_ENTRIES } from '../../../server/access/audit/buffered-sink.ts'
-import { RecentEntries } from '../../../server/access/audit/recent-entries.ts'
-import { adminPermission } from '../../../server/access/permission.ts'
-import { ACCOUNT_HEADER, DEFAULT_ACCOUNT, newAccessKey, userArn, userKey } from '../../../server/access/records.ts'
+import { accountOfNamespace, derivedAccount, operatorCredentials } from '../../../server/gateway/access/accounts.ts'
+import { type AuditEntry, recipientsOf } from '../../../server/gateway/access/audit/audit-log.ts'
+import { BufferedSink, MAX_PENDING_ENTRIES } from '../../../server/gateway/access/audit/buffered-sink.ts'
+import { RecentEntries } from '../../../server/gateway/access/audit/recent-entries.ts'
+import { adminPermission } from '../../../server/gateway/access/permission.ts'
+import {
+  ACCOUNT_HEADER,
+  DEFAULT_ACCOUNT,
+  newAccessKey,
+  userArn,
+  userKey,
+} from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 

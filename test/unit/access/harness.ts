@@ -1,9 +1,11 @@
 /** Two servers' access control on shared metadata and a manual clock. One issues sessions and the other verifies. */
 import type { ExecutionContext } from 'ava'
-import { AccessControl, type AccessOptions } from '../../../server/access/access-control.ts'
-import { type AuditEntry, AuditLog } from '../../../server/access/audit/audit-log.ts'
-import type { AccessRequest } from '../../../server/access/caller.ts'
-import type { Permission } from '../../../server/access/permission.ts'
+import { silent } from '../../../server/base/logger.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { AccessControl, type AccessOptions } from '../../../server/gateway/access/access-control.ts'
+import { type AuditEntry, AuditLog } from '../../../server/gateway/access/audit/audit-log.ts'
+import type { AccessRequest } from '../../../server/gateway/access/caller.ts'
+import type { Permission } from '../../../server/gateway/access/permission.ts'
 import {
   ALLOW_ALL,
   newAccessKey,
@@ -12,14 +14,12 @@ import {
   roleKey,
   type UserRecord,
   userKey,
-} from '../../../server/access/records.ts'
-import { Parameters } from '../../../server/access/sts/protocol.ts'
-import { Sts } from '../../../server/access/sts/sts.ts'
-import { WebIdentityVerifier } from '../../../server/access/sts/web-identity.ts'
-import { type Credentials, signRequest } from '../../../server/auth/sign.ts'
-import { silent } from '../../../server/base/logger.ts'
-import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+} from '../../../server/gateway/access/records.ts'
+import { type Credentials, signRequest } from '../../../server/gateway/signing/sign.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { Parameters } from '../../../server/services/sts/protocol.ts'
+import { Sts } from '../../../server/services/sts/sts.ts'
+import { WebIdentityVerifier } from '../../../server/services/sts/web-identity.ts'
 import { startIssuer } from '../../helpers/issuer.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { ALLOW_ALL, roleArn } from '../../../server/access/records.ts'
+import { ALLOW_ALL, roleArn } from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 

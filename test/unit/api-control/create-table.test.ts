@@ -1,5 +1,5 @@
 import test from 'ava'
-import { createTable } from '../../../server/api/CreateTable.ts'
+import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
 import { ARN, definitions, INVALID, keySchema, refused, START, simple, units, world } from './world.ts'
 
 const ALL = { ProjectionType: 'ALL' }

@@ -1,7 +1,7 @@
 import test from 'ava'
-import { createTable } from '../../../server/api/CreateTable.ts'
-import { describeTable } from '../../../server/api/DescribeTable.ts'
-import { updateTable } from '../../../server/api/UpdateTable.ts'
+import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
+import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
+import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
 import { INVALID, refused, simple, world } from './world.ts'
 
 const add = (RegionName: string) => ({ Create: { RegionName } })

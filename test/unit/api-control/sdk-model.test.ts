@@ -4,17 +4,17 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
-import { createEventSourceMapping } from '../../../server/api/CreateEventSourceMapping.ts'
-import { deleteEventSourceMapping } from '../../../server/api/DeleteEventSourceMapping.ts'
-import { getEventSourceMapping } from '../../../server/api/GetEventSourceMapping.ts'
-import { listEventSourceMappings } from '../../../server/api/ListEventSourceMappings.ts'
-import { operations, streamsOperations } from '../../../server/api/operations.ts'
-import { enumeration, integer, type Shape, structure } from '../../../server/api/shape/shape.ts'
-import { listTags } from '../../../server/api/trigger/ListTags.ts'
-import { inapplicable } from '../../../server/api/trigger/shape.ts'
-import { tagMapping } from '../../../server/api/trigger/TagResource.ts'
-import { untagMapping } from '../../../server/api/trigger/UntagResource.ts'
-import { updateEventSourceMapping } from '../../../server/api/UpdateEventSourceMapping.ts'
+import { enumeration, integer, type Shape, structure } from '../../../server/gateway/shape/shape.ts'
+import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
+import { createEventSourceMapping } from '../../../server/services/triggers/api/CreateEventSourceMapping.ts'
+import { deleteEventSourceMapping } from '../../../server/services/triggers/api/DeleteEventSourceMapping.ts'
+import { getEventSourceMapping } from '../../../server/services/triggers/api/GetEventSourceMapping.ts'
+import { listEventSourceMappings } from '../../../server/services/triggers/api/ListEventSourceMappings.ts'
+import { listTags } from '../../../server/services/triggers/api/ListTags.ts'
+import { inapplicable } from '../../../server/services/triggers/api/shape.ts'
+import { tagMapping } from '../../../server/services/triggers/api/TagResource.ts'
+import { untagMapping } from '../../../server/services/triggers/api/UntagResource.ts'
+import { updateEventSourceMapping } from '../../../server/services/triggers/api/UpdateEventSourceMapping.ts'
 
 /** The shape kinds that correspond to the SDK's basic types. */
 const KINDS: Record<string, Shape['kind']> = {

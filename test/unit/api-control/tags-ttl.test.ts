@@ -1,10 +1,10 @@
 import test from 'ava'
-import { createTable } from '../../../server/api/CreateTable.ts'
-import { describeTimeToLive } from '../../../server/api/DescribeTimeToLive.ts'
-import { listTagsOfResource } from '../../../server/api/ListTagsOfResource.ts'
-import { tagResource } from '../../../server/api/TagResource.ts'
-import { untagResource } from '../../../server/api/UntagResource.ts'
-import { updateTimeToLive } from '../../../server/api/UpdateTimeToLive.ts'
+import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
+import { describeTimeToLive } from '../../../server/services/dynamodb/tables/DescribeTimeToLive.ts'
+import { listTagsOfResource } from '../../../server/services/dynamodb/tables/ListTagsOfResource.ts'
+import { tagResource } from '../../../server/services/dynamodb/tables/TagResource.ts'
+import { untagResource } from '../../../server/services/dynamodb/tables/UntagResource.ts'
+import { updateTimeToLive } from '../../../server/services/dynamodb/tables/UpdateTimeToLive.ts'
 import { ARN, IN_USE, INVALID, refused, simple, type World, world } from './world.ts'
 
 async function withTable(request: object = {}): Promise<World> {

@@ -1,8 +1,8 @@
 import test from 'ava'
-import { createTable } from '../../../server/api/CreateTable.ts'
-import { describeTable } from '../../../server/api/DescribeTable.ts'
-import { updateTable } from '../../../server/api/UpdateTable.ts'
-import type { GlobalIndexRecord } from '../../../server/model/table.ts'
+import type { GlobalIndexRecord } from '../../../server/data/model/table.ts'
+import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
+import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
+import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
 import {
   definitions,
   IN_USE,

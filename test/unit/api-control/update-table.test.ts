@@ -1,8 +1,8 @@
 import test from 'ava'
-import { createTable } from '../../../server/api/CreateTable.ts'
-import { describeTable } from '../../../server/api/DescribeTable.ts'
-import { updateTable } from '../../../server/api/UpdateTable.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
+import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
+import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
 import { IN_USE, INVALID, type Json, refused, START, simple, units, type World, world } from './world.ts'
 
 const HOUR = 3_600_000

@@ -1,15 +1,15 @@
 /** An in-memory fake of the table catalog. Status transitions finish when the test calls `settle`. */
 import type { ExecutionContext } from 'ava'
-import type { Call, Operation } from '../../../server/api/operation.ts'
-import { decode } from '../../../server/api/shape/decode.ts'
-import type { Structure } from '../../../server/api/shape/shape.ts'
-import type { BackupServices } from '../../../server/backup/services.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
-import type { Items, TableStatistics, Tables, Transactions } from '../../../server/cluster/database.ts'
-import { DynamoError, dynamo, resourceNotFound, validation } from '../../../server/model/errors.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { ClusterStreams } from '../../../server/streams/streams.ts'
+import type { Items, TableStatistics, Tables, Transactions } from '../../../server/cluster/state/database.ts'
+import { DynamoError, dynamo, resourceNotFound, validation } from '../../../server/data/model/errors.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import type { Call, Operation } from '../../../server/gateway/operation.ts'
+import { decode } from '../../../server/gateway/shape/decode.ts'
+import type { Structure } from '../../../server/gateway/shape/shape.ts'
+import type { BackupServices } from '../../../server/services/backup/services.ts'
+import { ClusterStreams } from '../../../server/services/streams/streams.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.

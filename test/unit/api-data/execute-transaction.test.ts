@@ -1,7 +1,7 @@
 import test from 'ava'
-import { executeStatement } from '../../../server/api/ExecuteStatement.ts'
-import { executeTransaction } from '../../../server/api/ExecuteTransaction.ts'
-import type { DynamoError } from '../../../server/model/errors.ts'
+import type { DynamoError } from '../../../server/data/model/errors.ts'
+import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
+import { executeTransaction } from '../../../server/services/dynamodb/statements/ExecuteTransaction.ts'
 import { N, S, table, type World, world } from './world.ts'
 
 function given(): World {

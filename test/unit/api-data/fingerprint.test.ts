@@ -1,6 +1,6 @@
 import test from 'ava'
-import { Slices } from '../../../server/api/item/slices.ts'
-import { fingerprint, fingerprintInSlices } from '../../../server/api/transact/fingerprint.ts'
+import { Slices } from '../../../server/services/dynamodb/items/slices.ts'
+import { fingerprint, fingerprintInSlices } from '../../../server/services/dynamodb/transactions/fingerprint.ts'
 import fc from '../../helpers/fast-check.ts'
 
 /** The same value, with the members of all objects in another order. */

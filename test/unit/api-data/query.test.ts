@@ -1,6 +1,6 @@
 import test from 'ava'
-import { putItem } from '../../../server/api/PutItem.ts'
-import { query as queryOperation } from '../../../server/api/Query.ts'
+import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
+import { query as queryOperation } from '../../../server/services/dynamodb/items/Query.ts'
 import fc from '../../helpers/fast-check.ts'
 import { type Json, N, S, table, type World, world } from './world.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { putItem } from '../../../server/api/PutItem.ts'
-import { scan as scanOperation } from '../../../server/api/Scan.ts'
+import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
+import { scan as scanOperation } from '../../../server/services/dynamodb/items/Scan.ts'
 import fc from '../../helpers/fast-check.ts'
 import { type Json, N, S, table, type World, world } from './world.ts'
 

@@ -1,8 +1,8 @@
 import test from 'ava'
-import { deleteItem } from '../../../server/api/DeleteItem.ts'
-import { getItem } from '../../../server/api/GetItem.ts'
-import { putItem } from '../../../server/api/PutItem.ts'
-import { updateItem } from '../../../server/api/UpdateItem.ts'
+import { deleteItem } from '../../../server/services/dynamodb/items/DeleteItem.ts'
+import { getItem } from '../../../server/services/dynamodb/items/GetItem.ts'
+import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
+import { updateItem } from '../../../server/services/dynamodb/items/UpdateItem.ts'
 import { type Json, N, S, table, world } from './world.ts'
 
 const TABLE = { TableName: 'Users' }

@@ -1,8 +1,8 @@
 import test from 'ava'
-import { batchExecuteStatement } from '../../../server/api/BatchExecuteStatement.ts'
-import { executeStatement } from '../../../server/api/ExecuteStatement.ts'
-import { dynamo } from '../../../server/model/errors.ts'
-import { Interrupted } from '../../../server/replica/errors.ts'
+import { dynamo } from '../../../server/data/model/errors.ts'
+import { Interrupted } from '../../../server/engine/replica/errors.ts'
+import { batchExecuteStatement } from '../../../server/services/dynamodb/statements/BatchExecuteStatement.ts'
+import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
 import { type Json, N, S, table, type World, world } from './world.ts'
 
 function given(): World {

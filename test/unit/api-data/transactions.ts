@@ -1,9 +1,9 @@
 /** Transactions over the rows of a world: each is tried on a copy, which replaces the rows if all actions succeed. */
-import type { TransactAction, Transactions, TransactToken } from '../../../server/cluster/database.ts'
-import { compileCondition } from '../../../server/expression/condition.ts'
-import { DynamoError, dynamo } from '../../../server/model/errors.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import type { CheckCommand, Image, WriteCommand, WriteOutcome } from '../../../server/partition/command.ts'
+import type { TransactAction, Transactions, TransactToken } from '../../../server/cluster/state/database.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
+import { DynamoError, dynamo } from '../../../server/data/model/errors.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import type { CheckCommand, Image, WriteCommand, WriteOutcome } from '../../../server/engine/partition/command.ts'
 
 type Rows = {
   get(table: TableRecord, key: Buffer): Image | undefined

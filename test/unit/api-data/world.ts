@@ -1,23 +1,23 @@
 /** An in-memory implementation of the database interface for handler tests. */
 
-import { JsonText, type Operation } from '../../../server/api/operation.ts'
-import { decode } from '../../../server/api/shape/decode.ts'
-import type { BackupServices } from '../../../server/backup/services.ts'
 import { silent } from '../../../server/base/logger.ts'
-import type { Database, Items, RangePage, RangeTarget, Tables } from '../../../server/cluster/database.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
-import type { Item, ScalarType } from '../../../server/model/item.ts'
+import type { Database, Items, RangePage, RangeTarget, Tables } from '../../../server/cluster/state/database.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import type { Item, ScalarType } from '../../../server/data/model/item.ts'
 import {
   type GlobalIndexRecord,
   type LocalIndexRecord,
   type ProjectionDefinition,
   schemaOf,
   type TableRecord,
-} from '../../../server/model/table.ts'
-import type { Image, Page, WriteCommand, WriteOutcome } from '../../../server/partition/command.ts'
-import { evaluate } from '../../../server/partition/evaluate.ts'
-import { indexRow } from '../../../server/partition/indexes.ts'
-import type { Streams } from '../../../server/streams/streams.ts'
+} from '../../../server/data/model/table.ts'
+import type { Image, Page, WriteCommand, WriteOutcome } from '../../../server/engine/partition/command.ts'
+import { evaluate } from '../../../server/engine/partition/evaluate.ts'
+import { indexRow } from '../../../server/engine/partition/indexes.ts'
+import { JsonText, type Operation } from '../../../server/gateway/operation.ts'
+import { decode } from '../../../server/gateway/shape/decode.ts'
+import type { BackupServices } from '../../../server/services/backup/services.ts'
+import type { Streams } from '../../../server/services/streams/streams.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import { transactionsOf } from './transactions.ts'
 

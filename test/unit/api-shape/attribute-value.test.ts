@@ -1,13 +1,13 @@
 /** Attribute values and items: JSON types only. */
 
 import test from 'ava'
-import { convertImportedItem } from '../../../server/api/shape/attribute-value.ts'
-import { decodedLength } from '../../../server/api/shape/base64.ts'
-import { attributesToGet } from '../../../server/api/shape/common.ts'
-import { decode } from '../../../server/api/shape/decode.ts'
-import { blob, item, structure } from '../../../server/api/shape/shape.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
-import { validateOperand } from '../../../server/model/value.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import { validateOperand } from '../../../server/data/model/value.ts'
+import { convertImportedItem } from '../../../server/gateway/shape/attribute-value.ts'
+import { decodedLength } from '../../../server/gateway/shape/base64.ts'
+import { attributesToGet } from '../../../server/gateway/shape/common.ts'
+import { decode } from '../../../server/gateway/shape/decode.ts'
+import { blob, item, structure } from '../../../server/gateway/shape/shape.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const shape = structure({ Item: item, Bytes: blob(), AttributesToGet: attributesToGet })

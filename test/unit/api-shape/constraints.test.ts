@@ -1,7 +1,8 @@
 /** Tests the messages for violated constraints of the API model. */
 import test from 'ava'
-import * as common from '../../../server/api/shape/common.ts'
-import { decode } from '../../../server/api/shape/decode.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import * as common from '../../../server/gateway/shape/common.ts'
+import { decode } from '../../../server/gateway/shape/decode.ts'
 import {
   blob,
   integer,
@@ -11,8 +12,7 @@ import {
   type Structure,
   string,
   structure,
-} from '../../../server/api/shape/shape.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
+} from '../../../server/gateway/shape/shape.ts'
 
 const putItem = structure(
   {

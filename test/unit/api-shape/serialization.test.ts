@@ -1,5 +1,6 @@
 /** Tests the messages for JSON of a wrong type. */
 import test from 'ava'
+import { DynamoError } from '../../../server/data/model/errors.ts'
 import {
   attributesToGet,
   expected,
@@ -7,8 +8,8 @@ import {
   item,
   keySchema,
   projection,
-} from '../../../server/api/shape/common.ts'
-import { decode } from '../../../server/api/shape/decode.ts'
+} from '../../../server/gateway/shape/common.ts'
+import { decode } from '../../../server/gateway/shape/decode.ts'
 import {
   attributeValue,
   blob,
@@ -22,8 +23,7 @@ import {
   string,
   structure,
   timestamp,
-} from '../../../server/api/shape/shape.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
+} from '../../../server/gateway/shape/shape.ts'
 
 const writeRequest = structure({ Item: required(item) }, { name: 'WriteRequest' })
 const shape = structure({

@@ -1,15 +1,15 @@
 /** A partition that is archived round by round. */
 
-import { ArchiveJob } from '../../../server/backup/archive-job.ts'
-import { momentOfArchive } from '../../../server/backup/archives.ts'
-import { ARCHIVES, type ArchiveRecord } from '../../../server/backup/records.ts'
-import { itemsAt } from '../../../server/backup/state.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import type { Tables } from '../../../server/cluster/database.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { MemoryObjectStore } from '../../../server/objects/memory.ts'
+import type { Tables } from '../../../server/cluster/state/database.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
+import { ArchiveJob } from '../../../server/services/backup/archive-job.ts'
+import { momentOfArchive } from '../../../server/services/backup/archives.ts'
+import { ARCHIVES, type ArchiveRecord } from '../../../server/services/backup/records.ts'
+import { itemsAt } from '../../../server/services/backup/state.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { all, given, tableRecord } from './fixtures.ts'
 

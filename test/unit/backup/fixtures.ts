@@ -1,8 +1,8 @@
 /** An in-memory partition with a leader, a controllable clock, and a model of its history. */
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
-import type { Leaders, PartitionLeader } from '../../../server/cluster/leaders.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { decodeEntry } from '../../../server/partition/entry.ts'
+import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { decodeEntry } from '../../../server/engine/partition/entry.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { type LedPartition, lead } from '../replica/fakes.ts'
 

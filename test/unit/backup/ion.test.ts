@@ -1,11 +1,11 @@
 /** Ion printing and parsing, checked against the Ion library and alternative spellings. */
 import test from 'ava'
 import { load } from 'ion-js'
-import { RowRefused } from '../../../server/backup/csv.ts'
-import { loadIon } from '../../../server/backup/ion-reader.ts'
-import { ionChange, ionItem } from '../../../server/backup/ion-writer.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
-import { validateItem } from '../../../server/model/value.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
+import { validateItem } from '../../../server/data/model/value.ts'
+import { RowRefused } from '../../../server/services/backup/csv.ts'
+import { loadIon } from '../../../server/services/backup/ion-reader.ts'
+import { ionChange, ionItem } from '../../../server/services/backup/ion-writer.ts'
 import fc from '../../helpers/fast-check.ts'
 import { value } from '../model/arbitraries.ts'
 

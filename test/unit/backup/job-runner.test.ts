@@ -1,8 +1,8 @@
 import test from 'ava'
-import { JobRunner, type JobSource, throwIfStopped } from '../../../server/backup/job-runner.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { JobRunner, type JobSource, throwIfStopped } from '../../../server/services/backup/job-runner.ts'
 import { clock, settled, until } from '../replica/fakes.ts'
 
 function world(source: JobSource) {

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { LogRetention } from '../../../server/backup/log-retention.ts'
-import { HOLD_MS } from '../../../server/replica/history.ts'
+import { HOLD_MS } from '../../../server/engine/replica/history.ts'
+import { LogRetention } from '../../../server/services/backup/log-retention.ts'
 import { given } from './fixtures.ts'
 
 test('a log is retained until it is released, however long the copy takes', async t => {

@@ -1,8 +1,8 @@
 import test from 'ava'
 import { sleep } from '../../../server/base/clock.ts'
 import { Periodic } from '../../../server/base/periodic.ts'
-import type { MetadataChange } from '../../../server/metadata/metadata.ts'
-import { WatchedMap } from '../../../server/metadata/watched-map.ts'
+import type { MetadataChange } from '../../../server/ports/metadata/metadata.ts'
+import { WatchedMap } from '../../../server/ports/metadata/watched-map.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 /** Starts a schedule with an interval of 100 ms whose runs take 30 ms and then fail. */

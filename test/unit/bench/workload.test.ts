@@ -2,8 +2,8 @@ import test from 'ava'
 import { ask } from '../../../bench/client.ts'
 import { requesterOf } from '../../../bench/records.ts'
 import { batchOf, createTable, itemOf, OPERATIONS, operationOf, tableOf, wireName } from '../../../bench/workload.ts'
-import { operations, streamsOperations } from '../../../server/api/operations.ts'
-import { itemSize } from '../../../server/model/size.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
+import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
 import { startTestNode } from '../../helpers/node.ts'
 
 test('items have about the requested size', t => {

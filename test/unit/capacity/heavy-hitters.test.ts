@@ -1,5 +1,5 @@
 import test from 'ava'
-import { HeavyHitters } from '../../../server/capacity/heavy-hitters.ts'
+import { HeavyHitters } from '../../../server/data/capacity/heavy-hitters.ts'
 import fc from '../../helpers/fast-check.ts'
 
 /** Quarters add up exactly, as units of capacity do. */

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { indexWriteUnits, readUnits, writeUnits } from '../../../server/capacity/units.ts'
+import { indexWriteUnits, readUnits, writeUnits } from '../../../server/data/capacity/units.ts'
 import fc from '../../helpers/fast-check.ts'
 
 test('reads are counted in 4 KB, halved when eventually consistent', t => {

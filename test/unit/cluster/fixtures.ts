@@ -1,6 +1,6 @@
 /** Table records. */
-import { slices } from '../../../server/cluster/table-partitions.ts'
-import type { GlobalIndexRecord, TableRecord } from '../../../server/model/table.ts'
+import { slices } from '../../../server/cluster/state/table-partitions.ts'
+import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
 
 let ids = 0
 const NONE = { read: 0, write: 0 }

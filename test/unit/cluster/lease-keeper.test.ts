@@ -1,8 +1,8 @@
 /** A process holds one lease at a time. A leaked second lease would keep its keys forever. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { LeaseKeeper } from '../../../server/cluster/lease-keeper.ts'
-import type { Lease, Metadata } from '../../../server/metadata/metadata.ts'
+import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
+import type { Lease, Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { clock, until } from '../replica/fakes.ts'
 
 type FakeLease = Lease & { end(): void; isRevoked: boolean }

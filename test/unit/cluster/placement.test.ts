@@ -1,12 +1,18 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/placement.ts'
-import { type NodeRecord, nodeKey, PARTITIONS, parsePartition, partitionKey } from '../../../server/cluster/records.ts'
-import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/schema-versions.ts'
-import { partitionIds } from '../../../server/cluster/table-partitions.ts'
-import { beginResharding } from '../../../server/controller/resharding/resharding.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
+import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/state/placement.ts'
+import {
+  type NodeRecord,
+  nodeKey,
+  PARTITIONS,
+  parsePartition,
+  partitionKey,
+} from '../../../server/cluster/state/records.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
+import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, globalIndex, table } from './fixtures.ts'
 

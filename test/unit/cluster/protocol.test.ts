@@ -1,9 +1,9 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { isKnownEverywhere, PROTOCOL } from '../../../server/cluster/protocol.ts'
-import { nodeKey } from '../../../server/cluster/records.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import { runnerKey } from '../../../server/triggers/records.ts'
+import { isKnownEverywhere, PROTOCOL } from '../../../server/cluster/state/protocol.ts'
+import { nodeKey } from '../../../server/cluster/state/records.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { runnerKey } from '../../../server/services/triggers/records.ts'
 
 test('an upgrade is complete when every storage node and API server announces the revision', async t => {
   const metadata = new LocalMetadata(':memory:', systemRandom)

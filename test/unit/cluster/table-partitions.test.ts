@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { LeaderRecord } from '../../../server/cluster/records.ts'
-import { advance, partitionIds, partitionRecords, slices } from '../../../server/cluster/table-partitions.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
+import { advance, partitionIds, partitionRecords, slices } from '../../../server/cluster/state/table-partitions.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import { globalIndex, table } from './fixtures.ts'
 
 const leader = (more: Partial<LeaderRecord> = {}): LeaderRecord => ({

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { hashKey } from '../../../server/codec/hash.ts'
+import { hashKey } from '../../../server/data/codec/hash.ts'
 
 /** The values published for MurmurHash3 (x86, 32 bits), seed 0. */
 const PINNED: [text: string, hash: number][] = [

@@ -1,10 +1,16 @@
 import test from 'ava'
-import { hashKey } from '../../../server/codec/hash.ts'
-import { globalIndexKey, hashOfRow, localIndexKey, rowKey } from '../../../server/codec/key.ts'
-import { encodeValues } from '../../../server/codec/order.ts'
-import { hashRange, type KeyRange, queryRange, type RangeCondition, segmentRange } from '../../../server/codec/range.ts'
-import type { AttributeValue, Item, ScalarType } from '../../../server/model/item.ts'
-import type { IndexSchema, KeyAttribute, KeySchema } from '../../../server/model/schema.ts'
+import { hashKey } from '../../../server/data/codec/hash.ts'
+import { globalIndexKey, hashOfRow, localIndexKey, rowKey } from '../../../server/data/codec/key.ts'
+import { encodeValues } from '../../../server/data/codec/order.ts'
+import {
+  hashRange,
+  type KeyRange,
+  queryRange,
+  type RangeCondition,
+  segmentRange,
+} from '../../../server/data/codec/range.ts'
+import type { AttributeValue, Item, ScalarType } from '../../../server/data/model/item.ts'
+import type { IndexSchema, KeyAttribute, KeySchema } from '../../../server/data/model/schema.ts'
 import fc from '../../helpers/fast-check.ts'
 import { bytesOf, naiveCompare } from '../model/arbitraries.ts'
 

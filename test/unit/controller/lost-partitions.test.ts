@@ -1,9 +1,9 @@
 /** What becomes of a deleted table's partitions that are lost. */
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { CONTROLLER, nodeDownKey, partitionKey } from '../../../server/cluster/records.ts'
-import { removeLostPartitions } from '../../../server/controller/lost-partitions.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { removeLostPartitions } from '../../../server/cluster/controller/lost-partitions.ts'
+import { CONTROLLER, nodeDownKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 
 test('a deleted table does without partitions that are lost, unless a last backup waits for them', async t => {

@@ -1,10 +1,10 @@
 /** The table record during splits and merges. */
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import type { LeaderRecord } from '../../../server/cluster/records.ts'
-import { partitionRecords, slices } from '../../../server/cluster/table-partitions.ts'
-import { advanceResharding, beginResharding } from '../../../server/controller/resharding/resharding.ts'
-import type { GlobalIndexRecord, TableRecord } from '../../../server/model/table.ts'
+import { advanceResharding, beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
+import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
+import { partitionRecords, slices } from '../../../server/cluster/state/table-partitions.ts'
+import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 
 const leader = (more: Partial<LeaderRecord>): LeaderRecord => ({

@@ -1,8 +1,8 @@
 /** Compares random conditions with an independent reference evaluator. */
 import test from 'ava'
-import { bindExpressions } from '../../../server/expression/bind.ts'
-import { compileCondition } from '../../../server/expression/condition.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import { bindExpressions } from '../../../server/data/expression/bind.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import fc from '../../helpers/fast-check.ts'
 
 type Operand = { path: (string | number)[] } | { constant: AttributeValue } | { size: Operand }

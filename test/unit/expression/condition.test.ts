@@ -1,6 +1,6 @@
 import test from 'ava'
-import { compileCondition } from '../../../server/expression/condition.ts'
-import type { Item } from '../../../server/model/item.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 import { condition } from './fixtures.ts'
 

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { bindExpressions, type ExpressionInput } from '../../../server/expression/bind.ts'
+import { bindExpressions, type ExpressionInput } from '../../../server/data/expression/bind.ts'
 import { bindOne, refusalOf } from './fixtures.ts'
 
 /** Rows: expression, message after the prefix. */

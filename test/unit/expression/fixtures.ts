@@ -1,8 +1,8 @@
 /** Shorthand for the tests of this folder. */
-import { bindExpressions, type ExpressionInput } from '../../../server/expression/bind.ts'
-import type { Condition, Update } from '../../../server/expression/bound.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
-import type { AttributeValue } from '../../../server/model/item.ts'
+import { bindExpressions, type ExpressionInput } from '../../../server/data/expression/bind.ts'
+import type { Condition, Update } from '../../../server/data/expression/bound.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import type { AttributeValue } from '../../../server/data/model/item.ts'
 
 /** The message of the DynamoError that `run` throws; anything else fails the test. */
 export function refusalOf(run: () => unknown): string {

@@ -1,10 +1,10 @@
 /** Malformed and extreme expressions are accepted or refused with a DynamoDB error, and always quickly. */
 
 import test from 'ava'
-import { bindExpressions } from '../../../server/expression/bind.ts'
-import { compileCondition } from '../../../server/expression/condition.ts'
-import { applyUpdate } from '../../../server/expression/update.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
+import { bindExpressions } from '../../../server/data/expression/bind.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
+import { applyUpdate } from '../../../server/data/expression/update.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 import fc from '../../helpers/fast-check.ts'
 import { refusalOf, VALUES } from './fixtures.ts'

@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { KeyConditionTerm } from '../../../server/expression/bound.ts'
-import { resolveKeyCondition } from '../../../server/expression/key-condition.ts'
-import type { KeySchema } from '../../../server/model/schema.ts'
+import type { KeyConditionTerm } from '../../../server/data/expression/bound.ts'
+import { resolveKeyCondition } from '../../../server/data/expression/key-condition.ts'
+import type { KeySchema } from '../../../server/data/model/schema.ts'
 import { bindOne, refusalOf } from './fixtures.ts'
 
 const HASH_ONLY: KeySchema = { hash: [{ name: 'pk', type: 'S' }], range: [] }

@@ -1,12 +1,17 @@
 /** The work for a huge request on a large page grows with the sum of their sizes, not the product. */
 
 import test, { type ExecutionContext } from 'ava'
-import { compileCondition } from '../../../server/expression/condition.ts'
-import { attributesToGet, filterCondition, type LegacyUpdate, legacyUpdate } from '../../../server/expression/legacy.ts'
-import { conditionPaths, updatePaths } from '../../../server/expression/paths.ts'
-import { compileProjection } from '../../../server/expression/projection.ts'
-import { applyUpdate } from '../../../server/expression/update.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
+import {
+  attributesToGet,
+  filterCondition,
+  type LegacyUpdate,
+  legacyUpdate,
+} from '../../../server/data/expression/legacy.ts'
+import { conditionPaths, updatePaths } from '../../../server/data/expression/paths.ts'
+import { compileProjection } from '../../../server/data/expression/projection.ts'
+import { applyUpdate } from '../../../server/data/expression/update.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 import { condition, refusalOf } from './fixtures.ts'
 

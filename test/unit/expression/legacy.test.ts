@@ -1,5 +1,5 @@
 import test from 'ava'
-import { compileCondition } from '../../../server/expression/condition.ts'
+import { compileCondition } from '../../../server/data/expression/condition.ts'
 import {
   attributesToGet,
   expectedCondition,
@@ -9,9 +9,9 @@ import {
   type LegacyUpdate,
   legacyKeyCondition,
   legacyUpdate,
-} from '../../../server/expression/legacy.ts'
-import { applyUpdate } from '../../../server/expression/update.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+} from '../../../server/data/expression/legacy.ts'
+import { applyUpdate } from '../../../server/data/expression/update.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import { refusalOf } from './fixtures.ts'
 
 const INVALID = 'One or more parameter values were invalid: '

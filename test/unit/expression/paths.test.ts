@@ -6,7 +6,7 @@ import {
   conditionPaths,
   updatePaths,
   updateTargets,
-} from '../../../server/expression/paths.ts'
+} from '../../../server/data/expression/paths.ts'
 import { condition, refusalOf, update } from './fixtures.ts'
 
 test('the paths of a condition', t => {

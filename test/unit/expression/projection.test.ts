@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
-import { compileProjection, projectItem } from '../../../server/expression/projection.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import { compileProjection, projectItem } from '../../../server/data/expression/projection.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import fc from '../../helpers/fast-check.ts'
 import { bindOne } from './fixtures.ts'
 

@@ -1,10 +1,10 @@
 /** Compares random updates with a reference implementation that modifies a copy step by step. */
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
-import { bindExpressions } from '../../../server/expression/bind.ts'
-import { applyUpdate, updatedAttributes } from '../../../server/expression/update.ts'
-import { DynamoError } from '../../../server/model/errors.ts'
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import { bindExpressions } from '../../../server/data/expression/bind.ts'
+import { applyUpdate, updatedAttributes } from '../../../server/data/expression/update.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import fc from '../../helpers/fast-check.ts'
 
 type Path = (string | number)[]

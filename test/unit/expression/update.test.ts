@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { Update } from '../../../server/expression/bound.ts'
-import { applyUpdate, createsItem, updatedAttributes } from '../../../server/expression/update.ts'
-import type { Item } from '../../../server/model/item.ts'
+import type { Update } from '../../../server/data/expression/bound.ts'
+import { applyUpdate, createsItem, updatedAttributes } from '../../../server/data/expression/update.ts'
+import type { Item } from '../../../server/data/model/item.ts'
 import { refusalOf, update } from './fixtures.ts'
 
 const ITEM: Item = {

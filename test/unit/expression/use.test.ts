@@ -1,5 +1,5 @@
 import test from 'ava'
-import { checkExpressionUse, EXPRESSION_USE } from '../../../server/expression/use.ts'
+import { checkExpressionUse, EXPRESSION_USE } from '../../../server/data/expression/use.ts'
 import { refusalOf } from './fixtures.ts'
 
 const MIXED = 'Can not use both expression and non-expression parameters in the same request: '

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { until } from '../replica/fakes.ts'

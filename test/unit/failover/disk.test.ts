@@ -14,7 +14,7 @@ import {
   waitUntilTableNotExists,
 } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import { startTestNode } from '../../helpers/node.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { type Declare, skipped } from '../../helpers/skipping.ts'

@@ -1,6 +1,6 @@
 /** Leaders that die, freeze, and lose their leases, under load. */
 import test from 'ava'
-import { NotLeading } from '../../../server/replica/errors.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { globalIndex } from '../cluster/fixtures.ts'
 import { item, put } from '../partition/fixtures.ts'

@@ -1,7 +1,7 @@
 /** A node that can reach everything but the logs. */
 import test from 'ava'
-import { parsePartition, partitionKey } from '../../../server/cluster/records.ts'
-import { NotLeading } from '../../../server/replica/errors.ts'
+import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Nodes, type StorageNode } from '../../helpers/nodes.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { until } from '../replica/fakes.ts'

@@ -1,9 +1,9 @@
 /** Transactions over partitions whose leaders die and move. */
 import test from 'ava'
-import { DynamoError } from '../../../server/model/errors.ts'
-import type { Item } from '../../../server/model/item.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { LeaderError } from '../../../server/replica/errors.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { LeaderError } from '../../../server/engine/replica/errors.ts'
 import { randomOf } from '../../campaigns/random.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { globalIndex } from '../cluster/fixtures.ts'

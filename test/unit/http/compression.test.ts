@@ -1,7 +1,7 @@
 /** Compressed requests and answers, and the limit on bodies. */
 import { crc32, deflateRawSync, deflateSync, gunzipSync, gzipSync, inflateSync } from 'node:zlib'
 import test from 'ava'
-import { chooseEncoding } from '../../../server/http/encoding.ts'
+import { chooseEncoding } from '../../../server/gateway/http/encoding.ts'
 import { start } from './harness.ts'
 
 const MAX = 16 * 1024 * 1024

@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
-import { createServer } from '../../../server/http/server.ts'
-import { createStatusApp } from '../../../server/http/status.ts'
+import { createServer } from '../../../server/gateway/http/server.ts'
+import { createStatusApp } from '../../../server/gateway/http/status.ts'
 import { requestText, start } from './harness.ts'
 
 const VALID = ['a', 'A_b.example.:8000', '10.0.0.1:80', '[::1]:8000', '[fe80::1%25eth0]', 'caf%C3%A9', 'a:']

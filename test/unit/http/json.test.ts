@@ -1,9 +1,9 @@
 /** Parsing in slices agrees with JSON.parse and lets other requests pass. */
 import { deepStrictEqual } from 'node:assert'
 import test from 'ava'
-import { parseObject, parseObjectInSteps } from '../../../server/http/json.ts'
-import type { DynamoError } from '../../../server/model/errors.ts'
-import { parseJson } from '../../../server/model/json.ts'
+import type { DynamoError } from '../../../server/data/model/errors.ts'
+import { parseJson } from '../../../server/data/model/json.ts'
+import { parseObject, parseObjectInSteps } from '../../../server/gateway/http/json.ts'
 import fc from '../../helpers/fast-check.ts'
 import { start } from './harness.ts'
 

@@ -1,8 +1,8 @@
 /** Reads a text with the reader of item files. */
-import { openItemFile } from '../../../server/item-files/item-file.ts'
-import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/item-files/options.ts'
-import { toPlainJson } from '../../../server/item-files/plain-json.ts'
-import type { ScalarType } from '../../../server/model/item.ts'
+import { openItemFile } from '../../../server/data/item-files/item-file.ts'
+import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/data/item-files/options.ts'
+import { toPlainJson } from '../../../server/data/item-files/plain-json.ts'
+import type { ScalarType } from '../../../server/data/model/item.ts'
 
 export type Settings = Omit<Choices, 'types'> & {
   /** The types of the key `id` and of index keys. */

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { decodeNotice, encodeNotice, ReceivedEntries } from '../../../server/log/jetstream/append-notices.ts'
+import { decodeNotice, encodeNotice, ReceivedEntries } from '../../../server/ports/log/jetstream/append-notices.ts'
 
 const entry = (position: number, size = 10) => ({ position, bytes: Buffer.alloc(size, String(position)) })
 const positions = (heard: ReceivedEntries, after: number, maxBytes = 1e9) =>

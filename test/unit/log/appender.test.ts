@@ -1,8 +1,8 @@
 /** Appends to a stream with lost requests, lost responses, delays and a competing writer. */
 import test from 'ava'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
-import { Appender, type AppendOutcome, type Transport } from '../../../server/log/jetstream/appender.ts'
-import { LogUnavailable, PositionConflict } from '../../../server/log/log.ts'
+import { Appender, type AppendOutcome, type Transport } from '../../../server/ports/log/jetstream/appender.ts'
+import { LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
 
 type Mishap = 'none' | 'request lost' | 'answer lost' | 'rival first' | 'late'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import { decodeGroup, encodeGroup, hasGroupAfter, type LogRecord } from '../../../server/log/local/frame.ts'
+import { decodeGroup, encodeGroup, hasGroupAfter, type LogRecord } from '../../../server/ports/log/local/frame.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const record = fc.record({

@@ -1,9 +1,9 @@
 /** The cached extent of a remote log. */
 import { setImmediate } from 'node:timers/promises'
 import test from 'ava'
-import { EntrySizes } from '../../../server/log/entry-sizes.ts'
-import { LogUnavailable } from '../../../server/log/log.ts'
-import { LogExtent } from '../../../server/log/log-extent.ts'
+import { EntrySizes } from '../../../server/ports/log/entry-sizes.ts'
+import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { LogExtent } from '../../../server/ports/log/log-extent.ts'
 
 test('sizes are those of the entries known and not trimmed', t => {
   const sizes = new EntrySizes()

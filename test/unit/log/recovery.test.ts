@@ -4,8 +4,8 @@ import { access, readFile, truncate, writeFile } from 'node:fs/promises'
 import test, { type ExecutionContext } from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import { silent } from '../../../server/base/logger.ts'
-import { encodeGroup, SEGMENT_HEADER_SIZE, segmentHeader } from '../../../server/log/local/frame.ts'
-import { recoverSegments, segmentPath } from '../../../server/log/local/recovery.ts'
+import { encodeGroup, SEGMENT_HEADER_SIZE, segmentHeader } from '../../../server/ports/log/local/frame.ts'
+import { recoverSegments, segmentPath } from '../../../server/ports/log/local/recovery.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const partition = randomUUID()

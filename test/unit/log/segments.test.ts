@@ -4,8 +4,8 @@ import { readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { LocalLogStore } from '../../../server/log/local/local.ts'
-import { LogUnavailable, type PartitionLog } from '../../../server/log/log.ts'
+import { LocalLogStore } from '../../../server/ports/log/local/local.ts'
+import { LogUnavailable, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const MB = 1024 * 1024

@@ -1,6 +1,6 @@
 /** Generators for property tests, and simple reference implementations to compare with. */
 
-import type { AttributeValue, Item } from '../../../server/model/item.ts'
+import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import fc from '../../helpers/fast-check.ts'
 
 /** Characters at which encodings and orders go wrong: NUL, the edges of UTF-8's lengths, surrogates in and out of pairs. */

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { compareScalars, equalValues } from '../../../server/model/compare.ts'
-import type { AttributeValue } from '../../../server/model/item.ts'
+import { compareScalars, equalValues } from '../../../server/data/model/compare.ts'
+import type { AttributeValue } from '../../../server/data/model/item.ts'
 import fc from '../../helpers/fast-check.ts'
 import { naiveCompare, scalar, text, value } from './arbitraries.ts'
 

@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { Item } from '../../../server/model/item.ts'
-import { indexKeyProblem, isIndexed, keyOf, validateItemKey, validateKeyItem } from '../../../server/model/key.ts'
-import type { IndexSchema, KeySchema } from '../../../server/model/schema.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import { indexKeyProblem, isIndexed, keyOf, validateItemKey, validateKeyItem } from '../../../server/data/model/key.ts'
+import type { IndexSchema, KeySchema } from '../../../server/data/model/schema.ts'
 
 const INVALID = 'One or more parameter values were invalid: '
 const NOT_VALID = 'One or more parameter values are not valid. '

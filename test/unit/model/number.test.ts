@@ -1,12 +1,12 @@
 import test from 'ava'
-import { DynamoError } from '../../../server/model/errors.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
 import {
   addNumbers,
   compareNumbers,
   normalizeNumber,
   numberSize,
   subtractNumbers,
-} from '../../../server/model/number.ts'
+} from '../../../server/data/model/number.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 import fc from '../../helpers/fast-check.ts'
 import { exact, number, plain } from './arbitraries.ts'

@@ -3,8 +3,8 @@ import { hash } from 'node:crypto'
 import { createServer, type RequestListener, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
-import { BucketDenied, BucketMissing, deleteAll, getWhole } from '../../../server/objects/objects.ts'
-import { S3Buckets, S3Connection, S3ObjectStore } from '../../../server/objects/s3/s3.ts'
+import { BucketDenied, BucketMissing, deleteAll, getWhole } from '../../../server/ports/objects/objects.ts'
+import { S3Buckets, S3Connection, S3ObjectStore } from '../../../server/ports/objects/s3/s3.ts'
 
 // These settings keep the SDK from searching for credentials.
 process.env.AWS_ACCESS_KEY_ID = process.env.AWS_SECRET_ACCESS_KEY = 'test'

@@ -6,7 +6,7 @@ import type { Transport } from '../../../operator/kube/transport.ts'
 import { startOperator } from '../../../operator/operator.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { STORAGE } from './tables.ts'
 
 test('an operator requests objects only from its own namespaces', async t => {

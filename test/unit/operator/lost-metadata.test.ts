@@ -6,9 +6,9 @@ import type { ConfigMap } from '../../../operator/kube/objects.ts'
 import { ACCESS_KEYS } from '../../../operator/resources/access.ts'
 import { TABLES } from '../../../operator/resources/table.ts'
 import { MANAGED, WORKLOAD_LABEL } from '../../../operator/specs/storage.ts'
-import { ALLOW_ALL as policy, userKey } from '../../../server/access/records.ts'
-import { createInstallation } from '../../../server/cluster/installation.ts'
-import type { MetadataEntry } from '../../../server/metadata/metadata.ts'
+import { createInstallation } from '../../../server/cluster/state/installation.ts'
+import { ALLOW_ALL as policy, userKey } from '../../../server/gateway/access/records.ts'
+import type { MetadataEntry } from '../../../server/ports/metadata/metadata.ts'
 import { ISOLATED, OWN_POOL, SHOP, start, type Teams } from './teams.ts'
 
 const memoryOf = (stage: Teams) => stage.kubernetes.get<ConfigMap>('configmaps', 'tavola/tavola-installation')

@@ -1,7 +1,7 @@
 /** Table resources and records for tests. */
 import type { Table, TableSpec } from '../../../operator/resources/table.ts'
 import type { StorageSettings } from '../../../operator/specs/storage.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 
 export const POOL_DEFAULTS = { namespace: 'tavola', nodes: 3, size: '10Gi' }
 

@@ -9,9 +9,9 @@ import { RESTORE_REHEARSALS, type RestoreRehearsal, SCHEDULED_BACKUPS } from '..
 import { TABLE_QUOTAS } from '../../../operator/resources/quota.ts'
 import { CENTRAL, DEDICATED, SHARED_WITH, TABLES } from '../../../operator/resources/table.ts'
 import { conditionOf } from '../../../operator/specs/conditions.ts'
-import { ALLOW_ALL as policy, roleKey, USERS, userKey } from '../../../server/access/records.ts'
-import { quotaKey } from '../../../server/admission/quota-record.ts'
-import { DEFAULT_ACCOUNT } from '../../../server/model/account.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import { ALLOW_ALL as policy, roleKey, USERS, userKey } from '../../../server/gateway/access/records.ts'
+import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
 import { BACKUP_ARN, BANK, ISOLATED, OWN_POOL, SHOP, start } from './teams.ts'
 
 test('namespaces have separate accounts and share a central pool that they cannot configure', async t => {

@@ -6,8 +6,8 @@ import type { Tenancy } from '../../../operator/reconcilers/context.ts'
 import { BACKUPS } from '../../../operator/resources/backup.ts'
 import { conditionOf, timeOf } from '../../../operator/specs/conditions.ts'
 import { poolIdOf } from '../../../operator/specs/names.ts'
-import { derivedAccount } from '../../../server/access/accounts.ts'
-import { DEFAULT_ACCOUNT } from '../../../server/model/account.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import { derivedAccount } from '../../../server/gateway/access/accounts.ts'
 import { Stage } from './stage.ts'
 
 export const ISOLATED: Tenancy = { isolates: true, poolNamespaces: [] }

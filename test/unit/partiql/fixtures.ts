@@ -1,8 +1,8 @@
 /** Fixtures for the tests of PartiQL. */
-import { DynamoError } from '../../../server/model/errors.ts'
-import type { AttributeValue } from '../../../server/model/item.ts'
-import type { KeySchema } from '../../../server/model/schema.ts'
-import { type BoundStatement, bindStatement } from '../../../server/partiql/bind.ts'
+import { DynamoError } from '../../../server/data/model/errors.ts'
+import type { AttributeValue } from '../../../server/data/model/item.ts'
+import type { KeySchema } from '../../../server/data/model/schema.ts'
+import { type BoundStatement, bindStatement } from '../../../server/data/partiql/bind.ts'
 
 /** Returns the message of the statement's ValidationException, or `none` if it is valid. */
 export function refusal(text: string, ...parameters: AttributeValue[]): string {

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { positionOf, tokenize } from '../../../server/partiql/lexer.ts'
+import { positionOf, tokenize } from '../../../server/data/partiql/lexer.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
 
 const texts = (text: string) => tokenize(text).map(token => `${token.kind} ${token.text}`)

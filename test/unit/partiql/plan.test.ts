@@ -1,6 +1,6 @@
 import test from 'ava'
-import type { Plan } from '../../../server/partiql/plan.ts'
-import { planItem, planSelect } from '../../../server/partiql/plan.ts'
+import type { Plan } from '../../../server/data/partiql/plan.ts'
+import { planItem, planSelect } from '../../../server/data/partiql/plan.ts'
 import { bound, keyOf, N, refusalOf, S, where } from './fixtures.ts'
 
 const PS = keyOf('pk sk')

@@ -1,8 +1,8 @@
 /** Generates random writes on a few items, so that they collide. */
 
-import type { ExpressionInput } from '../../../server/expression/bind.ts'
-import type { Item } from '../../../server/model/item.ts'
-import type { WriteCommand } from '../../../server/partition/command.ts'
+import type { ExpressionInput } from '../../../server/data/expression/bind.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import fc from '../../helpers/fast-check.ts'
 import { item, key, N, put, remove, S, update } from './fixtures.ts'
 

@@ -1,8 +1,14 @@
 import test from 'ava'
 import { pack, unpack } from 'msgpackr'
 import { FatalError } from '../../../server/base/fatal-error.ts'
-import { chainHash, decodeEntry, type Effect, type EntryBody, encodeEntry } from '../../../server/partition/entry.ts'
-import type { TransactionStep } from '../../../server/partition/transaction-steps.ts'
+import {
+  chainHash,
+  decodeEntry,
+  type Effect,
+  type EntryBody,
+  encodeEntry,
+} from '../../../server/engine/partition/entry.ts'
+import type { TransactionStep } from '../../../server/engine/partition/transaction-steps.ts'
 import fc from '../../helpers/fast-check.ts'
 import { INDEXED, partitionSchema } from './fixtures.ts'
 

@@ -1,10 +1,10 @@
 import test from 'ava'
-import { type DynamoError, validation } from '../../../server/model/errors.ts'
-import type { Item } from '../../../server/model/item.ts'
-import type { TableSchema } from '../../../server/model/schema.ts'
-import { itemSize } from '../../../server/model/size.ts'
-import type { WriteCommand } from '../../../server/partition/command.ts'
-import { type Evaluation, evaluate } from '../../../server/partition/evaluate.ts'
+import { type DynamoError, validation } from '../../../server/data/model/errors.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import type { TableSchema } from '../../../server/data/model/schema.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
+import type { WriteCommand } from '../../../server/engine/partition/command.ts'
+import { type Evaluation, evaluate } from '../../../server/engine/partition/evaluate.ts'
 import { INDEXED, item, key, N, PLAIN, put, remove, S, update } from './fixtures.ts'
 
 function run(command: WriteCommand, before?: Item, table: TableSchema = PLAIN): Evaluation {

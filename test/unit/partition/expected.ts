@@ -1,7 +1,7 @@
 /** Computes the expected index contents directly from the items. */
-import { getOwn, type Item } from '../../../server/model/item.ts'
-import type { IndexSchema } from '../../../server/model/schema.ts'
-import { itemSize } from '../../../server/model/size.ts'
+import { getOwn, type Item } from '../../../server/data/model/item.ts'
+import type { IndexSchema } from '../../../server/data/model/schema.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
 
 const TABLE_KEY = ['p', 's']
 

@@ -1,12 +1,12 @@
 /** A table with indexes of all kinds, and commands on its items. */
-import { rowKey } from '../../../server/codec/key.ts'
-import { bindExpressions, type ExpressionInput } from '../../../server/expression/bind.ts'
-import type { AttributeValue, Item, ScalarType } from '../../../server/model/item.ts'
-import type { IndexSchema, KeySchema, Projection, TableSchema } from '../../../server/model/schema.ts'
-import { itemSize } from '../../../server/model/size.ts'
-import type { PartitionSlice } from '../../../server/model/table.ts'
-import type { WriteCommand } from '../../../server/partition/command.ts'
-import type { PartitionSchema } from '../../../server/partition/schema.ts'
+import { rowKey } from '../../../server/data/codec/key.ts'
+import { bindExpressions, type ExpressionInput } from '../../../server/data/expression/bind.ts'
+import type { AttributeValue, Item, ScalarType } from '../../../server/data/model/item.ts'
+import type { IndexSchema, KeySchema, Projection, TableSchema } from '../../../server/data/model/schema.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
+import type { PartitionSlice } from '../../../server/data/model/table.ts'
+import type { WriteCommand } from '../../../server/engine/partition/command.ts'
+import type { PartitionSchema } from '../../../server/engine/partition/schema.ts'
 
 const KEY: KeySchema = split(['p:S'], ['s:N'])
 

@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { EntryBody } from '../../../server/partition/entry.ts'
-import { EffectReader } from '../../../server/partition/item-effects.ts'
-import type { TransactionStep } from '../../../server/partition/transaction-steps.ts'
+import type { EntryBody } from '../../../server/engine/partition/entry.ts'
+import { EffectReader } from '../../../server/engine/partition/item-effects.ts'
+import type { TransactionStep } from '../../../server/engine/partition/transaction-steps.ts'
 
 const write = (time: number, keys: string[], steps?: TransactionStep[]): EntryBody => ({
   kind: 'write',

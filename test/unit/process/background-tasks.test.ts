@@ -1,7 +1,7 @@
 /** The background tasks of a cluster with several servers. */
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { CONTROLLER_ELECTION_KEY } from '../../../server/controller/leader-election.ts'
+import { CONTROLLER_ELECTION_KEY } from '../../../server/cluster/controller/leader-election.ts'
 import { create } from '../../api/api.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { makeWorld } from '../../helpers/world.ts'

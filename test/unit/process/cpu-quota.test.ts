@@ -1,6 +1,6 @@
 /** The CPU quota is read from the files of /proc and /sys as hosts and containers have them. */
 import test from 'ava'
-import { cpuQuota } from '../../../server/process/group/cpu-quota.ts'
+import { cpuQuota } from '../../../server/main/workers/cpu-quota.ts'
 
 const V2 = '30 24 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n'
 const v1 = (root: string, options: string, folder = '/cg') =>

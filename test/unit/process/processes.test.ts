@@ -1,12 +1,12 @@
 /** Several processes behind one port, and the policy that chooses their number. */
 import test from 'ava'
-import { idleSeconds, type Load } from '../../../server/process/group/load.ts'
+import { idleSeconds, type Load } from '../../../server/main/workers/load.ts'
 import {
   excessConnections,
   nextMainWeight,
   requestDemand,
   ScalingPolicy,
-} from '../../../server/process/group/scaling.ts'
+} from '../../../server/main/workers/scaling.ts'
 import { connect, drop, eventually, makeTable } from '../../api/api.ts'
 import { scrape } from '../../helpers/metrics.ts'
 import { spawnTavola } from '../../helpers/process.ts'

@@ -1,8 +1,12 @@
 /** A model cluster that consists only of records and executes the planner's steps. */
 
-import { holdersOf, type PartitionRecord } from '../../../server/cluster/records.ts'
-import type { ClusterView, NodeState, PartitionState } from '../../../server/controller/rebalance/cluster-view.ts'
-import { MOVE_LIMITS, nextSteps, type RebalanceStep } from '../../../server/controller/rebalance/planner.ts'
+import type {
+  ClusterView,
+  NodeState,
+  PartitionState,
+} from '../../../server/cluster/controller/rebalance/cluster-view.ts'
+import { MOVE_LIMITS, nextSteps, type RebalanceStep } from '../../../server/cluster/controller/rebalance/planner.ts'
+import { holdersOf, type PartitionRecord } from '../../../server/cluster/state/records.ts'
 
 export type ModelNode = {
   name: string

@@ -1,7 +1,7 @@
 /** A pending leadership transfer ends in time, whatever the controller's clock does. */
 import test from 'ava'
-import type { ClusterView, PartitionState } from '../../../server/controller/rebalance/cluster-view.ts'
-import { advanceTransfer } from '../../../server/controller/rebalance/pending-moves.ts'
+import type { ClusterView, PartitionState } from '../../../server/cluster/controller/rebalance/cluster-view.ts'
+import { advanceTransfer } from '../../../server/cluster/controller/rebalance/pending-moves.ts'
 
 test('a transfer is abandoned after ten seconds, and when the clock was set back further than that', t => {
   const record = { replicas: ['a', 'b'], lead: { node: 'b', since: 100_000 } }

@@ -1,6 +1,6 @@
 /** The planner preserves redundancy, terminates, and leaves the cluster balanced. */
 import test from 'ava'
-import { holdersOf } from '../../../server/cluster/records.ts'
+import { holdersOf } from '../../../server/cluster/state/records.ts'
 import fc from '../../helpers/fast-check.ts'
 import { Model } from './model.ts'
 

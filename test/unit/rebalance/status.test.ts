@@ -1,6 +1,8 @@
 /** The cluster status, as data and as text. */
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
+import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
+import { statusText } from '../../../server/cluster/controller/status-text.ts'
 import {
   CONTROLLER,
   drainKey,
@@ -10,11 +12,9 @@ import {
   type PartitionRecord,
   partitionKey,
   tableKey,
-} from '../../../server/cluster/records.ts'
-import type { ReplicaReport } from '../../../server/cluster/replica-reports.ts'
-import { readClusterStatus } from '../../../server/controller/read-status.ts'
-import { statusText } from '../../../server/controller/status-text.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
+} from '../../../server/cluster/state/records.ts'
+import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 

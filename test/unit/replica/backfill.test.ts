@@ -1,6 +1,6 @@
 import test from 'ava'
-import { LogUnavailable } from '../../../server/log/log.ts'
-import type { Item } from '../../../server/model/item.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
   ALL_HASHES,

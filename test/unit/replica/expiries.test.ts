@@ -1,7 +1,7 @@
 /** Tests TTL deletion on the leader. */
 import test, { type ExecutionContext } from 'ava'
-import type { Item } from '../../../server/model/item.ts'
-import { expired, expiryOf } from '../../../server/partition/expiry.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import { expired, expiryOf } from '../../../server/engine/partition/expiry.ts'
 import { ALL_HASHES, BY_PHASE, item, key, N, PLAIN, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { movableClock } from '../transactions/partition-group.ts'
 import { type LedPartition, lead, settled, until } from './fakes.ts'

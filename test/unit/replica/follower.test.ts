@@ -1,11 +1,11 @@
 /** A replica that follows its log. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { LogUnavailable, type PartitionLog } from '../../../server/log/log.ts'
-import { Applier } from '../../../server/replica/applier.ts'
-import { Follower } from '../../../server/replica/follower.ts'
-import { Behind } from '../../../server/replica/log-recovery.ts'
-import { Store } from '../../../server/store/store.ts'
+import { Applier } from '../../../server/engine/replica/applier.ts'
+import { Follower } from '../../../server/engine/replica/follower.ts'
+import { Behind } from '../../../server/engine/replica/log-recovery.ts'
+import { Store } from '../../../server/engine/store/store.ts'
+import { LogUnavailable, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { clock, until } from './fakes.ts'
 
 test('a follower reports that it is behind if the log was trimmed to its end', async t => {

@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { FeedRow } from '../../../server/replica/indexes/rows.ts'
+import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead, NotedIndexes, settled, until, watch } from './fakes.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { hashOfRow } from '../../../server/codec/key.ts'
-import type { PartitionSlice } from '../../../server/model/table.ts'
+import { hashOfRow } from '../../../server/data/codec/key.ts'
+import type { PartitionSlice } from '../../../server/data/model/table.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import { ALL_HASHES, BY_OWNER, INDEXED, item, key, N, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { clock, GatedLog, lead, NotedIndexes, settled, until, watch } from './fakes.ts'

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import { LogUnavailable, type Position, PositionConflict } from '../../../server/log/log.ts'
-import { MemoryLogStore } from '../../../server/log/memory.ts'
-import { Applier } from '../../../server/replica/applier.ts'
-import { Interrupted, LeaderError, NotLeading } from '../../../server/replica/errors.ts'
-import { Pipeline } from '../../../server/replica/pipeline.ts'
-import { Store } from '../../../server/store/store.ts'
+import { Applier } from '../../../server/engine/replica/applier.ts'
+import { Interrupted, LeaderError, NotLeading } from '../../../server/engine/replica/errors.ts'
+import { Pipeline } from '../../../server/engine/replica/pipeline.ts'
+import { Store } from '../../../server/engine/store/store.ts'
+import { LogUnavailable, type Position, PositionConflict } from '../../../server/ports/log/log.ts'
+import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { epoch, GatedLog, settled, watch } from './fakes.ts'
 
 async function makePipeline() {

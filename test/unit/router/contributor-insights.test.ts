@@ -1,14 +1,18 @@
 import test from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
-import type { Items } from '../../../server/cluster/database.ts'
-import { rowKey } from '../../../server/codec/key.ts'
-import { hashRange, queryRange } from '../../../server/codec/range.ts'
-import { dynamo, validation } from '../../../server/model/errors.ts'
-import type { Item } from '../../../server/model/item.ts'
-import { type ContributorInsights, schemaOf, type TableRecord } from '../../../server/model/table.ts'
-import type { Page } from '../../../server/partition/command.ts'
-import { Insights, type InsightsWindow } from '../../../server/router/contributor-insights.ts'
-import { InsightsItems, indexInsightsTarget, tableInsightsTarget } from '../../../server/router/insights-items.ts'
+import { Insights, type InsightsWindow } from '../../../server/cluster/router/contributor-insights.ts'
+import {
+  InsightsItems,
+  indexInsightsTarget,
+  tableInsightsTarget,
+} from '../../../server/cluster/router/insights-items.ts'
+import type { Items } from '../../../server/cluster/state/database.ts'
+import { rowKey } from '../../../server/data/codec/key.ts'
+import { hashRange, queryRange } from '../../../server/data/codec/range.ts'
+import { dynamo, validation } from '../../../server/data/model/errors.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import { type ContributorInsights, schemaOf, type TableRecord } from '../../../server/data/model/table.ts'
+import type { Page } from '../../../server/engine/partition/command.ts'
 import { globalIndex, table } from '../cluster/fixtures.ts'
 
 const START = Date.UTC(2026, 0, 1, 12, 0)

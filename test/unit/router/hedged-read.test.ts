@@ -1,8 +1,8 @@
 /** Reads of a replica that does not answer. */
 import test from 'ava'
-import type { PartitionLeader } from '../../../server/cluster/leaders.ts'
-import { ItemRouter } from '../../../server/router/item-router.ts'
-import type { Image } from '../../../server/store/rows.ts'
+import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
+import type { PartitionLeader } from '../../../server/cluster/state/leaders.ts'
+import type { Image } from '../../../server/engine/store/rows.ts'
 import { cut, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 

@@ -1,16 +1,16 @@
 import test from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
+import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
 import type {
   ChangeLeader,
   PartitionHistory,
   PartitionLeader,
   TransactionLeader,
-} from '../../../server/cluster/leaders.ts'
-import { hashRange } from '../../../server/codec/range.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { Interrupted, NotLeading } from '../../../server/replica/errors.ts'
-import { ItemRouter } from '../../../server/router/item-router.ts'
-import { Store } from '../../../server/store/store.ts'
+} from '../../../server/cluster/state/leaders.ts'
+import { hashRange } from '../../../server/data/codec/range.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
+import { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'

@@ -1,8 +1,8 @@
 /** Finding a leader that has moved. */
 import test from 'ava'
-import type { Leaders, PartitionLeader } from '../../../server/cluster/leaders.ts'
-import { Interrupted, NotLeading } from '../../../server/replica/errors.ts'
-import { callLeader } from '../../../server/router/leader-client.ts'
+import { callLeader } from '../../../server/cluster/router/leader-client.ts'
+import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
+import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { clock } from '../replica/fakes.ts'
 
 /** Creates nodes with scripted responses. `first` is the presumed leader. */

@@ -1,12 +1,12 @@
 /** How the catalog commits changes to tables. */
 import test, { type ExecutionContext } from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { onOneNode } from '../../../server/cluster/placement.ts'
-import { tableKey } from '../../../server/cluster/records.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import { type Commit, type Metadata, MetadataUnavailable } from '../../../server/metadata/metadata.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { TableCatalog } from '../../../server/router/table-catalog.ts'
+import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
+import { onOneNode } from '../../../server/cluster/state/placement.ts'
+import { tableKey } from '../../../server/cluster/state/records.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { type Commit, type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 

@@ -1,7 +1,7 @@
 import test from 'ava'
-import type { DynamoError } from '../../../server/model/errors.ts'
-import type { ActionsResult } from '../../../server/partition/transaction.ts'
-import { inOrder, partsOf, refusalOf } from '../../../server/router/transaction-parts.ts'
+import { inOrder, partsOf, refusalOf } from '../../../server/cluster/router/transaction-parts.ts'
+import type { DynamoError } from '../../../server/data/model/errors.ts'
+import type { ActionsResult } from '../../../server/engine/partition/transaction.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, table } from '../cluster/fixtures.ts'
 

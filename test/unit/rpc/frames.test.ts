@@ -1,6 +1,4 @@
 import test from 'ava'
-import { itemSize } from '../../../server/model/size.ts'
-import { MAX_BYTES } from '../../../server/partition/transaction.ts'
 import {
   BrokenFrame,
   FrameReader,
@@ -8,8 +6,10 @@ import {
   FrameTooLarge,
   FrameWriter,
   RESULT,
-} from '../../../server/rpc/frames.ts'
-import { feed } from '../../../server/rpc/methods/feeds.ts'
+} from '../../../server/cluster/rpc/frames.ts'
+import { feed } from '../../../server/cluster/rpc/methods/feeds.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
+import { MAX_BYTES } from '../../../server/engine/partition/transaction.ts'
 import fc from '../../helpers/fast-check.ts'
 import { item, S } from '../partition/fixtures.ts'
 

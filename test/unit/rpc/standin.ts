@@ -2,10 +2,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { ExecutionContext } from 'ava'
-import type { WholeLeader } from '../../../server/cluster/leaders.ts'
-import type { WriteCommand } from '../../../server/partition/command.ts'
-import { PROTOCOL } from '../../../server/rpc/frames.ts'
-import type { StorageNode } from '../../../server/rpc/method.ts'
+import { PROTOCOL } from '../../../server/cluster/rpc/frames.ts'
+import type { StorageNode } from '../../../server/cluster/rpc/method.ts'
+import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
+import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import { item, put } from '../partition/fixtures.ts'
 
 export const PUT: WriteCommand = put(item('a', 1))

@@ -1,6 +1,6 @@
 /** Calls during a leadership transfer. */
 import test from 'ava'
-import { NotLeading } from '../../../server/replica/errors.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { settled, watch } from '../replica/fakes.ts'
 import { KEY, PUT, standin } from './standin.ts'
 import { connect } from './wire.ts'

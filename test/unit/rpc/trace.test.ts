@@ -1,9 +1,9 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { type Span, type Tracer, untraced } from '../../../server/base/tracer.ts'
-import { RpcClient } from '../../../server/rpc/client.ts'
-import { remoteLeader } from '../../../server/rpc/leader.ts'
-import { startRpcServer } from '../../../server/rpc/server.ts'
+import { RpcClient } from '../../../server/cluster/rpc/client.ts'
+import { remoteLeader } from '../../../server/cluster/rpc/leader.ts'
+import { startRpcServer } from '../../../server/cluster/rpc/server.ts'
 import { clock } from '../replica/fakes.ts'
 import { KEY, nodeWith, standin } from './standin.ts'
 

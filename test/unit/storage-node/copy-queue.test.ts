@@ -1,7 +1,7 @@
 /** Queueing and cancelling file copies. */
 import test from 'ava'
-import { noOtherNodes } from '../../../server/replica/node-client.ts'
-import { CopyQueue } from '../../../server/storage-node/copy-queue.ts'
+import { CopyQueue } from '../../../server/cluster/storage-node/copy-queue.ts'
+import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 const never = () => new Promise<never>(() => {})

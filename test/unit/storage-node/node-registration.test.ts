@@ -2,10 +2,10 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LeaseKeeper } from '../../../server/cluster/lease-keeper.ts'
-import { type NodeRecord, nodeKey } from '../../../server/cluster/records.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import { NodeRegistration } from '../../../server/storage-node/node-registration.ts'
+import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
+import { type NodeRecord, nodeKey } from '../../../server/cluster/state/records.ts'
+import { NodeRegistration } from '../../../server/cluster/storage-node/node-registration.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { clock, until } from '../replica/fakes.ts'
 
 const RECORD: NodeRecord = { node: 'n1', zone: 'a', pool: 'default', role: 'storage' }

@@ -1,9 +1,9 @@
 /** Comparing replicas and finding their majority. */
 import test from 'ava'
-import type { DigestAnswer, DigestQuestion } from '../../../server/replica/digest.ts'
-import { noOtherNodes } from '../../../server/replica/node-client.ts'
-import { ReplicaComparison } from '../../../server/storage-node/scrub/compare.ts'
-import { findMajority } from '../../../server/storage-node/scrub/majority.ts'
+import { ReplicaComparison } from '../../../server/cluster/storage-node/scrub/compare.ts'
+import { findMajority } from '../../../server/cluster/storage-node/scrub/majority.ts'
+import type { DigestAnswer, DigestQuestion } from '../../../server/engine/replica/digest.ts'
+import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import { clock } from '../replica/fakes.ts'
 
 const said = (digests: string) => new Map([...digests].map((digest, i) => [`n${i}`, digest] as const))

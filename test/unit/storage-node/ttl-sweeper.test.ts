@@ -1,6 +1,6 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { TtlSweeper } from '../../../server/storage-node/ttl-sweeper.ts'
+import { TtlSweeper } from '../../../server/cluster/storage-node/ttl-sweeper.ts'
 import { clock, until } from '../replica/fakes.ts'
 
 test('a slow sweep delays no other partition and is not started twice', async t => {

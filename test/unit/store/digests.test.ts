@@ -2,8 +2,8 @@
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import test, { type ExecutionContext } from 'ava'
-import { ThreadCheckpointer } from '../../../server/store/checkpointer.ts'
-import { Store } from '../../../server/store/store.ts'
+import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 

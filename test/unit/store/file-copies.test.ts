@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { ThreadCheckpointer } from '../../../server/store/checkpointer.ts'
-import { Store } from '../../../server/store/store.ts'
+import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { Store } from '../../../server/engine/store/store.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const ROWS = 3000

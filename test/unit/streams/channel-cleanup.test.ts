@@ -1,7 +1,7 @@
 /** The size limit for published changes. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { ChannelCleanup } from '../../../server/streams/publish/channel-cleanup.ts'
+import { ChannelCleanup } from '../../../server/services/streams/publish/channel-cleanup.ts'
 import { clock } from '../replica/fakes.ts'
 import { Bus, STREAM } from './fixtures.ts'
 

@@ -1,8 +1,8 @@
 /** A fake bus and a fake leader. */
 import type { Clock } from '../../../server/base/clock.ts'
-import type { StreamRecord } from '../../../server/cluster/table-streams.ts'
-import type { ChangeRow, ChangesRequest } from '../../../server/partition/command.ts'
-import type { BusMessage, ChangeBus, StreamSize } from '../../../server/streams/publish/bus.ts'
+import type { StreamRecord } from '../../../server/cluster/state/table-streams.ts'
+import type { ChangeRow, ChangesRequest } from '../../../server/engine/partition/command.ts'
+import type { BusMessage, ChangeBus, StreamSize } from '../../../server/services/streams/publish/bus.ts'
 import { recordOf } from '../operator/tables.ts'
 import { item, put } from '../partition/fixtures.ts'
 

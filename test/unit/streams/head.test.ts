@@ -1,7 +1,7 @@
 /** Headers are written as NATS reads them. */
 import { MsgHdrsImpl } from '@nats-io/nats-core/internal'
 import test from 'ava'
-import { headOf, line, written } from '../../../server/streams/publish/nats/head.ts'
+import { headOf, line, written } from '../../../server/services/streams/publish/nats/head.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const name = fc.stringMatching(/^[A-Za-z][A-Za-z-]{0,19}$/)

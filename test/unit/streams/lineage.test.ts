@@ -1,11 +1,15 @@
 /** The ids and the lineage of shards, through any sequence of splits, merges and upgrades. */
 import test from 'ava'
-import type { LeaderRecord } from '../../../server/cluster/records.ts'
-import { slices } from '../../../server/cluster/table-partitions.ts'
-import { RETENTION_MS, type StreamRecord, streamsOf } from '../../../server/cluster/table-streams.ts'
-import { advanceResharding, beginResharding, type Cuts } from '../../../server/controller/resharding/resharding.ts'
-import type { TableRecord } from '../../../server/model/table.ts'
-import { partitionOf, type Shard, shardsAfter, shardsOf } from '../../../server/streams/shards.ts'
+import {
+  advanceResharding,
+  beginResharding,
+  type Cuts,
+} from '../../../server/cluster/controller/resharding/resharding.ts'
+import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
+import { slices } from '../../../server/cluster/state/table-partitions.ts'
+import { RETENTION_MS, type StreamRecord, streamsOf } from '../../../server/cluster/state/table-streams.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { partitionOf, type Shard, shardsAfter, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'
 import { timeOf } from '../../helpers/stream-consumer.ts'
 import { table } from '../cluster/fixtures.ts'

@@ -4,8 +4,8 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
-import { NatsLink } from '../../../server/streams/publish/nats/link.ts'
-import { NatsMessenger } from '../../../server/streams/publish/nats/messenger.ts'
+import { NatsLink } from '../../../server/ports/nats/link.ts'
+import { NatsMessenger } from '../../../server/services/triggers/call/nats-messenger.ts'
 
 async function muteServer(t: ExecutionContext, port = 0) {
   const sockets = new Set<Socket>()

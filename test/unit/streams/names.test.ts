@@ -1,8 +1,8 @@
 /** Shards, sequence numbers, iterators. */
 import test from 'ava'
-import type { StreamRecord } from '../../../server/cluster/table-streams.ts'
-import { iteratorText, parseIterator } from '../../../server/streams/iterator.ts'
-import { changeNames, sequenceAt, sequenceText, shardsOf } from '../../../server/streams/shards.ts'
+import type { StreamRecord } from '../../../server/cluster/state/table-streams.ts'
+import { iteratorText, parseIterator } from '../../../server/services/streams/iterator.ts'
+import { changeNames, sequenceAt, sequenceText, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, table } from '../cluster/fixtures.ts'
 

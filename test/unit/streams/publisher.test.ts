@@ -1,7 +1,7 @@
 /** Publishing to a bus that loses messages or is unreachable. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { Publisher } from '../../../server/streams/publish/publisher.ts'
+import { Publisher } from '../../../server/services/streams/publish/publisher.ts'
 import { clock, until } from '../replica/fakes.ts'
 import { Bus, Leader, PARTITION, STREAM } from './fixtures.ts'
 

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/metadata/local/local.ts'
-import { Publishers } from '../../../server/streams/publish/publishers.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { Publishers } from '../../../server/services/streams/publish/publishers.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { Bus, Leader, STREAM } from './fixtures.ts'
 

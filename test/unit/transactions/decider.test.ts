@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava'
-import type { Action, CommitRequest } from '../../../server/partition/transaction.ts'
+import type { Action, CommitRequest } from '../../../server/engine/partition/transaction.ts'
 import { item, key, N, PLAIN, partitionSchema, put, remove, S, update } from '../partition/fixtures.ts'
 import { settled, until, watch } from '../replica/fakes.ts'
 import { checkOf, codes, commitOf, movableClock, PartitionGroup } from './partition-group.ts'

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
-import { LogUnavailable } from '../../../server/log/log.ts'
-import type { DynamoError } from '../../../server/model/errors.ts'
-import { LeaderError, NotLeading } from '../../../server/replica/errors.ts'
+import type { DynamoError } from '../../../server/data/model/errors.ts'
+import { LeaderError, NotLeading } from '../../../server/engine/replica/errors.ts'
+import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
   ALL_HASHES,

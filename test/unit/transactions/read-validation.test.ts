@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava'
-import { LeaderClient } from '../../../server/router/leader-client.ts'
-import { transactionalRead } from '../../../server/router/transactional-read.ts'
+import { LeaderClient } from '../../../server/cluster/router/leader-client.ts'
+import { transactionalRead } from '../../../server/cluster/router/transactional-read.ts'
 import { table } from '../cluster/fixtures.ts'
 import { item, key, put, remove, S } from '../partition/fixtures.ts'
 import { clock, settled, watch } from '../replica/fakes.ts'

@@ -4,9 +4,14 @@ import { createServer as createSecureServer } from 'node:https'
 import { type AddressInfo, createServer } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
-import { Caller, type CallerOptions, type CallOutcome, type Messenger } from '../../../server/triggers/call/caller.ts'
-import { hmacSignature } from '../../../server/triggers/call/signing.ts'
-import { parseTarget } from '../../../server/triggers/targets.ts'
+import {
+  Caller,
+  type CallerOptions,
+  type CallOutcome,
+  type Messenger,
+} from '../../../server/services/triggers/call/caller.ts'
+import { hmacSignature } from '../../../server/services/triggers/call/signing.ts'
+import { parseTarget } from '../../../server/services/triggers/targets.ts'
 import { issue } from '../../helpers/certificates.ts'
 import { type Answered, Receiver } from '../../helpers/receiver.ts'
 import { tempFolder } from '../../helpers/temp.ts'

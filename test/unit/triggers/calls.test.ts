@@ -2,10 +2,10 @@
 import { createHash, createHmac } from 'node:crypto'
 import { SignatureV4 } from '@smithy/signature-v4'
 import test from 'ava'
-import { awsSignature, hmacSignature } from '../../../server/triggers/call/signing.ts'
-import { batchResultOf, type Delivered, eventText } from '../../../server/triggers/event.ts'
-import { failureText } from '../../../server/triggers/failures.ts'
-import { isAllowedUrl, isReserved, parseTarget, targetKey } from '../../../server/triggers/targets.ts'
+import { awsSignature, hmacSignature } from '../../../server/services/triggers/call/signing.ts'
+import { batchResultOf, type Delivered, eventText } from '../../../server/services/triggers/event.ts'
+import { failureText } from '../../../server/services/triggers/failures.ts'
+import { isAllowedUrl, isReserved, parseTarget, targetKey } from '../../../server/services/triggers/targets.ts'
 
 const NOW = Date.UTC(2026, 0, 31, 12, 0, 0)
 const record = (number: string): Delivered => ({ sequence: BigInt(number), number, time: NOW, text: `{"n":${number}}` })

@@ -1,7 +1,7 @@
 /** Examples and properties of batch delivery. */
 import test from 'ava'
-import type { Delivered } from '../../../server/triggers/event.ts'
-import { type DeliveryPolicy, deliver, type Reply } from '../../../server/triggers/run/delivery.ts'
+import type { Delivered } from '../../../server/services/triggers/event.ts'
+import { type DeliveryPolicy, deliver, type Reply } from '../../../server/services/triggers/run/delivery.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const POLICY: DeliveryPolicy = { maximumRetries: -1, bisect: false, maximumAgeMs: 1e6, retryMs: 10, maxRetryMs: 40 }

@@ -1,7 +1,7 @@
 /** The pattern language, row by row: a pattern, a record, and whether they match. */
 import test from 'ava'
-import { matches } from '../../../server/triggers/filter/match.ts'
-import { InvalidPattern, parsePattern } from '../../../server/triggers/filter/pattern.ts'
+import { matches } from '../../../server/services/triggers/filter/match.ts'
+import { InvalidPattern, parsePattern } from '../../../server/services/triggers/filter/pattern.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const RECORD = {

@@ -1,9 +1,9 @@
 /** A webhook cannot reach the function endpoint under another name. */
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
-import { Caller, type CallerOptions } from '../../../server/triggers/call/caller.ts'
-import { FunctionEndpoint } from '../../../server/triggers/call/function-endpoint.ts'
-import { parseTarget } from '../../../server/triggers/targets.ts'
+import { Caller, type CallerOptions } from '../../../server/services/triggers/call/caller.ts'
+import { FunctionEndpoint } from '../../../server/services/triggers/call/function-endpoint.ts'
+import { parseTarget } from '../../../server/services/triggers/targets.ts'
 import { Receiver } from '../../helpers/receiver.ts'
 
 const INVOKE = '/2015-03-31/functions/theirs/invocations'

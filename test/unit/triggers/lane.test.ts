@@ -1,17 +1,17 @@
 /** Windows and event ids of lanes with a backlog. */
 import test from 'ava'
-import { DEFAULTS } from '../../../server/api/trigger/settings.ts'
 import { systemClock as clock } from '../../../server/base/clock.ts'
 import { silent as logger } from '../../../server/base/logger.ts'
-import type { ChangeRow } from '../../../server/partition/command.ts'
-import { Caller } from '../../../server/triggers/call/caller.ts'
-import { TriggerCounters } from '../../../server/triggers/counters.ts'
-import type { LaneCheckpoint } from '../../../server/triggers/records.ts'
-import { Invoker } from '../../../server/triggers/run/invoker.ts'
-import { Lane } from '../../../server/triggers/run/lane.ts'
-import { lanesFor } from '../../../server/triggers/run/lanes.ts'
-import { Limiter } from '../../../server/triggers/run/limiter.ts'
-import { StopSignal } from '../../../server/triggers/run/stop-signal.ts'
+import type { ChangeRow } from '../../../server/engine/partition/command.ts'
+import { DEFAULTS } from '../../../server/services/triggers/api/settings.ts'
+import { Caller } from '../../../server/services/triggers/call/caller.ts'
+import { TriggerCounters } from '../../../server/services/triggers/counters.ts'
+import type { LaneCheckpoint } from '../../../server/services/triggers/records.ts'
+import { Invoker } from '../../../server/services/triggers/run/invoker.ts'
+import { Lane } from '../../../server/services/triggers/run/lane.ts'
+import { lanesFor } from '../../../server/services/triggers/run/lanes.ts'
+import { Limiter } from '../../../server/services/triggers/run/limiter.ts'
+import { StopSignal } from '../../../server/services/triggers/run/stop-signal.ts'
 
 type Options = { number: number; of: number; batchSize: number; left?: Partial<LaneCheckpoint> }
 type Sent = { id: string; records: number[]; count: number; isFinal: boolean }

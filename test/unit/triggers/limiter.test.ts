@@ -1,6 +1,6 @@
 /** The limits of a trigger's invocations. */
 import test from 'ava'
-import { Limiter, type Rates } from '../../../server/triggers/run/limiter.ts'
+import { Limiter, type Rates } from '../../../server/services/triggers/run/limiter.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 /** `begin` queues an invocation, and `begun` records the start times. */

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { reportedResult } from '../../../server/triggers/progress.ts'
+import { reportedResult } from '../../../server/services/triggers/progress.ts'
 
 const part = (text: string, time: number, waitingSince?: number) => ({
   lanes: [{ from: '0', waitingSince }],

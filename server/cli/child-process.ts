@@ -1,9 +1,0 @@
-/** The program of a child process: it asks the main process for its role and options, and starts. */
-import { connectToMain } from '../process/group/child.ts'
-
-export async function run(): Promise<void> {
-  const main = await connectToMain()
-  if (main.role === 'request') await (await import('../process/request-process.ts')).startRequestProcess(main)
-  else await (await import('../process/storage-process.ts')).startStorageProcess(main)
-  main.channel.notify('ready')
-}

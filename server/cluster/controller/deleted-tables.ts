@@ -1,0 +1,72 @@
+/**
+ * Keeps the records and partitions of deleted tables that had a stream, so that the last day of changes stays readable.
+ * The table's name can be reused immediately.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { accountOf, DEFAULT_ACCOUNT } from '../../data/model/account.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import { DELETED_TABLES, partitionKey, type Realm, realmOf } from '../state/records.ts'
+import { ownPartitionIds } from '../state/table-partitions.ts'
+import { lastRetention } from '../state/table-streams.ts'
+
+const CHECK_MS = 60_000
+/** An account keeps only this many deleted tables, because their partitions stay open. The oldest go first. */
+const MAX_TABLES = 250
+
+type DeletedTable = { entry: MetadataEntry; record: TableRecord }
+
+export class DeletedTables {
+  readonly #metadata: Metadata
+  readonly #clock: Clock
+  readonly #tables: WatchedMap<DeletedTable>
+  /** The controller task that removes expired tables. */
+  readonly cleanup: Periodic
+
+  constructor(metadata: Metadata, { region }: Pick<Realm, 'region'>, clock: Clock, logger: Logger) {
+    this.#metadata = metadata
+    this.#clock = clock
+    this.#tables = new WatchedMap(DELETED_TABLES, entry =>
+      realmOf(entry.key).region === region ? { entry, record: JSON.parse(entry.value) } : undefined,
+    )
+    this.cleanup = new Periodic(
+      clock,
+      CHECK_MS,
+      () => this.clear(),
+      err => logger.warn({ err }, 'cannot remove the expired stream of a deleted table; retrying'),
+    )
+  }
+
+  start(): Promise<void> {
+    return this.#tables.start(this.#metadata)
+  }
+
+  stop(): void {
+    this.#tables.stop()
+  }
+
+  /** Returns the last record of each deleted table of an account. */
+  list(account = DEFAULT_ACCOUNT): TableRecord[] {
+    return [...this.#tables.values()].map(({ record }) => record).filter(record => accountOf(record) === account)
+  }
+
+  /** Removes the tables whose streams have expired, together with their partitions. */
+  async clear(): Promise<void> {
+    const byAccount = Map.groupBy(this.#tables.values(), ({ record }) => accountOf(record))
+    for (const tables of byAccount.values()) await this.#clearAccount(tables)
+  }
+
+  async #clearAccount(tables: DeletedTable[]): Promise<void> {
+    const latest = tables.toSorted((a, b) => b.record.deletedAt! - a.record.deletedAt!)
+    for (const [place, { entry, record }] of latest.entries()) {
+      if (place < MAX_TABLES && lastRetention(record)! > this.#clock.now()) continue
+      const { key, version } = entry
+      const partitions = ownPartitionIds(record).map(partitionKey)
+      await this.#metadata.commit({ guards: [{ key, version }], deletes: [key, ...partitions] })
+    }
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * The controller task that gives existing tables their keys, checks and rotates keys, and notes when background
+ * encryption is complete. Every change is guarded by the version of the key record.
+ */
+import type { BackgroundTask, IsActive } from '../../../base/background-task.ts'
+import { Periodic } from '../../../base/periodic.ts'
+import { KeyRefused, KeyUnavailable } from '../../../ports/encryption/errors.ts'
+import type { KeyRecord } from '../../../ports/encryption/records.ts'
+import { leaderKey } from '../../state/records.ts'
+import type { ServiceProblem } from '../../state/service-problems.ts'
+import { awaitsRotation, keyRequestOf, nodesWithoutKey } from '../../state/table-encryption.ts'
+import { type BackedUpTables, type KeyUser, KeyUsers } from './key-users.ts'
+import { inProgress, keyFailed, keyInaccessible, saveProblems, waitingFor } from './problems.ts'
+import { BackupEncryption, type ProgressDeps, readReports, replicaProgress } from './progress.ts'
+
+export type KeyManagerDeps = ProgressDeps & { backedUpTables: BackedUpTables }
+
+const ROUND_MS = 2000
+const CONCURRENCY = 16
+/** A check that failed is repeated at least this often. */
+const RETRY_MS = 10_000
+/** Tables are served with the keys in memory while their provider is unreachable for up to this long. */
+export const OUTAGE_MS = 5 * 60_000
+/** Keys that nothing refers to are kept this long (INV-E2). */
+export const UNUSED_MS = 7 * 24 * 3600_000
+
+/** The outcome of the last check of a table's key. Times are monotonic. */
+type Check = { nextAt: number; failure?: string; failingSince?: number }
+
+/** What a round reads at most once, and only if a table needs it. */
+type Round = { reports?: ReturnType<typeof readReports>; nodesWithoutKey?: Promise<string[]> }
+
+export class KeyManager implements BackgroundTask {
+  readonly #deps: KeyManagerDeps
+  readonly #users: KeyUsers
+  readonly #periodic: Periodic
+  readonly #checks = new Map<string, Check>()
+  /** The tables that had no leader at their last failed check. */
+  readonly #leaderless = new Set<string>()
+  #backups: BackupEncryption | undefined
+
+  constructor(deps: KeyManagerDeps) {
+    const { clock, logger, encryption, backedUpTables } = deps
+    this.#deps = deps
+    this.#users = new KeyUsers(clock, backedUpTables)
+    this.#periodic = new Periodic(
+      clock,
+      Math.min(ROUND_MS, encryption.settings.checkMs),
+      () => this.reconcile(),
+      error => this.#periodic.isStarted && logger.warn({ err: error }, 'managing the encryption keys failed; retrying'),
+    )
+  }
+
+  async start(isActive: IsActive): Promise<void> {
+    const backups: BackupEncryption = new BackupEncryption(this.#deps, () => this.#backups === backups && isActive())
+    this.#backups = backups
+    await this.#users.start(this.#deps.metadata)
+    if (this.#backups !== backups) return
+    this.#periodic.start()
+    this.#periodic.runAfter(0)
+  }
+
+  stop(): void {
+    this.#backups = undefined
+    this.#periodic.stop()
+    this.#users.stop()
+    this.#checks.clear()
+    this.#leaderless.clear()
+  }
+
+  async reconcile(): Promise<void> {
+    const users = await this.#users.list()
+    const remaining = users.values()
+    const problems: ServiceProblem[] = []
+    const round: Round = {}
+    const work = async () => {
+      for (const user of remaining) {
+        const problem = this.#periodic.isStarted && (await this.#reconcileTable(user, round))
+        if (problem) problems.push(problem)
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENCY }, work))
+    if (!this.#periodic.isStarted) return
+    await this.#removeUnused(users)
+    await saveProblems(this.#deps.metadata, problems)
+  }
+
+  async #reconcileTable(user: KeyUser, round: Round): Promise<ServiceProblem | undefined> {
+    const { encryption, metadata } = this.#deps
+    const record = encryption.records.get(user.tableId)
+    if (!record) {
+      const nodes = await (round.nodesWithoutKey ??= nodesWithoutKey(metadata))
+      if (nodes.length > 0) return waitingFor(nodes)
+    }
+    const { failure } = await this.#checkIfDue(user, record)
+    if (record?.inaccessible) return keyInaccessible(user, record.inaccessible.reason)
+    const progress = record?.isComplete === false && (await this.#followProgress(user, record, round))
+    if (failure) return keyFailed(user, failure)
+    return progress ? inProgress(user, progress) : undefined
+  }
+
+  async #checkIfDue(user: KeyUser, record: KeyRecord | undefined): Promise<Check> {
+    const { clock, encryption } = this.#deps
+    const { checkMs } = encryption.settings
+    const now = clock.monotonic()
+    const last = this.#checks.get(user.tableId)
+    const isRequested = user.table && record && !last?.failure && awaitsRotation(user.table, record)
+    if (last && now < last.nextAt && !isRequested) return last
+    const failingSince = last?.failingSince ?? now
+    let check: Check = { nextAt: now + checkMs }
+    try {
+      if (record) await this.#checkAccess(user, record, now - failingSince)
+      if (!record || (await this.#needsRotation(user, record))) await this.#rotate(user, record)
+    } catch (error) {
+      if (!(error instanceof KeyUnavailable)) throw error
+      check = { nextAt: now + Math.min(checkMs, RETRY_MS), failure: error.message }
+      if (!(error instanceof KeyRefused)) check.failingSince = failingSince
+    }
+    this.#checks.set(user.tableId, check)
+    return check
+  }
+
+  /** Unwraps the table's keys, and marks the table as accessible or not. Errors: KeyUnavailable. */
+  async #checkAccess({ tableId, name, table }: KeyUser, record: KeyRecord, failingMs: number): Promise<void> {
+    const { encryption, clock, logger } = this.#deps
+    await encryption.wrapper.unwrap(tableId, record.keys).catch(async (error: Error) => {
+      if (record.inaccessible) throw error
+      if (!(error instanceof KeyRefused) && failingMs < OUTAGE_MS && (await this.#isServed(table))) throw error
+      logger.error({ table: name, reason: error.message }, "a table's encryption key is inaccessible; restore the key")
+      await this.#update(tableId, record, { inaccessible: { since: clock.now(), reason: error.message } })
+      throw error
+    })
+    this.#leaderless.delete(tableId)
+    if (record.inaccessible) await this.#update(tableId, record, { inaccessible: undefined })
+  }
+
+  /** Whether some process still has the table's keys. One check without a leader may only have met a failover. */
+  async #isServed(table: KeyUser['table']): Promise<boolean> {
+    if (!table) return true
+    const wasLeaderless = this.#leaderless.delete(table.id)
+    if (await this.#deps.metadata.get(leaderKey(table.partitions[0]!.id))) return true
+    this.#leaderless.add(table.id)
+    return !wasLeaderless
+  }
+
+  async #needsRotation({ table }: KeyUser, record: KeyRecord): Promise<boolean> {
+    const { encryption, clock } = this.#deps
+    const { rotateMs = Number.POSITIVE_INFINITY } = encryption.settings
+    if (table && awaitsRotation(table, record)) return true
+    if (record.isComplete && clock.now() - record.rotatedAt > rotateMs) return true
+    const { provider, name, version } = await encryption.wrapper.describe(record.requestedKey)
+    const { master } = record.keys
+    return provider !== master.provider || name !== master.name || version !== master.version
+  }
+
+  async #rotate({ tableId, name, table }: KeyUser, cached: KeyRecord | undefined): Promise<void> {
+    const { encryption, logger } = this.#deps
+    const stored = await encryption.read(tableId)
+    if (stored?.record.keys.keyId !== cached?.keys.keyId) return
+    const { requestedKey, requestedAt } = table ? keyRequestOf(table) : (cached ?? {})
+    if (await encryption.rotate(tableId, stored, { requestedKey, requestedAt, isComplete: false }))
+      logger.info({ table: name }, 'a table has a new data key; its data is encrypted in the background')
+  }
+
+  /** Returns the progress of background encryption, or marks it as complete. */
+  async #followProgress({ tableId, table }: KeyUser, record: KeyRecord, round: Round): Promise<string | undefined> {
+    const { keyId } = record.keys
+    // Attempts at a final backup reuse object names, so those objects are not rewritten meanwhile.
+    if (table?.farewell) return 'waiting for its final backup'
+    const reportsOf = await (round.reports ??= readReports(this.#deps))
+    if (!this.#backups) return undefined
+    const progress = replicaProgress(reportsOf(tableId), keyId) ?? this.#backups.progress(tableId, keyId)
+    if (progress === undefined) await this.#update(tableId, record, { isComplete: true })
+    return progress
+  }
+
+  async #removeUnused(users: Map<string, KeyUser>): Promise<void> {
+    const { encryption, clock } = this.#deps
+    for (const [tableId, record] of [...encryption.records]) {
+      const { unusedSince } = record
+      if (users.has(tableId)) {
+        if (unusedSince !== undefined) await this.#update(tableId, record, { unusedSince: undefined })
+      } else if (unusedSince === undefined) {
+        this.#checks.delete(tableId)
+        this.#users.invalidate()
+        await this.#update(tableId, record, { unusedSince: clock.now() })
+      } else if (clock.now() - unusedSince > UNUSED_MS) {
+        const stored = await encryption.read(tableId)
+        if (stored?.record.unusedSince === unusedSince) await encryption.write(tableId, stored, undefined)
+      }
+    }
+  }
+
+  /** Changes a record unless its keys were rotated since `cached`. After a conflict, a later round tries again. */
+  async #update(tableId: string, cached: KeyRecord, change: Partial<KeyRecord>): Promise<void> {
+    const { encryption } = this.#deps
+    const stored = await encryption.read(tableId)
+    if (stored?.record.keys.keyId === cached.keys.keyId)
+      await encryption.write(tableId, stored, { ...stored.record, ...change })
+  }
+}

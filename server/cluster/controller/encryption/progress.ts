@@ -1,0 +1,89 @@
+/** Follows the background encryption of replicas, and does that of backups and archives. */
+import type { IsActive } from '../../../base/background-task.ts'
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { EncryptedObjects } from '../../../ports/encryption/objects.ts'
+import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { holdersOf, NODES, PARTITIONS, parseNode, parsePartition } from '../../state/records.ts'
+import { askForReports, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
+
+export type ProgressDeps = {
+  metadata: Metadata
+  encryption: TableKeys
+  reporters: Reporters
+  objects?: EncryptedObjects
+  clock: Clock
+  logger: Logger
+}
+
+/** The reports of each partition's replicas. A report is undefined if its node did not answer. */
+export type TableReports = (ReplicaReport | undefined)[][]
+
+const RETRY_MS = 30_000
+
+/** Asks all nodes, and returns a function that selects one table's reports. */
+export async function readReports(deps: ProgressDeps): Promise<(tableId: string) => TableReports> {
+  const { metadata, reporters, clock } = deps
+  const partitions = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+  const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+  const reports = await askForReports(reporters, nodes, clock)
+  const byTable = Map.groupBy(partitions, ({ tableId }) => tableId)
+  return tableId =>
+    (byTable.get(tableId) ?? []).map(record => holdersOf(record).map(node => reports.get(node)?.get(record.id)))
+}
+
+/** Describes the progress of a table's replicas, or returns undefined if all have finished with the key `keyId`. */
+export function replicaProgress(partitions: TableReports, keyId: number): string | undefined {
+  let [replicas, finished, share] = [0, 0, 0]
+  for (const reports of partitions) {
+    const states = reports.map(report => (report?.encryption?.keyId === keyId ? report.encryption : undefined))
+    // The replicas share one log. Only its latest leader is sure to know all entries and what was trimmed (INV-E7).
+    const epoch = Math.max(...states.map(state => state?.epoch ?? 0))
+    const isTrimmed = states.some(
+      (state, at) => state?.phase === 'done' && state.epoch === epoch && reports[at]!.state === 'leading',
+    )
+    replicas += states.length
+    if (isTrimmed) finished += states.filter(state => state?.phase === 'done' || state?.phase === 'log').length
+    for (const state of states) share += state?.share ?? 0
+  }
+  if (finished === replicas) return undefined
+  return `${Math.floor((100 * share) / replicas)}% of its items, ${finished} of ${replicas} replicas finished`
+}
+
+/** Encrypts the objects of one table at a time. A new controller starts over, and skips what is already done. */
+export class BackupEncryption {
+  readonly #deps: ProgressDeps
+  readonly #isActive: IsActive
+  readonly #jobs = new Map<string, { keyId: number; objects: number; isDone: boolean }>()
+  #queue: Promise<void> = Promise.resolve()
+
+  constructor(deps: ProgressDeps, isActive: IsActive) {
+    this.#deps = deps
+    this.#isActive = isActive
+  }
+
+  /** Starts the work if necessary and describes its progress. Returns undefined when it is done. */
+  progress(tableId: string, keyId: number): string | undefined {
+    const { objects, encryption, clock, logger } = this.#deps
+    if (!objects) return undefined
+    const known = this.#jobs.get(tableId)
+    if (known?.keyId === keyId) return known.isDone ? undefined : `${known.objects} backup objects finished`
+    const job = { keyId, objects: 0, isDone: false }
+    const isWanted = () => this.#isActive() && this.#jobs.get(tableId) === job
+    const run = async () => {
+      for await (const bytes of objects.reencrypt(tableId, keyId, isWanted)) {
+        if (!isWanted()) throw new Error('another controller or a newer key has taken over')
+        job.objects += 1
+        await sleep(clock, (1000 * bytes) / encryption.settings.bytesPerSecond)
+      }
+      job.isDone = true
+    }
+    this.#jobs.set(tableId, job)
+    this.#queue = this.#queue.then(run).catch(error => {
+      if (isWanted()) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
+      clock.after(RETRY_MS, () => this.#jobs.get(tableId) === job && this.#jobs.delete(tableId))
+    })
+    return this.progress(tableId, keyId)
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Elects the controller: the one server that holds a key bound to its lease runs the background tasks. Tasks guard
+ * their commits. Work that cannot be guarded is done only while the lease is valid on the local clock.
+ */
+import type { BackgroundTask } from '../../base/background-task.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { type Lease, LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
+import type { LeaseKeeper } from '../state/lease-keeper.ts'
+
+export const CONTROLLER_ELECTION_KEY = 'duty/lifecycle'
+
+const RETRY_MS = 1000
+
+export type LeaderElectionDeps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }
+
+export class LeaderElection {
+  readonly #deps: LeaderElectionDeps
+  readonly #key: string
+  readonly #tasks: BackgroundTask[]
+  /** The lease under which the tasks are running. */
+  #held: Lease | undefined
+  #attempt: Promise<void> = Promise.resolve()
+  #unwatch: (() => void)[] = []
+  #cancel = () => {}
+  #stopped = false
+
+  constructor(deps: LeaderElectionDeps, key: string, tasks: BackgroundTask[]) {
+    this.#deps = deps
+    this.#key = key
+    this.#tasks = tasks
+  }
+
+  /** Joins the election. Resolves when the first attempt has been won or lost. */
+  async start(): Promise<void> {
+    const { metadata, leaseKeeper } = this.#deps
+    this.#unwatch = [
+      leaseKeeper.watch(() => this.#reconcile()),
+      await metadata.watch(this.#key, () => this.#reconcile()),
+    ]
+    await this.#attempt
+  }
+
+  /** Stops the tasks and releases the key, so that another server can take over while this one shuts down. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#cancel()
+    for (const unwatch of this.#unwatch) unwatch()
+    this.#stopTasks()
+    await this.#attempt
+    await this.#release().catch(error =>
+      this.#deps.logger.debug({ err: error }, 'cannot release the controller key; it expires with the lease'),
+    )
+  }
+
+  #reconcile(): void {
+    if (this.#held && this.#held !== this.#deps.leaseKeeper.lease) this.#stopTasks()
+    this.#attempt = this.#attempt.then(() => this.#compete()).catch(error => this.#failed(error))
+  }
+
+  async #compete(): Promise<void> {
+    const { metadata, leaseKeeper } = this.#deps
+    const { lease } = leaseKeeper
+    if (this.#stopped || !lease) return
+    const entry = await metadata.get(this.#key)
+    const isOwn = entry?.value === lease.id
+    if (this.#held && !isOwn) this.#stopTasks()
+    if (this.#held || (entry && !isOwn)) return
+    const put = { key: this.#key, value: lease.id, lease }
+    if (!isOwn && !(await metadata.commit({ guards: [{ key: this.#key, version: 0 }], puts: [put] }))) return
+    if (this.#stopped || leaseKeeper.lease !== lease) return
+    this.#held = lease
+    const isActive = () => this.#held === lease && this.#deps.clock.monotonic() < lease.validUntil()
+    for (const task of this.#tasks) await task.start(isActive)
+    // The election was lost while the tasks were starting, so some may have started after they were stopped.
+    if (this.#held !== lease) for (const task of this.#tasks) task.stop()
+  }
+
+  async #release(): Promise<void> {
+    const { metadata, leaseKeeper } = this.#deps
+    const entry = await metadata.get(this.#key)
+    if (entry === undefined || entry.value !== leaseKeeper.lease?.id) return
+    await metadata.commit({ guards: [{ key: this.#key, version: entry.version }], deletes: [this.#key] })
+  }
+
+  #stopTasks(): void {
+    if (!this.#held) return
+    this.#held = undefined
+    for (const task of this.#tasks) task.stop()
+  }
+
+  #failed(error: Error): void {
+    this.#stopTasks()
+    if (this.#stopped) return
+    if (!(error instanceof LeaseLost))
+      this.#deps.logger.warn({ err: error }, 'the controller election failed; retrying')
+    this.#cancel()
+    this.#cancel = this.#deps.clock.after(RETRY_MS, () => this.#reconcile())
+  }
+}

@@ -1,0 +1,40 @@
+/** Reads the current status of the cluster. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { ClusterState } from '../state/cluster-state.ts'
+import { readInstallation } from '../state/installation.ts'
+import { type ControllerRecord, DEFAULT_POOL } from '../state/records.ts'
+import { askForReports, type Reporters } from '../state/replica-reports.ts'
+import { PLANS, type ScalingPlan } from '../state/scaling-records.ts'
+import { readServiceProblems } from '../state/service-problems.ts'
+import { type ClusterStatus, statusOf } from './cluster-status.ts'
+import { clusterViewOf } from './rebalance/cluster-view.ts'
+import { bySeverity, scalingProblems } from './rebalance/problems.ts'
+
+export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock }
+
+/** These settings are assumed while no controller is running. */
+const DEFAULTS: ControllerRecord = {
+  placement: { pool: DEFAULT_POOL, replicas: 3, partitions: 1 },
+  repairAfterMs: 600_000,
+}
+
+/** Errors: MetadataUnavailable. */
+export async function readClusterStatus({ metadata, reporters, clock }: ReadStatusDeps): Promise<ClusterStatus> {
+  const [state, serviceProblems, plans, installation] = await Promise.all([
+    ClusterState.read(metadata),
+    readServiceProblems(metadata, clock.now()),
+    metadata.list(PLANS),
+    readInstallation(metadata),
+  ])
+  const reports = await askForReports(reporters, state.nodes.values(), clock)
+  const status = statusOf(
+    clusterViewOf(state, reports, state.controller ?? DEFAULTS, clock.now()),
+    reports,
+    state.controller,
+  )
+  const scaling = plans.map(({ value }) => JSON.parse(value) as ScalingPlan)
+  const problems = [...status.problems, ...serviceProblems, ...scalingProblems(scaling)].sort(bySeverity)
+  return { ...status, ...(installation && { installation }), problems, ...(scaling.length > 0 && { scaling }) }
+}

@@ -1,0 +1,31 @@
+/** Pure functions that decide which nodes may hold a partition. */
+import { isAllowedNode } from '../../state/placement.ts'
+import { holdersOf } from '../../state/records.ts'
+import type { NodeState, PartitionState } from './cluster-view.ts'
+
+export type NodeStates = ReadonlyMap<string, NodeState>
+
+/** Tells whether a replica may stay on the node. */
+export function mayStay(node: NodeState | undefined, { desired }: PartitionState): boolean {
+  if (!node || node.lost || node.draining) return false
+  // The zone and pool of a node that is briefly down may be unknown.
+  if (node.zone === undefined || node.pool === undefined) return true
+  return isAllowedNode({ zone: node.zone, pool: node.pool }, desired)
+}
+
+/**
+ * Tells whether the node supports only older formats than all healthy replicas. The log may already use the newer
+ * format, which would stop a replica on that node (INV-V1).
+ */
+export function isOlder({ format = 0 }: NodeState, { healthy }: PartitionState, nodes: NodeStates): boolean {
+  const formats = [...healthy].map(name => nodes.get(name)?.format ?? 0)
+  return formats.length > 0 && formats.every(read => read > format)
+}
+
+/** Returns the nodes that could take a new replica. Nodes of older versions are the last resort. */
+export function candidates(partition: PartitionState, nodes: NodeStates): NodeState[] {
+  const holders = holdersOf(partition.record)
+  const all = [...nodes.values()].filter(node => node.live && mayStay(node, partition) && !holders.includes(node.name))
+  const able = all.filter(node => !isOlder(node, partition, nodes))
+  return able.length > 0 ? able : all
+}

@@ -1,0 +1,219 @@
+/** Describes each problem of the cluster and the action that resolves it. */
+
+import { qualifiedName } from '../../../data/model/account.ts'
+import { type ControllerRecord, holdersOf } from '../../state/records.ts'
+import { hasRoom, type ReplicaReport, type Reports } from '../../state/replica-reports.ts'
+import type { ScalingPlan } from '../../state/scaling-records.ts'
+import type { Problem } from '../cluster-status.ts'
+import { publicPolicyProblems } from '../public-policies.ts'
+import { candidates } from './candidates.ts'
+import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './cluster-view.ts'
+import { formatProblems } from './format-problems.ts'
+
+const NO_CONTROLLER: Problem = {
+  reason: 'NoController',
+  level: 'risk',
+  what: 'no server is running as controller: tables cannot be created, and replicas are not repaired',
+  doing: 'start a server with `tavola server`',
+}
+
+/** A shorter publishing delay is not reported. */
+const PUBLISH_LAG_MS = 60_000
+
+const RANK = { down: 0, risk: 1, note: 2 }
+
+export function problemsOf(view: ClusterView, reports: Reports, controller: ControllerRecord | undefined): Problem[] {
+  const { nodes, partitions } = view
+  const problems = [
+    ...(controller ? [] : [NO_CONTROLLER]),
+    ...[...nodes.values()].flatMap(node => nodeProblems(node, view, reports, controller)),
+    ...formatProblems(view, reports),
+    ...partitions.flatMap(partition => partitionProblems(partition, view, reports)),
+    ...publishProblems(partitions, reports),
+    ...publicPolicyProblems(partitions.map(({ table }) => table)),
+  ]
+  return problems.sort(bySeverity)
+}
+
+export function bySeverity(a: Problem, b: Problem): number {
+  return RANK[a.level] - RANK[b.level]
+}
+
+function nodeProblems(
+  node: NodeState,
+  view: ClusterView,
+  reports: Reports,
+  controller: ControllerRecord | undefined,
+): Problem[] {
+  const { name, live, draining } = node
+  const held = view.partitions.filter(({ record }) => holdersOf(record).includes(name))
+  if (held.length === 0) return []
+  const replicas = count(held.length, 'replica')
+  if (!live) {
+    const away = node.awaySince === undefined ? '' : ` for ${duration(view.now - node.awaySince)}`
+    const what = `${name} is down${away}; it has ${replicas}`
+    return [{ reason: 'NodeDown', level: 'risk', what, doing: actionForDownNode(node, held, view, controller) }]
+  }
+  const silent: Problem = {
+    reason: 'NodeUnresponsive',
+    level: 'risk',
+    what: `${name} does not answer, although it renews its lease; it has ${replicas}`,
+    doing: 'check its network, or restart it; other nodes take over when its lease expires',
+  }
+  const drained: Problem = {
+    reason: 'NodeDraining',
+    level: 'note',
+    what: `${name} is being drained: ${replicas} left, of which it leads ${held.filter(({ leader }) => leader === name).length}`,
+    doing: movingAway(name, held, view) ?? `no other node can take them: add nodes, or run \`tavola undrain ${name}\``,
+  }
+  const reported = held.flatMap(({ record }) => reports.get(name)?.get(record.id) ?? [])
+  return [
+    ...(reports.has(name) ? [] : [silent]),
+    ...(draining ? [drained] : []),
+    ...infrastructureProblems(name, reported),
+  ]
+}
+
+/** Reports problems with a node's log connection and disk. */
+function infrastructureProblems(name: string, replicas: ReplicaReport[]): Problem[] {
+  const stale = replicas.filter(({ state }) => state === 'stale').length
+  const unreachable: Problem = {
+    reason: 'LogUnreachable',
+    level: 'risk',
+    what: `${name} cannot reach the logs of ${count(stale, 'replica')}`,
+    doing: 'other replicas serve meanwhile; check its connection to NATS, or to the etcd that stores the logs',
+  }
+  const crowded = replicas.find(replica => !hasRoom(replica))
+  const full: Problem = {
+    reason: 'DiskAlmostFull',
+    level: 'note',
+    what: `${name} has ${((crowded?.room ?? 0) / 1e9).toFixed(1)} GB of disk left`,
+    doing: 'partitions larger than half of that cannot be split; enlarge the disk or add nodes',
+  }
+  return [...(stale > 0 ? [unreachable] : []), ...(crowded ? [full] : [])]
+}
+
+function actionForDownNode(
+  { name, awaySince, lost, draining }: NodeState,
+  held: PartitionState[],
+  view: ClusterView,
+  controller: ControllerRecord | undefined,
+): string {
+  const nowhere = 'no other node can take them: start it again, or add a node'
+  const moving = movingAway(name, held, view)
+  if (lost || draining) return moving ?? nowhere
+  if (!moving) return nowhere
+  if (!controller) return 'they will be rebuilt on other nodes when a controller is running'
+  const { repairAfterMs } = controller
+  const left = awaySince === undefined ? repairAfterMs : awaySince + repairAfterMs - view.now
+  return `if it is not back in ${duration(left)}, they will be rebuilt on other nodes`
+}
+
+/** Describes the progress of moving replicas off a node. Returns undefined if no other node can take any. */
+function movingAway(name: string, held: PartitionState[], { nodes }: ClusterView): string | undefined {
+  const isMoving = ({ record }: PartitionState) => record.move?.leaving === name
+  const moving = held.filter(isMoving).length
+  const stuck = held.filter(partition => !isMoving(partition) && candidates(partition, nodes).length === 0).length
+  if (stuck === held.length) return undefined
+  const rest = stuck > 0 ? `; no node can take ${stuck} of them` : ''
+  return `${moving} are being moved to other nodes, ${held.length - moving} are left${rest}`
+}
+
+function partitionProblems(partition: PartitionState, { nodes }: ClusterView, reports: Reports): Problem[] {
+  const { record, name, leader, healthy, failures, desired } = partition
+  const problems: Problem[] = []
+  if (leader === undefined) {
+    const living = record.replicas.filter(node => nodes.get(node)?.live)
+    const doing =
+      living.length > 0
+        ? `${living.join(' or ')} will take over when the old lease has expired and the log is reachable`
+        : `all of its replicas are down: start ${record.replicas.join(' or ')} again`
+    problems.push({ reason: 'PartitionWithoutLeader', level: 'down', what: `${name} has no leader`, doing })
+  }
+  for (const node of holdersOf(record)) {
+    const report = reports.get(node)?.get(record.id)
+    // A joining replica is already listed as a move, and a stale one as a problem of its node.
+    const isReportedElsewhere = report?.state === 'stale' || (node === record.move?.joining && !failures.has(node))
+    if (report && !healthy.has(node) && !isReportedElsewhere) problems.push(replicaProblem(name, node, report))
+  }
+  const doubt = leader === undefined ? undefined : reports.get(leader)?.get(record.id)?.doubt
+  if (doubt !== undefined) {
+    const doing = `when all of its replicas answer, the one that is wrong is rebuilt: ${doubt}`
+    problems.push({ reason: 'ReplicasDiffer', level: 'risk', what: `the replicas of ${name} differ`, doing })
+  }
+  const missing = desired.replicas - holdersOf(record).length
+  if (missing > 0) {
+    const doing =
+      candidates(partition, nodes).length > 0
+        ? 'more replicas are being created'
+        : `add a node to pool ${desired.pool}; the missing replicas are then created`
+    problems.push({
+      reason: 'ReplicasMissing',
+      level: 'risk',
+      what: `${name} has ${count(record.replicas.length, 'replica')} of ${desired.replicas}`,
+      doing,
+    })
+  }
+  return problems
+}
+
+/** Describes an unhealthy replica. */
+function replicaProblem(name: string, node: string, { state, received, reason }: ReplicaReport): Problem {
+  if (state === 'opening')
+    return {
+      reason: 'ReplicaOpening',
+      level: 'note',
+      what: `${name} is being opened on ${node}`,
+      doing: reason ?? 'it serves when its file is ready',
+    }
+  if (state !== 'stopped')
+    return {
+      reason: 'ReplicaBehind',
+      level: 'note',
+      what: `${name} is far behind on ${node}`,
+      doing: 'it is catching up',
+    }
+  const doing = received ? `it is being rebuilt from its leader's file: ${reason}` : `manual action needed: ${reason}`
+  return { reason: 'ReplicaStopped', level: 'risk', what: `${name} has stopped on ${node}`, doing }
+}
+
+/** Reports each table whose slowest partition is late in publishing changes. */
+function publishProblems(partitions: PartitionState[], reports: Reports): Problem[] {
+  const lags = new Map<string, number>()
+  for (const partition of partitions) {
+    const lag = publishLagOf(partition, reports) ?? 0
+    const name = partition.table ? qualifiedName(partition.table) : partition.name
+    if (lag > PUBLISH_LAG_MS) lags.set(name, Math.max(lag, lags.get(name) ?? 0))
+  }
+  return [...lags].map(([name, lag]) => ({
+    reason: 'PublishingLate',
+    level: 'note',
+    what: `changes of ${name} have been waiting for NATS for ${duration(lag)}`,
+    doing: 'they are kept until NATS accepts them; check that NATS is running and has free storage',
+  }))
+}
+
+export function scalingProblems(plans: ScalingPlan[]): Problem[] {
+  return plans
+    .filter(({ isAtLimit, dryRun }) => isAtLimit && !dryRun)
+    .map(({ name }) => ({
+      reason: 'ScalingAtLimit',
+      level: 'note',
+      what: `automatic scaling of ${name} has reached its upper bound`,
+      doing: 'raise the maximum number of pods or the maximum volume size, or reduce the load',
+    }))
+}
+
+function count(number: number, noun: string): string {
+  return `${number} ${noun}${number === 1 ? '' : 's'}`
+}
+
+/** Formats a duration, such as `45 s`, `12 min` or `3 h 5 min`. */
+export function duration(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000))
+  if (seconds < 120) return `${seconds} s`
+  const minutes = Math.round(seconds / 60)
+  if (minutes < 120) return `${minutes} min`
+  const hours = Math.floor(minutes / 60)
+  return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.round(hours / 24)} days`
+}

@@ -1,0 +1,177 @@
+/**
+ * The controller task that moves replicas and leaders. Each round reads records and reports, asks the planner for the
+ * next steps, and commits each with a guard. All state is in the records, so another controller can continue.
+ */
+
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { Periodic } from '../../../base/periodic.ts'
+import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
+import { ClusterState } from '../../state/cluster-state.ts'
+import type { LeaseKeeper } from '../../state/lease-keeper.ts'
+import { CONTROLLER, type ControllerRecord, partitionKey } from '../../state/records.ts'
+import { askForReports, type Reporters } from '../../state/replica-reports.ts'
+import { clusterViewOf } from './cluster-view.ts'
+import { NodeLiveness } from './node-liveness.ts'
+import { MOVE_LIMITS, type MoveLimits, nextSteps, type RebalanceStep } from './planner.ts'
+
+export type RebalancerDeps = {
+  metadata: Metadata
+  leaseKeeper: LeaseKeeper
+  reporters: Reporters
+  clock: Clock
+  logger: Logger
+}
+
+export type RebalancerOptions = ControllerRecord & {
+  limits?: MoveLimits
+  intervals?: RebalanceIntervals
+}
+
+export type RebalanceIntervals = {
+  /** The interval between rounds while a move or transfer is in progress. */
+  busyMs: number
+  /** The interval between rounds otherwise. */
+  idleMs: number
+  /** A node must be up for this long before leadership returns to it. */
+  steadyMs: number
+  /** The backoff after a failed move. */
+  joinAgainMs: number
+  /** The backoff after a failed leadership transfer. */
+  leadAgainMs: number
+}
+
+const INTERVALS: RebalanceIntervals = {
+  busyMs: 1000,
+  idleMs: 5000,
+  steadyMs: 5000,
+  joinAgainMs: 60_000,
+  leadAgainMs: 10_000,
+}
+/** A change starts a round after this delay, so that a burst of changes is handled at once. */
+const SOON_MS = 50
+/** After a round, rest up to ten times as long as it took, so that constant changes do not keep the planner busy. */
+const REST = 10
+
+export class Rebalancer {
+  readonly #deps: RebalancerDeps
+  readonly #options: RebalancerOptions
+  readonly #intervals: RebalanceIntervals
+  #running: { state: ClusterState; liveness: NodeLiveness } | undefined
+  /** The end of each backoff, by partition and node. */
+  readonly #backoffs = new Map<string, number>()
+  readonly #rounds: Periodic
+  /** When the next round is due, by the monotonic clock. */
+  #due = Number.POSITIVE_INFINITY
+  #isInRound = false
+  /** The minimum pause before the next round. */
+  #restMs = 0
+  /** A record changed during the current round. */
+  #isStale = false
+
+  constructor(deps: RebalancerDeps, options: RebalancerOptions) {
+    this.#deps = deps
+    this.#options = options
+    this.#intervals = options.intervals ?? INTERVALS
+    this.#rounds = new Periodic(deps.clock, this.#intervals.idleMs, () => this.#round())
+  }
+
+  async start(): Promise<void> {
+    const state = new ClusterState()
+    const liveness = new NodeLiveness(state, this.#deps, this.#intervals.steadyMs)
+    const own = { state, liveness }
+    this.#running = own
+    await this.#announce()
+    await state.watch(this.#deps.metadata, () => this.#wake(SOON_MS))
+    if (this.#running !== own) return state.stop()
+    this.#rounds.start()
+    this.#wake(0)
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+    this.#due = Number.POSITIVE_INFINITY
+    this.#running?.state.stop()
+    this.#running = undefined
+  }
+
+  /** Publishes the controller's settings. */
+  async #announce(): Promise<void> {
+    const { metadata, leaseKeeper } = this.#deps
+    const { placement, repairAfterMs, authentication } = this.#options
+    const { lease } = leaseKeeper
+    if (!lease) return
+    await metadata.commit({
+      guards: [],
+      puts: [{ key: CONTROLLER, value: JSON.stringify({ placement, repairAfterMs, authentication }), lease }],
+    })
+  }
+
+  #wake(ms: number): void {
+    const { clock } = this.#deps
+    const wait = Math.max(ms, this.#restMs)
+    const due = clock.monotonic() + wait
+    if (this.#isInRound) this.#isStale = true
+    if (!this.#rounds.isStarted || due >= this.#due || this.#isInRound) return
+    this.#due = due
+    this.#rounds.runAfter(wait)
+  }
+
+  async #round(): Promise<void> {
+    this.#due = Number.POSITIVE_INFINITY
+    this.#isInRound = true
+    this.#isStale = false
+    const startedAt = this.#deps.clock.monotonic()
+    const isBusy = await this.#planAndCommit()
+    this.#isInRound = false
+    const { busyMs, idleMs } = this.#intervals
+    this.#restMs = Math.min(busyMs, (this.#deps.clock.monotonic() - startedAt) * REST)
+    this.#wake(this.#isStale ? SOON_MS : isBusy ? busyMs : idleMs)
+  }
+
+  /** Plans and commits the next steps. Returns whether more work is expected soon. */
+  async #planAndCommit(): Promise<boolean> {
+    const running = this.#running
+    if (!running) return false
+    const { state, liveness } = running
+    const { clock, reporters, logger } = this.#deps
+    try {
+      await liveness.note()
+      const reports = await askForReports(reporters, state.nodes.values(), clock)
+      if (this.#running !== running) return false
+      const view = clusterViewOf(state, reports, this.#options, clock.now(), liveness)
+      const steps = nextSteps(view, this.#options.limits ?? MOVE_LIMITS, (id, node) => this.#isInBackoff(id, node))
+      for (const step of steps) await this.#commit(step)
+      return steps.length > 0 || view.partitions.some(({ record }) => record.move || record.lead)
+    } catch (error) {
+      logger.warn({ err: error }, 'a rebalancing round failed; retrying')
+      return true
+    }
+  }
+
+  /** Commits a step. If the guard fails, the newer record's watch event starts another round. */
+  async #commit({ partition: { record, version, name }, next, what, givesUp }: RebalanceStep): Promise<void> {
+    const { metadata, logger, clock } = this.#deps
+    const { id } = record
+    if (givesUp) {
+      const { joinAgainMs, leadAgainMs } = this.#intervals
+      const again = clock.monotonic() + (next.lead === record.lead ? joinAgainMs : leadAgainMs)
+      this.#backOff(id, next.lead === record.lead ? record.move?.joining : record.lead?.node, again)
+    }
+    const key = partitionKey(id)
+    const commit: Commit = { guards: [{ key, version }], puts: [{ key, value: JSON.stringify(next) }] }
+    if (await metadata.commit(commit)) logger.info({ partition: id, name }, what)
+  }
+
+  #backOff(partition: string, node: string | undefined, until: number): void {
+    if (node !== undefined) this.#backoffs.set(`${partition} ${node}`, until)
+  }
+
+  #isInBackoff(partition: string, node: string): boolean {
+    const until = this.#backoffs.get(`${partition} ${node}`)
+    if (until === undefined) return false
+    if (until > this.#deps.clock.monotonic()) return true
+    this.#backoffs.delete(`${partition} ${node}`)
+    return false
+  }
+}

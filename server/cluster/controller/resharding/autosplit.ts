@@ -1,0 +1,145 @@
+/** The controller task that samples the size and load of partitions, and starts splits and merges. */
+
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { Periodic } from '../../../base/periodic.ts'
+import type { Random } from '../../../base/random.ts'
+import { qualifiedName } from '../../../data/model/account.ts'
+import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import type { Tables } from '../../state/database.ts'
+import type { Leaders } from '../../state/leaders.ts'
+import type { Placement } from '../../state/placement.ts'
+import { NODES, parseNode } from '../../state/records.ts'
+import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
+import { beginResharding, type Cuts } from './resharding.ts'
+import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy } from './split-policy.ts'
+
+export type AutoSplitDeps = {
+  tables: Tables
+  leaders: Leaders
+  placement: Pick<Placement, 'desired'>
+  metadata: Pick<Metadata, 'list'>
+  reporters: Reporters
+  clock: Clock
+  random: Random
+  logger: Logger
+}
+
+/** The minimum number of partitions is not a limit here, because it comes from each table's placement. */
+export type SplitLimits = Omit<SplitPolicy, 'partitions'>
+
+/** The latest sample of a partition. */
+type Sample = Load & { requests: number; at: number }
+
+const INTERVAL_MS = 5000
+/** The request rate is a moving average over about this time. */
+const RATE_WINDOW_MS = 60_000
+
+export class AutoSplit {
+  readonly #deps: AutoSplitDeps
+  readonly #policy: SplitLimits
+  readonly #samples = new Map<string, Sample>()
+  readonly #periodic: Periodic
+
+  constructor(deps: AutoSplitDeps, policy: SplitLimits, intervalMs = INTERVAL_MS) {
+    this.#deps = deps
+    this.#policy = policy
+    this.#periodic = new Periodic(
+      deps.clock,
+      intervalMs,
+      () => this.check(),
+      err => deps.logger.warn({ err }, 'cannot check partitions for splits and merges; retrying'),
+    )
+  }
+
+  start(): void {
+    this.#periodic.start()
+  }
+
+  stop(): void {
+    this.#periodic.stop()
+    this.#samples.clear()
+  }
+
+  /** Checks all tables once and starts the splits and merges that are due. */
+  async check(): Promise<void> {
+    const { tables } = this.#deps
+    const all = tables.list().flatMap(name => tables.find(name) ?? [])
+    const slices = all.flatMap(({ partitions, globalIndexes }) => [
+      ...partitions,
+      ...globalIndexes.flatMap(index => index.partitions),
+    ])
+    const live = new Set(slices.map(({ id }) => id))
+    for (const id of this.#samples.keys()) if (!live.has(id)) this.#samples.delete(id)
+    for (const table of all) if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
+  }
+
+  /** Starts at most one split or merge for the table and its indexes. */
+  async #checkTable(table: TableRecord): Promise<void> {
+    const indexes = table.globalIndexes.filter(({ status }) => status === 'ACTIVE')
+    const { partitions: least } = await this.#deps.placement.desired(qualifiedName(table))
+    for (const { partitions, id: index } of [{ ...table, id: undefined }, ...indexes]) {
+      await Promise.all(partitions.map(({ id }) => this.#sample(id)))
+      // A table with a stream keeps its partitions (INV-S7). Its indexes can still be merged.
+      const kept = index === undefined && table.stream ? partitions.length : least
+      const cuts = await this.#nextCuts(partitions, { ...this.#policy, partitions: kept })
+      if (cuts) return this.#begin(table, { ...cuts, index })
+    }
+  }
+
+  /**
+   * Returns the most urgent split or merge for which there is disk space. The parents remain for a while, so the
+   * children need the same space again.
+   */
+  async #nextCuts(partitions: PartitionSlice[], policy: SplitPolicy): Promise<Cuts | undefined> {
+    const sampled = partitions.filter(({ id }) => this.#samples.has(id))
+    const loads = new Map(sampled.map(({ id }) => [id, this.#samples.get(id)!]))
+    let cuts = nextCuts({ partitions }, loads, policy)
+    const reports = cuts && (await this.#report())
+    while (cuts && reports) {
+      const crowded = cuts.parents.filter(({ id }) => reports.some(replicas => !hasRoom(replicas.get(id))))
+      if (crowded.length === 0) return cuts
+      for (const { id } of crowded) loads.delete(id)
+      cuts = nextCuts({ partitions }, loads, policy)
+    }
+    return undefined
+  }
+
+  /** Returns each node's replica reports, by partition. */
+  async #report(): Promise<ReadonlyMap<string, ReplicaReport>[]> {
+    const { metadata, reporters, clock } = this.#deps
+    const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+    return [...(await askForReports(reporters, nodes, clock)).values()]
+  }
+
+  async #begin(table: TableRecord, cuts: Cuts): Promise<void> {
+    const { tables, clock, random, logger } = this.#deps
+    const name = qualifiedName(table)
+    const begun = (current: TableRecord, now: number) => beginResharding(current, cuts, () => random.uuid(), now)
+    if (!begun(table, clock.now())) return
+    const { resharding } = await tables.change(name, (current, now) =>
+      current.id === table.id ? (begun(current, now) ?? current) : current,
+    )
+    const work = cuts.cuts.length === 0 ? 'merging partitions' : 'splitting a partition'
+    if (resharding) logger.info({ table: name, partitions: resharding.parents, cuts: cuts.cuts }, work)
+  }
+
+  /** Samples a partition. One without a leader keeps its previous sample. */
+  async #sample(id: string): Promise<void> {
+    const { leaders, clock } = this.#deps
+    const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
+    if (!statistics) return
+    const { bytes, heat, hashes } = statistics
+    const at = clock.monotonic()
+    const before = this.#samples.get(id) ?? { requests: heat.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
+    const passed = at - before.at
+    // A new leader restarts the count.
+    const requests = heat.requests < before.requests ? heat.requests : heat.requests - before.requests
+    const share = Math.min(1, passed / RATE_WINDOW_MS)
+    const rate = passed === 0 ? before.rate : before.rate * (1 - share) + (requests / passed) * 1000 * share
+    const busyMs = isBusy(rate, this.#policy) ? before.busyMs + passed : 0
+    const idleMs = isIdle(rate, this.#policy) ? before.idleMs + passed : 0
+    this.#samples.set(id, { bytes, rate, middle: heat.middle, hashes, busyMs, idleMs, requests: heat.requests, at })
+  }
+}

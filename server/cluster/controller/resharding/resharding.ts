@@ -1,0 +1,215 @@
+/**
+ * The pure state machine for splitting and merging partitions while they serve. The children are filled like a global
+ * index with the table's own key. Then the parents are sealed, and one commit replaces them with the children. See
+ * cluster/controller/README.md.
+ */
+
+import type {
+  GlobalIndexRecord,
+  PartitionSlice,
+  Resharding,
+  RetiredPartition,
+  TableRecord,
+} from '../../../data/model/table.ts'
+import type { HandedOver } from '../../../engine/replica/seal.ts'
+import { nextVersion, withVersionForAffected } from '../../state/schema-versions.ts'
+import type { LeaderRecords, LifecycleStep } from '../../state/table-partitions.ts'
+import { roomForIndexes } from '../../state/table-partitions.ts'
+import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
+
+/** Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. */
+export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string }
+
+/**
+ * Returns the table record that starts turning the adjacent `parents` into `cuts.length + 1` children. Returns
+ * undefined if another split or merge is in progress, the table has changed, or a stream forbids the merge.
+ */
+export function beginResharding(
+  table: TableRecord,
+  { parents, cuts, index }: Cuts,
+  uuid: () => string,
+  now: number,
+): TableRecord | undefined {
+  const isThere = ({ id }: PartitionSlice) => slicesOf(table, index).some(slice => slice.id === id)
+  const isBusy = table.resharding || table.filling || table.status === 'CREATING' || table.status === 'DELETING'
+  if (isBusy || parents.length === 0 || !parents.every(isThere)) return undefined
+  const sorted = parents.toSorted((a, b) => a.from - b.from)
+  const bounds = [sorted[0]!.from, ...cuts, sorted.at(-1)!.to]
+  const isWhole = sorted.every((slice, i) => i === 0 || slice.from === sorted[i - 1]!.to)
+  if (!isWhole || bounds.some((bound, i) => i > 0 && bound <= bounds[i - 1]!)) return undefined
+  if (index !== undefined && cuts.length + 1 - parents.length > roomForIndexes(table)) return undefined
+  const children = bounds.slice(1).map((to, i) => ({ id: uuid(), from: bounds[i]!, to }))
+  const resharding: Resharding = {
+    id: uuid(),
+    phase: 'making',
+    parents: sorted.map(({ id }) => id),
+    children,
+    ...(index !== undefined && { index }),
+    since: now,
+  }
+  return mergesShards(table, resharding) ? undefined : withVersionForAffected({ ...table, resharding })
+}
+
+/** INV-S7: the partitions of a table with a stream are not merged, because a shard can name only one parent. */
+function mergesShards({ stream, partitions }: TableRecord, { index, children }: Resharding): boolean {
+  if (!stream || index !== undefined) return false
+  return children.some(child => partitions.filter(slice => overlaps(child, slice)).length > 1)
+}
+
+/** Returns the partitions of the table or of an ACTIVE index. */
+function slicesOf({ partitions, globalIndexes }: TableRecord, index: string | undefined): PartitionSlice[] {
+  if (index === undefined) return partitions
+  return globalIndexes.find(({ id, status }) => id === index && status === 'ACTIVE')?.partitions ?? []
+}
+
+/**
+ * Returns the next step, or undefined if it has to wait. While `isUpgrading`, the steps are those of the previous
+ * version, whose processes still derive shards from the same record.
+ */
+export function advanceResharding(
+  table: TableRecord,
+  leaders: LeaderRecords,
+  now: number,
+  isUpgrading = false,
+): LifecycleStep | undefined {
+  if (table.status === 'CREATING' || table.status === 'DELETING') return undefined
+  const { resharding } = table
+  if (!resharding) return advanceRetired(table, leaders, now)
+  const { id, phase, parents, children } = resharding
+  if (phase !== 'sealing' && !isUpgrading && mergesShards(table, resharding)) {
+    // The stream was enabled during the merge. Once the parents are sealed, it begins with the child instead.
+    const { resharding: _, ...record } = table
+    return step({ record, drop: children.map(child => child.id) }, leaders)
+  }
+  const knows = (partition: string) => (leaders(partition)?.schemaVersion ?? -1) >= (table.schemaVersion ?? 0)
+  const next = (phase: Resharding['phase']) =>
+    step({ record: { ...table, resharding: { ...resharding, phase } }, drop: [] }, leaders)
+  switch (phase) {
+    case 'making':
+      return children.every(child => knows(child.id)) ? next('filling') : undefined
+    case 'filling':
+      // A sealed partition serves nothing until its indexes have received all its rows. Sealing therefore waits for
+      // indexes that are being built or have no leader.
+      if (resharding.index === undefined && !table.globalIndexes.every(index => canReceive(index, leaders)))
+        return undefined
+      return parents.every(parent => leaders(parent)?.built.includes(id)) ? next('sealing') : undefined
+    case 'sealing': {
+      const sealed = new Map(parents.flatMap(id => (leaders(id)?.sealed ? [[id, leaders(id)!.sealed!] as const] : [])))
+      if (sealed.size < parents.length) return undefined
+      if (resharding.index !== undefined) return step(takeIndexOver(table, resharding, sealed), leaders)
+      const heirs = isUpgrading ? children : withShards(children, table, now)
+      return step(takeOver(table, { ...resharding, children: heirs }, sealed, now), leaders)
+    }
+  }
+}
+
+/** Tells whether the index can receive rows now, or needs none because it is being deleted. */
+function canReceive({ status, partitions }: GlobalIndexRecord, leaders: LeaderRecords): boolean {
+  return status === 'DELETING' || (status !== 'CREATING' && partitions.every(({ id }) => leaders(id)))
+}
+
+/** The final state of each parent, by ID. */
+type Sealed = Map<string, HandedOver>
+type Change = { record: TableRecord; drop: string[] }
+
+/**
+ * INV-S6: a new shard is created at the switch, and later than all other shards of its stream even if the clock has
+ * stepped back.
+ */
+function withShards(children: PartitionSlice[], table: TableRecord, now: number): PartitionSlice[] {
+  if (!table.stream) return children.map(child => ({ ...child, shard: {} }))
+  const label = table.latestStreamLabel!
+  const times = table.partitions.flatMap(({ shard }) => (shard?.label === label ? [shard.createdAt] : []))
+  const first = Math.max(Math.ceil(now), Math.max(createdAt({ label }), ...times) + 1)
+  return children.map((child, i) => ({ ...child, shard: { label, createdAt: first + i } }))
+}
+
+/** Replaces the table's parents with their children and retires the parents. */
+function takeOver(table: TableRecord, resharding: Resharding, sealed: Sealed, now: number): Change {
+  const { resharding: _, partitions, retired = [], ...rest } = table
+  const { parents, children } = resharding
+  const left = partitions
+    .filter(({ id }) => parents.includes(id))
+    .map((slice): RetiredPartition => {
+      const heirs = children.filter(child => overlaps(child, slice)).map(({ id }) => id)
+      return { ...slice, heirs, since: now }
+    })
+  const next = withChildren(partitions, resharding, sealed)
+  return { record: { ...rest, partitions: next, retired: [...retired, ...left] }, drop: [] }
+}
+
+/** Replaces an index's parents and deletes them. Rows that they did not receive are sent to the children. */
+function takeIndexOver(table: TableRecord, resharding: Resharding, sealed: Sealed): Change {
+  const { resharding: _, ...rest } = table
+  const globalIndexes = table.globalIndexes.map(index =>
+    index.id === resharding.index
+      ? { ...index, partitions: withIndexChildren(index.partitions, table, sealed) }
+      : index,
+  )
+  return { record: { ...rest, globalIndexes }, drop: resharding.parents }
+}
+
+/** Replaces the parents in `slices` with the children, whose sequence numbers continue from the parents'. */
+function withChildren(slices: PartitionSlice[], { parents, children }: Resharding, sealed: Sealed): PartitionSlice[] {
+  const old = slices.filter(({ id }) => parents.includes(id))
+  const base = Math.max(...old.map(slice => (slice.base ?? 0) + sealed.get(slice.id)!.position))
+  const heirs = children.map((child): PartitionSlice => ({ ...child, base }))
+  return [...slices.filter(({ id }) => !parents.includes(id)), ...heirs].sort((a, b) => a.from - b.from)
+}
+
+/** Replaces an index's parents, and passes on how far they had received each current table partition's rows. */
+function withIndexChildren(slices: PartitionSlice[], table: TableRecord, sealed: Sealed): PartitionSlice[] {
+  const { parents, children } = table.resharding!
+  const old = slices.filter(({ id }) => parents.includes(id))
+  const sources = table.partitions.map(({ id }) => id)
+  const told = nextVersion(table)
+  return withChildren(slices, table.resharding!, sealed).map(slice => {
+    if (!children.some(({ id }) => id === slice.id)) return slice
+    const taken = old.filter(before => overlaps(slice, before)).map(({ id }) => sealed.get(id)!.consumed ?? {})
+    return { ...slice, consumed: least(sources, taken), told }
+  })
+}
+
+/** Returns the lowest received position per source. Receiving later rows again is harmless. */
+function least(sources: string[], all: Record<string, number>[]): Record<string, number> {
+  const known = sources.filter(source => all.every(consumed => consumed[source] !== undefined))
+  return Object.fromEntries(known.map(source => [source, Math.min(...all.map(consumed => consumed[source]!))]))
+}
+
+/** Removes received positions that the children have adopted, because they grow with the square of the partitions. */
+function withoutAdoptedPositions({ globalIndexes, ...table }: TableRecord, leaders: LeaderRecords): TableRecord {
+  const rested = (slice: PartitionSlice) => {
+    const { consumed, told, ...rest } = slice
+    return told !== undefined && (leaders(slice.id)?.schemaVersion ?? -1) >= told ? rest : slice
+  }
+  const isTold = ({ partitions }: GlobalIndexRecord) => partitions.some(({ told }) => told !== undefined)
+  const indexes = globalIndexes.map(index =>
+    isTold(index) ? { ...index, partitions: index.partitions.map(rested) } : index,
+  )
+  return { ...table, globalIndexes: indexes }
+}
+
+function overlaps(a: PartitionSlice, b: PartitionSlice): boolean {
+  return a.from < b.to && b.from < a.to
+}
+
+/** Deletes retired partitions that no stream, transaction or archive needs any more. */
+function advanceRetired(table: TableRecord, leaders: LeaderRecords, now: number): LifecycleStep | undefined {
+  const { retired = [] } = table
+  const hasStream = table.stream !== undefined || (table.pastStreams ?? []).length > 0
+  const isOver = ({ id, since, archived }: RetiredPartition) => {
+    if (!leaders(id)?.closed || (hasStream && since > now - RETENTION_MS)) return false
+    return table.pointInTimeRecovery === undefined || archived === true
+  }
+  const over = retired.filter(isOver)
+  if (over.length === 0) return undefined
+  const left = retired.filter(partition => !over.includes(partition))
+  const { retired: _, ...rest } = table
+  const record = left.length > 0 ? { ...rest, retired: left } : rest
+  return { record, drop: over.map(({ id }) => id) }
+}
+
+/** Starts a schema version for the partitions that the change affects. */
+function step({ record, drop }: Change, leaders: LeaderRecords): LifecycleStep {
+  return { record: withVersionForAffected(withoutAdoptedPositions(record, leaders)), drop }
+}

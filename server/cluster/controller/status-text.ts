@@ -1,0 +1,114 @@
+/** Formats the cluster status for a terminal. */
+
+import type { ScalingPlan, Signal } from '../state/scaling-records.ts'
+import type {
+  ClusterStatus,
+  MoveStatus,
+  NodeStatus,
+  PartitionStatus,
+  ReplicaStatus,
+  TableStatus,
+} from './cluster-status.ts'
+import { duration } from './rebalance/problems.ts'
+
+const BAR = 20
+const STALE_PLAN_MS = 120_000
+const SIGNS = { down: 'DOWN', risk: 'RISK', note: 'note' }
+
+/** Returns the text of `tavola status`. With `all`, it also lists every partition. */
+export function statusText(status: ClusterStatus, all: boolean): string {
+  const { at, nodes, tables, partitions, moves, scaling = [] } = status
+  const now = Date.parse(at)
+  const sections = [
+    headline(status) + authenticationWarning(status),
+    section(
+      'Nodes',
+      ['node', 'zone', 'pool', 'state', 'replicas', 'healthy', 'leads'],
+      nodes.map(node => nodeRow(node, now)),
+    ),
+    section('Tables', ['table', 'status', 'pool', 'partitions', 'led', 'healthy replicas'], tables.map(tableRow)),
+    section(
+      `Moves in progress: ${moves.length}`,
+      [],
+      moves.map(move => moveRow(move, now)),
+    ),
+    section(
+      'Scaling',
+      ['of', 'pods', 'cores/pod', 'requests/s/pod', 'disk %', 'next step'],
+      scaling.map(plan => scalingRow(plan, now)),
+    ),
+    all ? section('Partitions', ['partition', 'leader', 'replicas'], partitions.map(partitionRow)) : '',
+  ]
+  return sections.filter(text => text !== '').join('\n')
+}
+
+function headline({ at, problems }: ClusterStatus): string {
+  const time = at.slice(0, 19).replace('T', ' ')
+  if (problems.length === 0) return `Healthy: no problems, ${time} UTC.\n`
+  const lines = problems.map(({ level, what, doing }) => `  ${SIGNS[level]}  ${what}\n        ${doing}\n`)
+  return `${summary(problems)}, ${time} UTC.\n\n${lines.join('')}`
+}
+
+function authenticationWarning({ authentication }: ClusterStatus): string {
+  if (authentication === undefined || authentication === 'required') return ''
+  return `Warning: authentication is ${authentication}, so anyone who reaches the API can read and change data. See docs/security.md.\n`
+}
+
+function summary(problems: ClusterStatus['problems']): string {
+  if (problems.some(({ level }) => level === 'down')) return 'Unavailable: some requests fail'
+  return problems.some(({ level }) => level === 'risk')
+    ? 'Degraded: all requests are served, but fault tolerance is reduced'
+    : 'Healthy: all requests are served'
+}
+
+function nodeRow(node: NodeStatus, now: number): string[] {
+  const { name, zone, pool, live, awaySince, draining, replicas, healthy, leaders, empty } = node
+  const away = awaySince === undefined ? 'DOWN' : `DOWN for ${duration(now - Date.parse(awaySince))}`
+  const drained = empty ? 'drained, empty' : 'draining'
+  const state = [...(live ? [] : [away]), ...(draining ? [drained] : [])].join(', ') || 'up'
+  return [name, zone ?? '?', pool ?? '?', state, `${replicas}`, `${healthy}`, `${leaders}`]
+}
+
+function tableRow({ name, status, pool, partitions, led, replicas }: TableStatus): string[] {
+  return [name, status, pool, `${partitions}`, `${led}`, `${replicas.healthy} of ${replicas.wanted}`]
+}
+
+function moveRow({ name, why, to, from, since, step, progress }: MoveStatus, now: number): string[] {
+  const filled = Math.round(progress * BAR)
+  const bar = `[${'#'.repeat(filled)}${'.'.repeat(BAR - filled)}] ${Math.round(progress * 100)}%`
+  const way = [from ?? '', to ?? ''].join(' -> ').trim()
+  return [name, way, bar, step, `for ${duration(now - Date.parse(since))}`, `(${why})`]
+}
+
+function scalingRow(
+  { name, pods, minPods, maxPods, signals, nextStep, dryRun, at }: ScalingPlan,
+  now: number,
+): string[] {
+  const age = now - Date.parse(at)
+  const step = age > STALE_PLAN_MS ? `unknown: the operator has not reported for ${duration(age)}` : nextStep
+  const values = [signals.cores, signals.requests, signals.diskPercent].map(signalText)
+  return [name, `${pods} (${minPods} to ${maxPods})`, ...values, dryRun ? `dry run: ${step}` : step]
+}
+
+function signalText(signal: Signal | undefined): string {
+  if (!signal) return '-'
+  return signal.target === undefined ? `${signal.value}` : `${signal.value} of ${signal.target}`
+}
+
+function partitionRow({ name, leader, replicas }: PartitionStatus): string[] {
+  return [name, leader ?? 'NONE', replicas.map(replicaText).join(', ')]
+}
+
+function replicaText({ node, state, healthy, lag }: ReplicaStatus): string {
+  if (healthy) return lag ? `${node} (${lag} behind)` : node
+  return `${node} (${state}${lag ? `, ${lag} behind` : ''})`
+}
+
+/** Formats a titled table with aligned columns. Returns an empty string if there are no rows. */
+export function section(title: string, head: string[], rows: string[][]): string {
+  if (rows.length === 0) return ''
+  const all = head.length > 0 ? [head, ...rows] : rows
+  const widths = rows[0]!.map((_, column) => Math.max(...all.map(row => row[column]!.length)))
+  const line = (row: string[]) => `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join('  ')}`.trimEnd()
+  return `${title}\n${all.map(row => `${line(row)}\n`).join('')}`
+}

@@ -1,0 +1,103 @@
+/** The controller task that completes the creation, change, split and deletion of tables, one commit at a time. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import { parseReadyLeader } from '../state/cluster-state.ts'
+import { type Placement, partitionChanges } from '../state/placement.ts'
+import { isKnownEverywhere } from '../state/protocol.ts'
+import { deletedTableKey, LEADERS, partitionKey, TABLES } from '../state/records.ts'
+import { advance } from '../state/table-partitions.ts'
+import { removeLostPartitions } from './lost-partitions.ts'
+import { advanceResharding } from './resharding/resharding.ts'
+
+/** Tables are also checked at this interval, because some steps depend on time or must be retried. */
+const RESYNC_MS = 1000
+
+type CachedTable = { entry: MetadataEntry; record: TableRecord }
+
+export class TableLifecycle {
+  readonly #metadata: Metadata
+  readonly #placement: Placement
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #tables = new WatchedMap<CachedTable>(TABLES, entry => ({ entry, record: JSON.parse(entry.value) }))
+  readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
+  readonly #resync: Periodic
+  #startedAt = 0
+  #running = false
+  #again = false
+
+  constructor(metadata: Metadata, placement: Placement, clock: Clock, logger: Logger) {
+    this.#metadata = metadata
+    this.#placement = placement
+    this.#clock = clock
+    this.#logger = logger
+    this.#resync = new Periodic(clock, RESYNC_MS, () => this.#run())
+  }
+
+  async start(): Promise<void> {
+    this.#startedAt = this.#clock.monotonic()
+    await this.#leaders.start(this.#metadata, () => void this.#run())
+    await this.#tables.start(this.#metadata, () => void this.#run())
+    this.#resync.start()
+  }
+
+  stop(): void {
+    this.#resync.stop()
+    for (const map of [this.#tables, this.#leaders]) {
+      map.stop()
+      map.clear()
+    }
+  }
+
+  async #run(): Promise<void> {
+    this.#again = true
+    if (this.#running) return
+    this.#running = true
+    while (this.#again) {
+      this.#again = false
+      for (const table of [...this.#tables.values()]) {
+        // After `stop` the leaders are unknown, which must not be mistaken for partitions without a leader.
+        if (this.#tables.size === 0) break
+        await this.#advance(table).catch(error =>
+          this.#logger.error({ err: error, table: table.entry.key }, 'cannot advance the state of a table; retrying'),
+        )
+      }
+    }
+    this.#running = false
+  }
+
+  /** Commits a table's next step. If a guard fails, the newer record's watch event starts another attempt. */
+  async #advance({ entry, record }: CachedTable): Promise<void> {
+    const leaders = (id: string) => this.#leaders.get(id)
+    const isUpgrading =
+      Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
+    // The task may have been stopped meanwhile; see `#run`.
+    if (this.#tables.size === 0) return
+    const now = this.#clock.now()
+    const watchedMs = this.#clock.monotonic() - this.#startedAt
+    const step =
+      advance(record, leaders) ??
+      advanceResharding(record, leaders, now, isUpgrading) ??
+      (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs))
+    if (!step) return
+    const gone = step.record === 'gone'
+    const puts = gone ? [] : [{ key: entry.key, value: JSON.stringify(step.record) }]
+    const guards = [{ key: entry.key, version: entry.version }]
+    if (step.record !== 'gone' && step.record.schemaVersion !== record.schemaVersion) {
+      const partitions = await partitionChanges(this.#metadata, this.#placement, step.record, record)
+      guards.push(...partitions.guards)
+      puts.push(...partitions.puts)
+    }
+    if (step.remains) puts.push({ key: deletedTableKey(entry.key, record.id), value: JSON.stringify(step.remains) })
+    await this.#metadata.commit({
+      guards,
+      puts,
+      deletes: [...(gone ? [entry.key] : []), ...step.drop.map(partitionKey)],
+    })
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * Hedged reads: if a replica does not answer in time, the read is also sent to another one, and the first answer wins.
+ * One timer serves all pending reads.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import { Periodic } from '../../base/periodic.ts'
+
+/** The delay is far above the usual latency and far below a client's timeout. */
+const HEDGE_AFTER_MS = 200
+const CHECK_MS = 50
+
+type PendingRead = { since: number; isOver: boolean; hedge(): void }
+
+export class HedgedReads {
+  readonly #clock: Clock
+  /** The pending reads, oldest first. */
+  #waiting: PendingRead[] = []
+  readonly #timer: Periodic
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#timer = new Periodic(clock, CHECK_MS, () => this.#hedgeOverdue())
+  }
+
+  /** Resolves like `first`, or like `second` if `first` fails or takes too long. */
+  read<T>(first: Promise<T>, second: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const hedge = () => {
+        if (waiting.isOver) return
+        waiting.isOver = true
+        second().then(resolve, reject)
+      }
+      const waiting = { since: this.#clock.monotonic(), isOver: false, hedge }
+      first.then(answer => {
+        waiting.isOver = true
+        resolve(answer)
+      }, hedge)
+      this.#waiting.push(waiting)
+      this.#timer.start()
+    })
+  }
+
+  #hedgeOverdue(): void {
+    const since = this.#clock.monotonic() - HEDGE_AFTER_MS
+    const due = this.#waiting.findIndex(waiting => !waiting.isOver && waiting.since > since)
+    for (const waiting of this.#waiting.splice(0, due < 0 ? this.#waiting.length : due)) waiting.hedge()
+    if (this.#waiting.length === 0) this.#timer.stop()
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * Maps each client token to its request and to the deciding partition of its transaction, so that a reused token is
+ * recognized whichever partitions the next request touches. The map is a hidden table, written with conditional puts
+ * before a transaction starts. Exactly-once application (INV-T4) does not depend on it: the deciding partition's log
+ * guarantees that.
+ */
+
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { Random } from '../../base/random.ts'
+import { rowKey } from '../../data/codec/key.ts'
+import { hashRange } from '../../data/codec/range.ts'
+import type { Condition } from '../../data/expression/bound.ts'
+import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
+import { DynamoError, internalServerError } from '../../data/model/errors.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import type { KeySchema } from '../../data/model/schema.ts'
+import { itemSize } from '../../data/model/size.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { Token } from '../../engine/partition/transaction.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import type { Items } from '../state/database.ts'
+import type { Leaders } from '../state/leaders.ts'
+import { type Placement, partitionChanges } from '../state/placement.ts'
+import { type LeaderRecord, leaderKey, type Realm, tokensKey } from '../state/records.ts'
+import { slices } from '../state/table-partitions.ts'
+import { ItemRouter } from './item-router.ts'
+import { NO_LEADER } from './leader-client.ts'
+
+/** A claim outlives the deciding partition's ten minutes by more than a transaction can take. */
+const CLAIM_MS = 11 * 60_000
+const SWEEP_MS = 30_000
+/** The first transaction waits this long for the hidden table to be created. */
+const READY_MS = 5000
+const READY_CHECK_MS = 5
+const SWEEP_ROWS = 500
+const SWEEP_PAUSE_MS = 20
+
+const NAME = 'client tokens'
+const KEY: KeySchema = { hash: [{ name: 'token', type: 'S' }], range: [] }
+const IS_NEW: Condition = { kind: 'notExists', path: ['token'] }
+/** The request of a claim that only holds off earlier versions. No fingerprint is equal to it. */
+const PLACEHOLDER = 'placeholder'
+
+/** An earlier claim belongs to another request, or to the same request with the deciding partition `home`. */
+export type EarlierClaim = { kind: 'other' } | { kind: 'same'; home: string }
+
+/** A token with its account's prefix. `isInherited` means that an earlier version claimed it for the table's owner. */
+export type AccountToken = Token & { isInherited?: boolean }
+
+export type TokenDeps = { metadata: Metadata; leaders: Leaders; clock: Clock; random: Random; logger: Logger }
+
+type Directory = { table: TableRecord; items: Items }
+
+/**
+ * All accounts share the hidden table, so tokens outside the default account get a prefix. It is longer than the 36
+ * characters that a client may send, so no token of the default account can equal a prefixed one.
+ */
+export function tokenInAccount(token: Token, account = DEFAULT_ACCOUNT): Token {
+  return account === DEFAULT_ACCOUNT ? token : { ...token, token: account.padEnd(37, ':') + token.token }
+}
+
+export class IdempotencyTokens {
+  readonly #deps: TokenDeps
+  readonly #recordKey: string
+  readonly #placement: Placement
+  #opened: Promise<Directory> | undefined
+  readonly #sweeper: Periodic
+
+  constructor(deps: TokenDeps, realm: Realm, placement: Placement) {
+    this.#deps = deps
+    this.#recordKey = tokensKey(realm)
+    this.#placement = placement
+    this.#sweeper = new Periodic(
+      deps.clock,
+      SWEEP_MS,
+      () => this.#sweep(),
+      err => deps.logger.debug({ err }, 'cannot remove expired client tokens; retrying'),
+    )
+  }
+
+  /** Starts removing expired claims periodically. */
+  start(): void {
+    this.#sweeper.start()
+  }
+
+  stop(): void {
+    this.#sweeper.stop()
+  }
+
+  /**
+   * Returns the token under which the account `guest` writes to tables of `owner`. It belongs to the guest, but earlier
+   * versions file it under the owner. If one of them has done so, that claim stays in force. Otherwise a placeholder
+   * makes them refuse a retry instead of applying it again. The placeholder does not hinder the owner's own claim.
+   */
+  async ofGuest(token: Token, guest: string, owner: string | undefined): Promise<AccountToken> {
+    const owners = tokenInAccount(token, owner)
+    const earlier = await this.#put({ token: owners.token, request: PLACEHOLDER }, '', this.#isFree())
+    return earlier && !earlier.byAccount ? { ...owners, isInherited: true } : tokenInAccount(token, guest)
+  }
+
+  /** Claims the token for the request. Returns the earlier claim if there is one. */
+  async claim(token: AccountToken, home: string): Promise<EarlierClaim | undefined> {
+    const earlier = await this.#put(token, home, this.#isFree())
+    if (!earlier) return undefined
+    // Claims of earlier versions have no options and match by their request alone.
+    if (earlier.options && earlier.options.S !== token.options) return { kind: 'other' }
+    return earlier.request?.S === token.request ? { kind: 'same', home: earlier.home!.S! } : { kind: 'other' }
+  }
+
+  /** Renews the claim of a request whose earlier attempt failed. Returns false if another request now holds it. */
+  async renew(token: AccountToken, home: string): Promise<boolean> {
+    return (await this.#put(token, home, { kind: 'or', terms: [IS_NEW, isFor(token.request)] })) === undefined
+  }
+
+  #isFree(): Condition {
+    return { kind: 'or', terms: [IS_NEW, expiredBy(this.#deps.clock.now()), isFor(PLACEHOLDER)] }
+  }
+
+  /** Writes a claim. Returns the existing item if the condition fails. */
+  async #put(claimed: AccountToken, home: string, condition: Condition): Promise<Item | undefined> {
+    const { token, request, options, isInherited } = claimed
+    const { table, items } = await this.#open()
+    const expires = this.#deps.clock.now() + CLAIM_MS
+    const item: Item = {
+      token: { S: token },
+      request: { S: request },
+      home: { S: home },
+      expires: { N: String(expires) },
+    }
+    if (options !== undefined) item.options = { S: options }
+    // This says that the claim was made by the account in its key. Earlier versions do not tell.
+    if (!isInherited) item.byAccount = { BOOL: true }
+    const put = { kind: 'put' as const, key: rowKey(KEY, item), item, size: itemSize(item) }
+    try {
+      await items.write(table, { ...put, condition, returnOnFailure: true })
+      return undefined
+    } catch (error) {
+      if (!(error instanceof DynamoError) || error.code !== 'ConditionalCheckFailedException') throw error
+      return error.members!.Item as Item
+    }
+  }
+
+  /** Opens the hidden table and creates it on first use. */
+  #open(): Promise<Directory> {
+    this.#opened ??= this.#find()
+      .then(async table => this.#directoryOf(table ?? (await this.#create())))
+      .catch(error => {
+        this.#opened = undefined
+        throw error
+      })
+    return this.#opened
+  }
+
+  /** Resolves when the table's partitions have adopted its schema. */
+  async #directoryOf(table: TableRecord): Promise<Directory> {
+    const { leaders, clock, metadata } = this.#deps
+    const end = clock.monotonic() + READY_MS
+    for (const { id } of table.partitions) {
+      while (!isReady(await metadata.get(leaderKey(id)))) {
+        if (clock.monotonic() > end) throw internalServerError(NO_LEADER)
+        await sleep(clock, READY_CHECK_MS)
+      }
+    }
+    return { table, items: new ItemRouter({ find: () => table }, leaders, clock, 0) }
+  }
+
+  async #find(): Promise<TableRecord | undefined> {
+    const entry = await this.#deps.metadata.get(this.#recordKey)
+    return entry && (JSON.parse(entry.value) as TableRecord)
+  }
+
+  async #create(): Promise<TableRecord> {
+    const { metadata, random, clock } = this.#deps
+    const { partitions } = await this.#placement.desired(NAME)
+    const table = directoryTable(random, clock.now(), partitions)
+    const { guards, puts } = await partitionChanges(metadata, this.#placement, table)
+    const key = this.#recordKey
+    const isCreated = await metadata.commit({
+      guards: [{ key, version: 0 }, ...guards],
+      puts: [{ key, value: JSON.stringify(table) }, ...puts],
+    })
+    return isCreated ? table : (await this.#find())!
+  }
+
+  /** Removes expired claims. */
+  async #sweep(): Promise<void> {
+    if (!this.#opened && !(await this.#find())) return
+    const { table, items } = await this.#open()
+    const { clock } = this.#deps
+    for (let after: Buffer | undefined; this.#sweeper.isStarted; ) {
+      const range = { ...hashRange(0, 2 ** 32), after, limit: SWEEP_ROWS, maxBytes: 1e6 }
+      const page = await items.range(table, undefined, range, true)
+      const found = page.rows.map(({ json }) => parseJson<Item>(json))
+      const now = clock.now()
+      const over = found.filter(({ expires }) => Number(expires!.N) <= now)
+      await Promise.all(over.map(item => this.#remove(table, items, item, now)))
+      if (!page.cut) return
+      after = rowKey(KEY, found.at(-1)!)
+      await sleep(clock, SWEEP_PAUSE_MS)
+    }
+  }
+
+  async #remove(table: TableRecord, items: Items, { token }: Item, now: number): Promise<void> {
+    const keyItem = { token: token! }
+    const condition: Condition = { kind: 'or', terms: [IS_NEW, expiredBy(now)] }
+    try {
+      await items.write(table, { kind: 'delete', key: rowKey(KEY, keyItem), keyItem, condition })
+    } catch (error) {
+      // The token was claimed again in the meantime.
+      if (!(error instanceof DynamoError)) throw error
+    }
+  }
+}
+
+function isReady(leader: MetadataEntry | undefined): boolean {
+  return leader !== undefined && (JSON.parse(leader.value) as LeaderRecord).schemaVersion > 0
+}
+
+function isFor(request: string): Condition {
+  return { kind: 'compare', comparator: '=', left: { path: ['request'] }, right: { value: { S: request } } }
+}
+
+function expiredBy(now: number): Condition {
+  return { kind: 'compare', comparator: '<=', left: { path: ['expires'] }, right: { value: { N: String(now) } } }
+}
+
+function directoryTable(random: Random, now: number, partitions: number): TableRecord {
+  const none = { read: 0, write: 0 }
+  return {
+    id: random.uuid(),
+    // The space keeps this name from colliding with a user's table.
+    name: NAME,
+    status: 'ACTIVE',
+    createdAt: now,
+    attributeDefinitions: [{ AttributeName: 'token', AttributeType: 'S' }],
+    keySchema: [{ AttributeName: 'token', KeyType: 'HASH' }],
+    localIndexes: [],
+    globalIndexes: [],
+    billingMode: 'PAY_PER_REQUEST',
+    throughput: none,
+    warmThroughput: none,
+    deletionProtection: false,
+    tags: [],
+    partitions: slices(partitions, () => random.uuid()),
+    schemaVersion: 1,
+  }
+}

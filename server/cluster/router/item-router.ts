@@ -1,0 +1,114 @@
+/** Routes item requests. A key's hash selects its partition; a range visits its partitions in order. */
+import { type Clock, sleep } from '../../base/clock.ts'
+import { hashOfRow } from '../../data/codec/key.ts'
+import type { PartitionSlice, TableRecord } from '../../data/model/table.ts'
+import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
+import type { Image, Page } from '../../engine/store/rows.ts'
+import type { Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
+import type { Leaders, PartitionReader } from '../state/leaders.ts'
+import { HedgedReads } from './hedged-read.ts'
+import { indexOf, LeaderClient, sliceOf } from './leader-client.ts'
+
+const LAST_HASH = 2 ** 32 - 1
+
+export class ItemRouter implements Items {
+  readonly #leaders: Leaders
+  readonly #routes: LeaderClient
+  readonly #clock: Clock
+  readonly #hedge: HedgedReads
+  readonly #indexWaitMs: number
+
+  /**
+   * A read of a global index waits up to `indexWaitMs` for earlier writes to reach the index. In embedded mode this
+   * takes a millisecond or two and lets programs see their own writes. 0 turns the wait off.
+   */
+  constructor(tables: Pick<Tables, 'find'>, leaders: Leaders, clock: Clock, indexWaitMs: number) {
+    this.#leaders = leaders
+    this.#routes = new LeaderClient(tables, leaders, clock)
+    this.#clock = clock
+    this.#hedge = new HedgedReads(clock)
+    this.#indexWaitMs = indexWaitMs
+  }
+
+  get(table: TableRecord, key: Buffer, consistent: boolean): Promise<Image | undefined> {
+    const reader = consistent ? undefined : this.#leaders.reader?.(sliceOf(table.partitions, key).id)
+    const askLeader = () => this.#routes.callOwnerOf(key, table, leader => leader.get(key))
+    return reader === undefined ? askLeader() : this.#nearest(reader, near => near.get(key), askLeader)
+  }
+
+  write(table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
+    return this.#routes.callOwnerOf(command.key, table, leader => leader.write(command))
+  }
+
+  range(table: TableRecord, target: RangeTarget, request: RangePage, consistent: boolean): Promise<Page> {
+    return this.#routes.retryAfterSplit(table, current =>
+      this.#range(current, latestTarget(current, target), request, consistent),
+    )
+  }
+
+  async #range(table: TableRecord, target: RangeTarget, request: RangePage, consistent: boolean): Promise<Page> {
+    const slices = target && 'globalIndex' in target ? target.globalIndex.partitions : table.partitions
+    const index = target && 'localIndex' in target ? target.localIndex : undefined
+    if (target && 'globalIndex' in target) await this.#fed(table, target.globalIndex.id)
+    const touched = slicesOf(slices, request)
+    if (request.reverse) touched.reverse()
+    const page: Page = { rows: [], bytes: 0, cut: false }
+    for (const { id } of touched) {
+      const rest = remainder(request, index, page)
+      if (touched.length === 1) rest.splice = request.splice
+      const reader = consistent ? undefined : this.#leaders.reader?.(id)
+      const askLeader = () => this.#routes.call(id, table, leader => leader.range(rest), target)
+      const part = await (reader === undefined
+        ? askLeader()
+        : this.#nearest(reader, near => near.range(rest), askLeader))
+      if (touched.length === 1) return part
+      for (const row of part.rows) page.rows.push(row)
+      page.bytes += part.bytes
+      page.cut = part.cut
+      if (page.cut) break
+    }
+    return page
+  }
+
+  /** Reads from the nearest replica, and from the leader if that replica fails or is slow. */
+  #nearest<T>(reader: PartitionReader, ask: (reader: PartitionReader) => T | Promise<T>, askLeader: () => Promise<T>) {
+    const asked = async () => ask(reader)
+    return this.#hedge.read(asked(), askLeader)
+  }
+
+  #fed(table: TableRecord, index: string): Promise<unknown> | undefined {
+    if (this.#indexWaitMs === 0) return undefined
+    const waits = table.partitions.flatMap(({ id }) => this.#leaders.find(id)?.fed(index) ?? [])
+    if (waits.length === 0) return undefined
+    return Promise.race([Promise.allSettled(waits), sleep(this.#clock, this.#indexWaitMs)])
+  }
+}
+
+/** Returns the request for the next partition, with the limits that the page has left. */
+function remainder(
+  { from, to, after, reverse, limit, maxBytes }: RangePage,
+  index: string | undefined,
+  page: Page,
+): RangeRequest {
+  const rest = limit === undefined ? undefined : limit - page.rows.length
+  return { index, from, to, after, reverse, limit: rest, maxBytes: maxBytes - page.bytes }
+}
+
+/** Returns the slices that the rest of the range touches, in key order. */
+function slicesOf(slices: PartitionSlice[], { from, to, after, reverse }: RangePage): PartitionSlice[] {
+  if (slices.length === 1) return [...slices]
+  const first = hashBound(after && !reverse ? after : from, 0)
+  const last = hashBound(after && reverse ? after : to, LAST_HASH)
+  return slices.filter(slice => slice.from <= last && slice.to > first)
+}
+
+/** Returns the hash at the start of a range bound, or `fallback` if the bound is shorter than a hash. */
+function hashBound(bound: Buffer, fallback: number): number {
+  return bound.length >= 4 ? hashOfRow(bound) : fallback
+}
+
+/** Returns the target with the index partitions of the given table record. */
+function latestTarget(table: TableRecord, target: RangeTarget): RangeTarget {
+  if (!target || !('globalIndex' in target)) return target
+  return { globalIndex: indexOf(table, target.globalIndex.id) ?? target.globalIndex }
+}

@@ -1,0 +1,161 @@
+/** Calls partition leaders, and retries when leadership moves or a partition is split or merged. */
+import { type Clock, sleep } from '../../base/clock.ts'
+import { hashOfRow } from '../../data/codec/key.ts'
+import { qualifiedName } from '../../data/model/account.ts'
+import { internalServerError, resourceNotFound, validation } from '../../data/model/errors.ts'
+import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
+import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
+import type { RangeTarget, Tables } from '../state/database.ts'
+import type { Leaders, PartitionLeader } from '../state/leaders.ts'
+
+/** A request waits this long for a partition that has no leader. */
+const LEADER_WAIT_MS = 5000
+const LEADER_CHECK_MS = 20
+
+export const NO_LEADER = 'A partition has no leader. Its storage nodes may be starting or down; retry the request.'
+
+/** The partition was replaced by a split or merge. The call had no effect. */
+export class Moved extends Error {
+  constructor(partition: string) {
+    super(`other partitions have taken over from ${partition}`)
+  }
+}
+
+export class LeaderClient {
+  readonly #tables: Pick<Tables, 'find'>
+  readonly #leaders: Leaders
+  readonly #clock: Clock
+
+  /** `tables` finds tables by their qualified names. */
+  constructor(tables: Pick<Tables, 'find'>, leaders: Leaders, clock: Clock) {
+    this.#tables = tables
+    this.#leaders = leaders
+    this.#clock = clock
+  }
+
+  find(partition: string): PartitionLeader | undefined {
+    return this.#leaders.find(partition)
+  }
+
+  /** Waits for a partition's leader. Errors: Moved, InternalServerError, or the error of `gone`. */
+  leader(partition: string, table: TableRecord, target?: RangeTarget): Promise<PartitionLeader> {
+    return waitForLeader(this.#leaders, this.#clock, partition, this.#loss(partition, table, target))
+  }
+
+  /** Calls a partition's leader like `callLeader`. Errors: also Moved, or the error of `gone`. */
+  call<T>(
+    partition: string,
+    table: TableRecord,
+    call: (leader: PartitionLeader) => T | Promise<T>,
+    target?: RangeTarget,
+  ): Promise<T> {
+    return callLeader(this.#leaders, this.#clock, partition, call, this.#loss(partition, table, target))
+  }
+
+  /** Calls the leader of the partition that holds the key, following splits and merges. */
+  callOwnerOf<T>(key: Buffer, table: TableRecord, call: (leader: PartitionLeader) => T | Promise<T>): Promise<T> {
+    return this.retryAfterSplit(table, ({ partitions }) => this.call(sliceOf(partitions, key).id, table, call))
+  }
+
+  /**
+   * Runs `call`, and runs it again with the latest table record whenever it throws Moved. Whatever it does before it
+   * throws must be safe to repeat.
+   */
+  retryAfterSplit<T>(table: TableRecord, call: (table: TableRecord) => Promise<T>): Promise<T> {
+    return call(table).catch(error => {
+      if (error instanceof Moved) return this.retryAfterSplit(this.latest(table), call)
+      throw error
+    })
+  }
+
+  /** Returns the newest cached record of the same table. */
+  latest(table: TableRecord): TableRecord {
+    const current = this.#tables.find(qualifiedName(table))
+    return current?.id === table.id ? current : table
+  }
+
+  #loss(partition: string, table: TableRecord, target?: RangeTarget): Loss {
+    return { gone: () => this.gone(table, target), moved: () => this.moved(partition, table, target) }
+  }
+
+  /** Returns an error if the partition was replaced by a split or merge. */
+  moved(partition: string, table: TableRecord, target?: RangeTarget): Moved | undefined {
+    const current = this.latest(table)
+    const index = target && 'globalIndex' in target ? target.globalIndex.id : undefined
+    const { partitions } = index === undefined ? current : (indexOf(current, index) ?? { partitions: [] })
+    return partitions.some(({ id }) => id === partition) ? undefined : new Moved(partition)
+  }
+
+  /** Returns DynamoDB's error if the table or index was deleted during the request. */
+  gone(table: TableRecord, target?: RangeTarget): Error | undefined {
+    const current = this.#tables.find(qualifiedName(table))
+    if (current?.id !== table.id || current.status === 'DELETING') return resourceNotFound()
+    if (!target || !('globalIndex' in target)) return undefined
+    const { id, name } = target.globalIndex
+    const isThere = current.globalIndexes.some(index => index.id === id && index.status !== 'DELETING')
+    return isThere ? undefined : validation(`The table does not have the specified index: ${name}`)
+  }
+}
+
+/** Checks whether a partition will never have a leader again, because it was deleted or replaced. */
+type Loss = { gone(): Error | undefined; moved(): Error | undefined }
+
+const NO_LOSS: Loss = { gone: () => undefined, moved: () => undefined }
+
+/**
+ * Calls the partition's leader. NotLeading means that nothing was done, so the call is retried for up to
+ * LEADER_WAIT_MS. Interrupted is never retried. Errors: those of the leader and of `loss`, InternalServerError.
+ */
+export async function callLeader<T>(
+  leaders: Leaders,
+  clock: Clock,
+  partition: string,
+  call: (leader: PartitionLeader) => T | Promise<T>,
+  loss: Loss = NO_LOSS,
+): Promise<T> {
+  let end: number | undefined
+  let redirect: string | undefined
+  while (true) {
+    const leader = leaders.find(partition) ?? (await waitForLeader(leaders, clock, partition, loss))
+    try {
+      const answer = call(leader)
+      // Not awaiting a synchronous result saves a microtask.
+      return answer instanceof Promise ? await answer : answer
+    } catch (error) {
+      if (!(error instanceof NotLeading)) throw (error instanceof Interrupted && loss.gone()) || error
+      const now = clock.monotonic()
+      end ??= now + LEADER_WAIT_MS
+      const gone = loss.gone()
+      if (gone) throw gone
+      const moved = loss.moved()
+      if (moved || now >= end) throw moved ?? error
+      leaders.hint?.(partition, error.leader)
+      // A new redirect is followed immediately.
+      if (error.leader === undefined || error.leader === redirect) await sleep(clock, LEADER_CHECK_MS)
+      redirect = error.leader
+    }
+  }
+}
+
+async function waitForLeader(leaders: Leaders, clock: Clock, partition: string, loss: Loss): Promise<PartitionLeader> {
+  for (let waited = 0; waited < LEADER_WAIT_MS; waited += LEADER_CHECK_MS) {
+    const leader = leaders.find(partition)
+    if (leader) return leader
+    const lost = loss.gone() ?? loss.moved()
+    if (lost) throw lost
+    await sleep(clock, LEADER_CHECK_MS)
+  }
+  throw internalServerError(NO_LEADER)
+}
+
+/** Returns the partition that holds the key. */
+export function sliceOf(slices: PartitionSlice[], key: Buffer): PartitionSlice {
+  if (slices.length === 1) return slices[0]!
+  const hash = hashOfRow(key)
+  return slices.find(slice => hash >= slice.from && hash < slice.to)!
+}
+
+/** Finds a global index by its ID. */
+export function indexOf({ globalIndexes }: TableRecord, id: string): GlobalIndexRecord | undefined {
+  return globalIndexes.find(index => index.id === id)
+}

@@ -1,0 +1,290 @@
+/**
+ * Coordinates transactions; engine/partition/transaction.ts describes the protocol. The coordinator keeps no state and may
+ * stop at any point, because prepared participants then ask the deciding partition for the result.
+ */
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { Random } from '../../base/random.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import { dynamo, internalServerError } from '../../data/model/errors.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { WriteOutcome } from '../../engine/partition/command.ts'
+import type {
+  ActionsResult,
+  CheckAnswer,
+  CommitAnswer,
+  CommitRequest,
+  Participant,
+  Token,
+  TokenState,
+  TransactionResult,
+  Vote,
+} from '../../engine/partition/transaction.ts'
+import { replayUnits } from '../../engine/replica/transactions/decider.ts'
+import type { Peers } from '../../engine/replica/transactions/peers.ts'
+import type { Image } from '../../engine/store/rows.ts'
+import type { TransactAction, Transactions, TransactToken } from '../state/database.ts'
+import type { TransactionLeader } from '../state/leaders.ts'
+import { type IdempotencyTokens, tokenInAccount } from './idempotency-tokens.ts'
+import { type LeaderClient, Moved } from './leader-client.ts'
+import { inOrder, type Part, partsOf, refusalOf } from './transaction-parts.ts'
+import { transactionalRead } from './transactional-read.ts'
+
+/** A response waits up to this long for the participants to apply the decision and release their locks. */
+const RESOLVE_MS = 2000
+/** A request waits this long for the partition that decided an earlier attempt with the same token. */
+const RECALL_MS = 5000
+const RETRY_MS = 50
+
+const IN_PROGRESS = 'The transaction with the given request token is already in progress.'
+const MISMATCH = 'Specified idempotent token was used with different request parameters within the idempotency window'
+
+export type CoordinatorDeps = {
+  routes: LeaderClient
+  peers: Pick<Peers, 'outcome' | 'token'>
+  tokens: Pick<IdempotencyTokens, 'claim' | 'renew' | 'ofGuest'>
+  clock: Clock
+  random: Random
+}
+
+type WritePart = Part<TransactAction>
+type Result = { outcomes: WriteOutcome[]; replayed: boolean }
+
+/** A transaction over several partitions. The first part is the deciding partition. */
+type Distributed = { transaction: string; began: number; parts: WritePart[]; token: Token | undefined }
+
+/** The results of the first phase: the deciding partition's check and the participants' votes. */
+type Prepared = { checked: CheckAnswer; votes: Vote[] }
+
+export class TransactionCoordinator implements Transactions {
+  readonly #deps: CoordinatorDeps
+
+  constructor(deps: CoordinatorDeps) {
+    this.#deps = deps
+  }
+
+  read(gets: { table: TableRecord; key: Buffer }[]): Promise<(Image | undefined)[]> {
+    return transactionalRead(this.#deps.routes, this.#deps.clock, gets)
+  }
+
+  /** Runs a transaction. If a partition was split or merged meanwhile, nothing was applied and it starts again. */
+  async write(actions: TransactAction[], token?: TransactToken): Promise<Result> {
+    try {
+      return await this.#write(actions, token && (await this.#ofCaller(token, actions[0]!.table)))
+    } catch (error) {
+      if (!(error instanceof Moved)) throw error
+      const { routes } = this.#deps
+      return this.write(
+        actions.map(action => ({ ...action, table: routes.latest(action.table) })),
+        token,
+      )
+    }
+  }
+
+  #ofCaller({ guest, ...token }: TransactToken, { account }: TableRecord): Token | Promise<Token> {
+    return guest === undefined ? tokenInAccount(token, account) : this.#deps.tokens.ofGuest(token, guest, account)
+  }
+
+  async #write(actions: TransactAction[], token?: Token): Promise<Result> {
+    const parts = partsOf(actions, ({ command }) => command.key)
+    const known = token && (await this.#claim(token, parts[0]!))
+    if (known) return answerKnown(known)
+    for (const { refusal } of actions) if (refusal) throw refusal
+    return parts.length === 1 ? this.#writeOnePartition(parts[0]!, token) : this.#writeDistributed(parts, token)
+  }
+
+  /** Claims a token. Returns its state if it was used before, or undefined if the transaction should run. */
+  async #claim(token: Token, part: WritePart): Promise<TokenState | undefined> {
+    const { tokens } = this.#deps
+    const earlier = await tokens.claim(token, part.partition)
+    if (!earlier) return undefined
+    if (earlier.kind === 'other') return { kind: 'mismatch' }
+    const isHome = earlier.home === part.partition
+    const known = await (isHome ? this.#call(part, leader => leader.token(token)) : this.#recall(earlier.home, token))
+    if (known) return known
+    return (await tokens.renew(token, part.partition)) ? undefined : { kind: 'mismatch' }
+  }
+
+  /** Asks a retired deciding partition for a token's state. It rejects if the partition stays unreachable. */
+  async #recall(home: string, token: Token): Promise<TokenState | undefined> {
+    const { clock, peers } = this.#deps
+    const end = clock.monotonic() + RECALL_MS
+    while (true) {
+      try {
+        return await peers.token(home, token)
+      } catch (error) {
+        if (clock.monotonic() > end) throw error
+      }
+      await sleep(clock, RETRY_MS)
+    }
+  }
+
+  /** Commits a transaction within one partition as one log entry, like a single write. */
+  async #writeOnePartition(part: WritePart, token: Token | undefined): Promise<Result> {
+    const transaction = this.#deps.random.uuid()
+    const answer = await this.#call(part, leader =>
+      leader.commit({
+        transaction,
+        began: this.#deps.clock.now(),
+        actions: part.elements.map(({ command }) => command),
+        participants: [],
+        token: token && { ...token, units: part.places.map(() => 0), places: part.places },
+      }),
+    )
+    if (answer.kind === 'refused') throw refusalOf(answer.verdicts)
+    if (answer.kind === 'aborted') throw internalServerError()
+    if (answer.kind !== 'committed') return answerKnown(answer)
+    return { outcomes: answer.outcomes!, replayed: false }
+  }
+
+  async #writeDistributed(parts: WritePart[], token: Token | undefined): Promise<Result> {
+    const distributed = { transaction: this.#deps.random.uuid(), began: this.#deps.clock.now(), parts, token }
+    const prepared = await this.#prepare(distributed)
+    const { checked, votes } = prepared
+    if (checked.kind !== 'checked') return this.#abort(distributed, votes).then(() => answerKnown(checked))
+    const verdicts = [checked.verdicts, ...votes.map(vote => vote.verdicts)]
+    const refusal = refusalOf(inOrder(parts, verdicts))
+    if (refusal) {
+      await this.#abort(distributed, votes)
+      throw refusal
+    }
+    return this.#commit(distributed, votes, verdicts)
+  }
+
+  /** Runs the first phase on all partitions in parallel. If one call fails, the transaction is aborted. */
+  async #prepare(distributed: Distributed): Promise<Prepared> {
+    const { transaction, parts, token } = distributed
+    const [home, ...others] = parts as [WritePart, ...WritePart[]]
+    const actionsOf = ({ elements }: WritePart) => elements.map(({ command }) => command)
+    const [checked, ...votes] = await Promise.allSettled([
+      this.#call(home, leader => leader.check({ transaction, actions: actionsOf(home), token })),
+      ...others.map(part =>
+        this.#call(part, leader => leader.prepare({ transaction, home: home.partition, actions: actionsOf(part) })),
+      ),
+    ])
+    const failed = [checked, ...votes].find(answer => answer.status === 'rejected')
+    const given = votes.map(vote => (vote.status === 'fulfilled' ? (vote.value as Vote) : undefined))
+    if (failed) {
+      await this.#abort(distributed, given)
+      throw failed.reason
+    }
+    return { checked: (checked as PromiseFulfilledResult<CheckAnswer>).value, votes: given as Vote[] }
+  }
+
+  async #commit(distributed: Distributed, votes: Vote[], verdicts: ActionsResult[][]): Promise<Result> {
+    const { transaction, began, parts, token } = distributed
+    const home = parts[0]!
+    const participants = votes.map((vote, i) => ({ partition: parts[i + 1]!.partition, ticket: vote.ticket! }))
+    const units = inOrder(
+      parts,
+      verdicts.map(list => list.map(replayUnits)),
+    )
+    const answer = await this.#decide(home, {
+      transaction,
+      began,
+      actions: home.elements.map(({ command }) => command),
+      participants,
+      token: token && { ...token, units, places: home.places },
+    })
+    await this.#resolve(distributed, votes, answer.kind === 'committed' ? { committed: answer.time! } : 'aborted')
+    if (answer.kind === 'refused') throw refusalOf(inOrder(parts, [answer.verdicts, ...verdicts.slice(1)]))
+    if (answer.kind === 'aborted') throw this.#lost(home) ?? internalServerError()
+    if (answer.kind !== 'committed') return answerKnown(answer)
+    const outcomes = verdicts.map(list => list.map(verdict => (verdict as { outcome: WriteOutcome }).outcome))
+    if (answer.outcomes) outcomes[0] = answer.outcomes
+    return { outcomes: inOrder(parts, outcomes), replayed: false }
+  }
+
+  /** Returns an error if the deciding partition was deleted, split or merged. */
+  #lost({ partition, table }: WritePart): Error | undefined {
+    const { routes } = this.#deps
+    return routes.gone(table) ?? routes.moved(partition, table)
+  }
+
+  /** Requests the commit. If it rejects, the result is unknown, and the participants will ask for it themselves. */
+  async #decide(home: WritePart, request: CommitRequest): Promise<CommitAnswer> {
+    try {
+      return await this.#call(home, leader => leader.commit(request))
+    } catch {
+      const result = await this.#queryResult(home, request.transaction, request.participants[0]!)
+      if (result === 'aborted') return { kind: 'aborted' }
+      return { kind: 'committed', outcomes: undefined, time: result.committed }
+    }
+  }
+
+  /** Asks for the result of a commit whose response was lost. It rejects if the partition stays unreachable. */
+  async #queryResult(
+    { partition }: WritePart,
+    transaction: string,
+    participant: Participant,
+  ): Promise<TransactionResult> {
+    const { clock, routes, peers } = this.#deps
+    const end = clock.monotonic() + RESOLVE_MS
+    while (true) {
+      try {
+        await routes.find(partition)?.transactions.abandon(transaction)
+        const result = await peers.outcome(partition, transaction, participant)
+        if (result !== 'running') return result
+      } catch (error) {
+        if (clock.monotonic() > end) throw error
+      }
+      await sleep(clock, RETRY_MS)
+    }
+  }
+
+  /**
+   * Aborts a transaction whose commit was never sent. The deciding partition is notified too, so that it can
+   * immediately answer a participant that missed the abort.
+   */
+  async #abort(distributed: Distributed, votes: (Vote | undefined)[]): Promise<void> {
+    const [home] = distributed.parts as [WritePart]
+    const abandoned = this.#notify(home, leader => leader.abandon(distributed.transaction))
+    await Promise.all([
+      withTimeout(this.#deps.clock, RESOLVE_MS, abandoned).catch(() => {}),
+      this.#resolve(distributed, votes, 'aborted'),
+    ])
+  }
+
+  /** Sends the decision to all prepared participants. It stops waiting after RESOLVE_MS; the decision stands. */
+  async #resolve(
+    { transaction, parts }: Distributed,
+    votes: (Vote | undefined)[],
+    result: TransactionResult,
+  ): Promise<void> {
+    const held = votes.flatMap((vote, i) => (vote?.ticket ? { part: parts[i + 1]!, ticket: vote.ticket } : []))
+    if (held.length === 0) return
+    let cancel = () => {}
+    const bound = new Promise<void>(resolve => (cancel = this.#deps.clock.after(RESOLVE_MS, resolve)))
+    const notified = held.map(({ part, ticket }) =>
+      this.#notify(part, leader => leader.resolve({ transaction, ticket }, result)),
+    )
+    await Promise.race([Promise.all(notified), bound])
+    cancel()
+  }
+
+  /** Retries a notification for up to RESOLVE_MS. */
+  async #notify(part: WritePart, notify: (leader: TransactionLeader) => void | Promise<void>): Promise<void> {
+    const { clock, routes } = this.#deps
+    const end = clock.monotonic() + RESOLVE_MS
+    while (true) {
+      try {
+        return await this.#call(part, notify)
+      } catch {
+        if (routes.gone(part.table) || clock.monotonic() > end) return
+        await sleep(clock, RETRY_MS)
+      }
+    }
+  }
+
+  #call<T>({ partition, table }: WritePart, ask: (leader: TransactionLeader) => T | Promise<T>): Promise<T> {
+    return this.#deps.routes.call(partition, table, ({ transactions }) => ask(transactions))
+  }
+}
+
+/**
+ * Answers a request whose token is known. Errors: TransactionInProgressException, IdempotentParameterMismatchException.
+ */
+function answerKnown(known: TokenState): Result {
+  if (known.kind === 'running') throw dynamo('TransactionInProgressException', IN_PROGRESS)
+  if (known.kind === 'mismatch') throw dynamo('IdempotentParameterMismatchException', MISMATCH)
+  return { outcomes: known.units.map(table => ({ units: { table, indexes: {} } })), replayed: true }
+}

@@ -1,0 +1,137 @@
+/** Finds the leaders and replicas of partitions, in this process or on other nodes, from the metadata. */
+
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import type { Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
+import {
+  formatOf,
+  LEADERS,
+  type LeaderRecord,
+  NODES,
+  type NodeRecord,
+  PARTITIONS,
+  parseNode,
+  parsePartition,
+} from '../state/records.ts'
+import type { RpcCaller } from './client.ts'
+import { remoteLeader, remoteReader } from './leader.ts'
+import { processAddress } from './process-preface.ts'
+
+export type DirectoryDeps = {
+  metadata: Metadata
+  client: RpcCaller
+  /** The zone of this process. Eventually consistent reads prefer a replica in it. */
+  zone: string
+  /** Finds the partitions of this process. */
+  here: { leader(partition: string): WholeLeader | undefined; replica(partition: string): PartitionReader | undefined }
+}
+
+type Remote<T> = { address: string; there: T }
+
+export class Directory implements Leaders {
+  readonly #deps: DirectoryDeps
+  readonly #nodes = new WatchedMap<NodeRecord>(NODES, ({ value }) => parseNode(value))
+  /** The leading node, by partition. */
+  readonly #leading = new WatchedMap<LeaderRecord>(LEADERS)
+  /** The leaders that other nodes have named and that the metadata does not show yet. */
+  readonly #hints = new Map<string, string>()
+  /** The nodes with a replica, by partition. */
+  readonly #holding = new WatchedMap(PARTITIONS, ({ value }) => parsePartition(value).replicas)
+  readonly #leaders = new Map<string, Remote<WholeLeader>>()
+  readonly #readers = new Map<string, Remote<PartitionReader>>()
+
+  constructor(deps: DirectoryDeps) {
+    this.#deps = deps
+  }
+
+  async start(): Promise<void> {
+    const { metadata } = this.#deps
+    await this.#nodes.start(metadata)
+    await this.#leading.start(metadata, changes => {
+      for (const { name, value } of changes) if (!value || isReady(value)) this.#hints.delete(name)
+    })
+    await this.#holding.start(metadata, changes => {
+      for (const { name, value } of changes) if (!value) this.#forget(name)
+    })
+  }
+
+  stop(): void {
+    for (const map of [this.#nodes, this.#leading, this.#holding]) map.stop()
+  }
+
+  /** Returns the RPC address of a storage node, or undefined if it is down. */
+  addressOf(node: string): string | undefined {
+    return this.#nodes.get(node)?.address
+  }
+
+  /** Returns the newest format of logs and files that each running storage node can read. */
+  formats(): Map<string, number> {
+    return new Map([...this.#nodes].map(([name, record]) => [name, formatOf(record)]))
+  }
+
+  find(partition: string): WholeLeader | undefined {
+    const here = this.#deps.here.leader(partition)
+    if (here) return here
+    const address = this.#leaderAddress(partition)
+    return address === undefined
+      ? undefined
+      : remote(this.#leaders, partition, address, this.#deps.client, remoteLeader)
+  }
+
+  /** Returns a replica in this process or zone if the leader is in another zone. */
+  reader(partition: string): PartitionReader | undefined {
+    const { here, zone, client } = this.#deps
+    const leader = this.#nodes.get(this.#leaderOf(partition) ?? '')
+    if (leader?.zone === zone) return undefined
+    const own = here.replica(partition)
+    if (own) return own
+    for (const node of this.#holding.get(partition) ?? []) {
+      const record = this.#nodes.get(node)
+      if (record?.zone === zone && record.address !== undefined && !client.isSlow(record.address))
+        return remote(this.#readers, partition, record.address, client, remoteReader)
+    }
+    return undefined
+  }
+
+  hint(partition: string, node: string | undefined): void {
+    if (node === undefined) this.#hints.delete(partition)
+    else this.#hints.set(partition, node)
+  }
+
+  /** Prefers the process that leads. The node's main process relays the calls if that one cannot be reached. */
+  #leaderAddress(partition: string): string | undefined {
+    const address = this.addressOf(this.#leaderOf(partition) ?? '')
+    const process = this.#leading.get(partition)?.process
+    if (address === undefined || process === undefined || this.#hints.has(partition)) return address
+    const direct = processAddress(address, process)
+    return this.#deps.client.isSlow(direct) ? address : direct
+  }
+
+  #leaderOf(partition: string): string | undefined {
+    const record = this.#leading.get(partition)
+    return this.#hints.get(partition) ?? (record && isReady(record) ? record.node : undefined)
+  }
+
+  #forget(partition: string): void {
+    this.#leaders.delete(partition)
+    this.#hints.delete(partition)
+    this.#readers.delete(partition)
+  }
+}
+
+function isReady({ epoch }: LeaderRecord): boolean {
+  return epoch > 0
+}
+
+/** Returns the cached proxy of a partition, or a new one if its address has changed. */
+function remote<T>(
+  known: Map<string, Remote<T>>,
+  partition: string,
+  address: string,
+  client: RpcCaller,
+  make: (client: RpcCaller, address: string, partition: string) => T,
+): T {
+  let remote = known.get(partition)
+  if (remote?.address !== address) known.set(partition, (remote = { address, there: make(client, address, partition) }))
+  return remote.there
+}

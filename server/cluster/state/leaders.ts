@@ -1,0 +1,143 @@
+/** The interfaces of a partition's leader, which may run in this process or behind an RPC connection. */
+
+import type { BulkAnswer, BulkRequest } from '../../engine/partition/bulk-put.ts'
+import type {
+  ChangesPage,
+  ChangesRequest,
+  RangeRequest,
+  ShardState,
+  WriteCommand,
+  WriteOutcome,
+} from '../../engine/partition/command.ts'
+import type {
+  CheckAnswer,
+  CheckRequest,
+  CommitAnswer,
+  CommitRequest,
+  Participant,
+  PrepareRequest,
+  ReadAnswer,
+  Token,
+  TokenState,
+  TransactionResult,
+  Vote,
+} from '../../engine/partition/transaction.ts'
+import { NotLeading } from '../../engine/replica/errors.ts'
+import type { HistoryPage } from '../../engine/replica/history.ts'
+import type { FeedRow, IndexPartitions } from '../../engine/replica/indexes/rows.ts'
+import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
+import type { Held, Peers } from '../../engine/replica/transactions/peers.ts'
+import type { Image, Page } from '../../engine/store/rows.ts'
+import type { LoggedEntry, Position } from '../../ports/log/log.ts'
+
+/** The calls that an API server makes to a leader. */
+export interface PartitionLeader {
+  readonly history: PartitionHistory
+  readonly transactions: TransactionLeader
+  readonly changes: ChangeLeader
+  get(key: Buffer): Image | undefined | Promise<Image | undefined>
+  range(request: RangeRequest): Page | Promise<Page>
+  write(command: WriteCommand): Promise<WriteOutcome>
+  bulkPut(request: BulkRequest): Promise<BulkAnswer>
+  statistics(): PartitionStatistics | Promise<PartitionStatistics>
+  /** Resolves when the global index has received all writes applied so far. Returns undefined if it already has. */
+  fed(index: string): Promise<unknown> | undefined
+}
+
+/** Reads a partition's stream records. Both methods return undefined for an unknown stream label. */
+export interface ChangeLeader {
+  shard(label: string): ShardState | undefined | Promise<ShardState | undefined>
+  read(request: ChangesRequest): ChangesPage | undefined | Promise<ChangesPage | undefined>
+}
+
+/** Gives backups access to a partition's rows and log. See engine/replica/history.ts. */
+export interface PartitionHistory {
+  rows(after: Buffer | undefined): HistoryPage | Promise<HistoryPage>
+  entries(after: Position, maxBytes: number): Promise<LoggedEntry[]>
+  settled(time: number): Promise<Position>
+  retain(holder: string, after?: Position): Position | Promise<Position>
+  release(holder: string): void | Promise<void>
+}
+
+/** A leader's part in the transaction protocol (engine/partition/transaction.ts). Every method may throw NotLeading. */
+export interface TransactionLeader {
+  /** Locks a participant's items if all of its actions can succeed. */
+  prepare(request: PrepareRequest): Promise<Vote>
+  /** Evaluates the actions of the deciding partition without applying them. */
+  check(request: CheckRequest): Promise<CheckAnswer>
+  /** Makes the deciding partition commit or refuse the transaction. */
+  commit(request: CommitRequest): Promise<CommitAnswer>
+  /** Delivers the decision to a participant and resolves when it is applied. The call is idempotent. */
+  resolve(held: Held, ending: TransactionResult): Promise<void>
+  /** Notifies the deciding partition that no commit will follow. */
+  abandon(transaction: string): void | Promise<void>
+  /** Returns the deciding partition's state of a client token, if it has one. */
+  token(token: Token): TokenState | undefined | Promise<TokenState | undefined>
+  /** Asks the deciding partition for the result. It aborts a transaction that is neither committed nor running. */
+  outcome(transaction: string, participant: Participant): Promise<TransactionResult | 'running'>
+  /** Reads rows at one point in time. See engine/replica/transactions/read-validation.ts. */
+  read(keys: Buffer[], watch: boolean): ReadAnswer | Promise<ReadAnswer>
+  changed(watch: string, keys: Buffer[]): number[] | Promise<number[]>
+}
+
+export interface Leaders {
+  find(partition: string): PartitionLeader | undefined
+  /** Returns the nearest replica, or undefined if that is the leader or unknown. */
+  reader?(partition: string): PartitionReader | undefined
+  /** Records a redirect: the node that was called is not the leader and named `node` instead. */
+  hint?(partition: string, node: string | undefined): void
+}
+
+/** A replica that serves eventually consistent reads. It throws NotLeading while it cannot serve them. */
+export type PartitionReader = Pick<PartitionLeader, 'get' | 'range'>
+
+/** The calls that index senders make to the leader of an index partition. */
+export type IndexLeader = {
+  feed(source: string, position: number, rows: FeedRow[]): Promise<void>
+  consumed(source: string): number | Promise<number>
+}
+
+/** The complete interface of a leader. */
+export type WholeLeader = PartitionLeader & IndexLeader & PeerLeader
+
+/** Delivers index rows to the leaders that `find` returns. */
+export function indexPartitions(find: (partition: string) => IndexLeader | undefined): IndexPartitions {
+  return {
+    consumed: async (partition, source) => leading(find, partition).consumed(source),
+    feed: async (partition, source, position, rows) => leading(find, partition).feed(source, position, rows),
+  }
+}
+
+/** The calls that the partitions of one transaction make to each other. */
+export type PeerLeader = {
+  transactions: Pick<TransactionLeader, 'outcome' | 'token'> & {
+    holds(prepares: Held[]): boolean[] | Promise<boolean[]>
+  }
+}
+
+/** Connects the partitions of transactions. `exists` returns false when a partition is permanently deleted. */
+export function peers(
+  find: (partition: string) => PeerLeader | undefined,
+  exists: (partition: string) => Promise<boolean>,
+): Peers {
+  return {
+    async outcome(home, transaction, participant) {
+      if (!find(home) && !(await exists(home))) return 'aborted'
+      return leading(find, home).transactions.outcome(transaction, participant)
+    },
+    async holds(partition, prepares) {
+      if (!find(partition) && !(await exists(partition))) return prepares.map(() => false)
+      return leading(find, partition).transactions.holds(prepares)
+    },
+    async token(home, token) {
+      if (!find(home) && !(await exists(home))) return undefined
+      return leading(find, home).transactions.token(token)
+    },
+  }
+}
+
+function leading<L>(find: (partition: string) => L | undefined, partition: string): L {
+  const leader = find(partition)
+  if (!leader) throw new NotLeading(`partition ${partition} has no leader yet`)
+  return leader
+}

@@ -1,0 +1,75 @@
+/** Holds the lease of a process, and acquires a new one as soon as possible when it is lost. */
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
+
+const RETRY_MS = 300
+
+/** The listener receives undefined when the lease has ended. */
+export type LeaseListener = (lease: Lease | undefined) => void
+
+export class LeaseKeeper {
+  readonly #metadata: Metadata
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #listeners = new Set<LeaseListener>()
+  #lease: Lease | undefined
+  #stopped = false
+
+  constructor(metadata: Metadata, clock: Clock, logger: Logger) {
+    this.#metadata = metadata
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  get lease(): Lease | undefined {
+    return this.#lease
+  }
+
+  /** Acquires the first lease. Errors: MetadataUnavailable. */
+  async start(): Promise<void> {
+    this.#hold(await this.#metadata.lease())
+  }
+
+  /** Calls `listener` whenever the lease changes. Returns a function that unsubscribes it. */
+  watch(listener: LeaseListener): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** Revokes the lease, which deletes the keys bound to it. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    const lease = this.#lease
+    this.#lease = undefined
+    await lease?.revoke().catch(error => this.#logger.debug({ err: error }, 'cannot revoke the lease; it will expire'))
+  }
+
+  #hold(lease: Lease): void {
+    this.#lease = lease
+    lease.lost.addEventListener('abort', () => void this.#lost(lease))
+    this.#notify(lease)
+    if (lease.lost.aborted) void this.#lost(lease)
+  }
+
+  async #lost(lease: Lease): Promise<void> {
+    if (this.#lease !== lease || this.#stopped) return
+    this.#lease = undefined
+    this.#logger.warn({ lease: lease.id }, 'the etcd lease has expired; acquiring a new one')
+    this.#notify(undefined)
+    while (!this.#stopped && !this.#lease) {
+      const next = await this.#metadata.lease().catch(error => {
+        this.#logger.debug({ err: error }, 'cannot acquire a lease; retrying')
+        return undefined
+      })
+      if (!next) await sleep(this.#clock, RETRY_MS)
+      // A lease can arrive after it has expired locally. It is revoked, because nothing else would delete its keys.
+      else if (this.#stopped || next.lost.aborted) await next.revoke().catch(() => {})
+      else this.#hold(next)
+    }
+  }
+
+  #notify(lease: Lease | undefined): void {
+    for (const listener of [...this.#listeners]) listener(lease)
+  }
+}

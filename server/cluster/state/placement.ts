@@ -1,0 +1,161 @@
+/**
+ * Chooses the storage nodes for new partitions, spread over the zones and nodes of the table's pool. Existing replicas
+ * are moved by the rebalancer.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { qualifiedName } from '../../data/model/account.ts'
+import { internalServerError } from '../../data/model/errors.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { PartitionSchema } from '../../engine/partition/schema.ts'
+import type { Guard, Metadata } from '../../ports/metadata/metadata.ts'
+import {
+  DEFAULT_POOL,
+  DRAINS,
+  holdersOf,
+  NODES,
+  type NodeRecord,
+  PARTITIONS,
+  type PartitionRecord,
+  type PlacementRecord,
+  parseNode,
+  parsePartition,
+  partitionKey,
+  placementKey,
+} from './records.ts'
+import { commonVersion } from './schema-versions.ts'
+import { partitionRecords } from './table-partitions.ts'
+
+export type Placement = {
+  /** Returns the desired placement of the table with this qualified name. */
+  desired(table: string): Promise<PlacementRecord>
+  /**
+   * Chooses nodes for `count` new partitions, with the preferred leader first in each list. Errors: InternalServerError
+   * if no node is available.
+   */
+  place(count: number, desired: PlacementRecord): Promise<string[][]>
+}
+
+/** Places all partitions on one node. */
+export function onOneNode(node: string, partitionsPerTable: number): Placement {
+  const desired = { pool: DEFAULT_POOL, replicas: 1, partitions: partitionsPerTable }
+  return { desired: async () => desired, place: async count => Array.from({ length: count }, () => [node]) }
+}
+
+/** Places partitions on the live nodes. A table's placement record overrides the given defaults. */
+export function overNodes(metadata: Metadata, replicas: number, partitionsPerTable: number): Placement {
+  return {
+    async desired(table) {
+      const own = await metadata.get(placementKey(table))
+      return placementOf(own?.value, { pool: DEFAULT_POOL, replicas, partitions: partitionsPerTable })
+    },
+    async place(count, desired) {
+      const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
+      const live = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+      const nodes = live.filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
+      const existing = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+      if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
+      return spread(nodes, existing, count, desired.replicas)
+    },
+  }
+}
+
+function noNodeFor({ pool, zones }: PlacementRecord): string {
+  const where = zones ? ` in the zones ${zones.join(', ')}` : ''
+  return `No storage node of the pool ${pool} is available${where}. The nodes may still be starting; retry the request.`
+}
+
+/** Parses a placement record. Missing or invalid members are taken from `otherwise`. */
+export function placementOf(value: string | undefined, otherwise: PlacementRecord): PlacementRecord {
+  if (value === undefined) return otherwise
+  const { pool, replicas, partitions, zones } = JSON.parse(value) as { [member in keyof PlacementRecord]?: unknown }
+  const count = (given: unknown, usual: number) =>
+    Number.isInteger(given) && Number(given) > 0 ? Number(given) : usual
+  return {
+    pool: typeof pool === 'string' ? pool : otherwise.pool,
+    replicas: count(replicas, otherwise.replicas),
+    partitions: count(partitions, otherwise.partitions),
+    ...(Array.isArray(zones) && { zones: zones.map(String) }),
+  }
+}
+
+/** Tells whether the placement allows replicas on the node. */
+export function isAllowedNode({ pool, zone }: Pick<NodeRecord, 'pool' | 'zone'>, desired: PlacementRecord): boolean {
+  return pool === desired.pool && (desired.zones === undefined || desired.zones.includes(zone))
+}
+
+/**
+ * Chooses nodes for `count` partitions. Each partition covers as many zones as possible. Leaders first, and then
+ * replicas, are balanced over the nodes, counting the existing partitions.
+ */
+export function spread(nodes: NodeRecord[], existing: PartitionRecord[], count: number, replicas: number): string[][] {
+  const leads = new Map(nodes.map(({ node }) => [node, 0]))
+  const holds = new Map(leads)
+  const add = (loads: Map<string, number>, node: string | undefined) => {
+    if (node !== undefined && loads.has(node)) loads.set(node, loads.get(node)! + 1)
+  }
+  for (const partition of existing) {
+    add(leads, partition.replicas[0])
+    for (const node of holdersOf(partition)) add(holds, node)
+  }
+  return Array.from({ length: count }, () => {
+    const chosen: NodeRecord[] = []
+    while (chosen.length < Math.min(replicas, nodes.length)) {
+      const zones = new Set(chosen.map(({ zone }) => zone))
+      const left = nodes.filter(node => !chosen.includes(node))
+      const elsewhere = left.filter(({ zone }) => !zones.has(zone))
+      const loads = chosen.length === 0 ? [leads, holds] : [holds, leads]
+      chosen.push(leastLoaded(elsewhere.length > 0 ? elsewhere : left, loads))
+    }
+    const names = chosen.map(({ node }) => node)
+    add(leads, names[0])
+    for (const name of names) add(holds, name)
+    return names
+  })
+}
+
+function leastLoaded(nodes: NodeRecord[], loads: Map<string, number>[]): NodeRecord {
+  const compare = (a: NodeRecord, b: NodeRecord) => {
+    for (const load of loads) {
+      const difference = load.get(a.node)! - load.get(b.node)!
+      if (difference !== 0) return difference
+    }
+    return a.node < b.node ? -1 : 1
+  }
+  return [...nodes].sort(compare)[0]!
+}
+
+/**
+ * Returns the guarded puts that bring the partition records in line with the table record. `before` is the table record
+ * being replaced; partitions whose schema has not changed since then are skipped.
+ */
+export async function partitionChanges(
+  metadata: Metadata,
+  placement: Placement,
+  table: TableRecord,
+  before?: TableRecord,
+): Promise<{ guards: Guard[]; puts: { key: string; value: string }[] }> {
+  const isForAll = !before || commonVersion(table) !== commonVersion(before)
+  const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
+  const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
+  const entries = await Promise.all(records.map(({ id }) => metadata.get(partitionKey(id))))
+  const missing = entries.filter(entry => !entry).length
+  const places = missing === 0 ? [] : await placement.place(missing, await placement.desired(qualifiedName(table)))
+  const guards = records.map(({ id }, i) => ({ key: partitionKey(id), version: entries[i]?.version ?? 0 }))
+  const puts = records.map((record, i) => {
+    const entry = entries[i]
+    const where = entry ? whereOf(parsePartition(entry.value)) : { replicas: places.shift()! }
+    return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
+  })
+  return { guards, puts }
+}
+
+/** Tells whether the partition's record can stay: its schema differs only in the version, or it needs none. */
+function isKnown(schema: PartitionSchema | undefined, known: { schema?: PartitionSchema } | undefined): boolean {
+  if (!known || !schema || !known.schema) return known !== undefined && schema === undefined
+  return isDeepStrictEqual({ ...known.schema, version: schema.version }, schema)
+}
+
+/** Returns the members that placement and rebalancing own. */
+function whereOf({ replicas, move, lead }: PartitionRecord): Pick<PartitionRecord, 'replicas' | 'move' | 'lead'> {
+  return { replicas, ...(move && { move }), ...(lead && { lead }) }
+}

@@ -1,0 +1,33 @@
+/**
+ * Tells when a rolling upgrade is complete. Some rules must be the same in all processes, so they take effect only when
+ * every live storage node and API server has announced that it knows them.
+ */
+
+import { validation } from '../../data/model/errors.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { NODES, RUNNERS } from './records.ts'
+
+/** The revision that introduced each rule. Processes that announce no revision have revision 0. */
+const REVISIONS = {
+  /** The id of a shard that comes from a split contains the time of that split. */
+  'timed shards': 1,
+  'filtered exports': 2,
+  'bulk operations': 2,
+}
+
+export const PROTOCOL = Math.max(...Object.values(REVISIONS))
+
+type Rule = keyof typeof REVISIONS
+
+/** Errors: MetadataUnavailable. */
+export async function isKnownEverywhere(metadata: Pick<Metadata, 'list'>, rule: Rule): Promise<boolean> {
+  const processes = await Promise.all([metadata.list(NODES), metadata.list(RUNNERS)])
+  const revisions = processes.flat().map(({ value }) => (JSON.parse(value) as { protocol?: number }).protocol ?? 0)
+  return revisions.every(revision => revision >= REVISIONS[rule])
+}
+
+/** Refuses a request that older processes could neither run nor describe. Errors: ValidationException. */
+export async function requireEverywhere(metadata: Pick<Metadata, 'list'>, rule: Rule): Promise<void> {
+  if (await isKnownEverywhere(metadata, rule)) return
+  throw validation(`Some servers run a version without ${rule}. Try again when the upgrade is complete.`)
+}

@@ -1,0 +1,212 @@
+/** The keys and values of the metadata. Key texts and member names are a stored format and must not change. */
+import type { PartitionSchema } from '../../engine/partition/schema.ts'
+import type { HandedOver } from '../../engine/replica/seal.ts'
+
+/** A realm is the namespace of table names: one account in one region. */
+export type Realm = { account: string; region: string }
+
+/** The record of a live storage node. It is bound to the node's lease. */
+export type NodeRecord = {
+  node: string
+  /** The RPC address, such as `http://127.0.0.1:9101`. It is undefined in embedded mode. */
+  address?: string
+  zone: string
+  /** The node's pool. Each table is placed in one pool. */
+  pool: string
+  role: 'storage'
+  /** The newest format of logs and files that the node can read. See `formatOf`. */
+  format?: number
+  /** See protocol.ts. */
+  protocol?: number
+  /** This is set if the node has a key provider. */
+  encrypts?: boolean
+}
+
+/** The pool of nodes and tables that do not name one. */
+export const DEFAULT_POOL = 'default'
+
+/** The desired placement of a table. The record may exist before the table; existing replicas are moved to match it. */
+export type PlacementRecord = {
+  pool: string
+  /** The number of replicas per partition. There are fewer while the pool has too few nodes. */
+  replicas: number
+  /** The initial number of partitions of the table and of each global index. */
+  partitions: number
+  /** The allowed zones. All zones are allowed if this is absent. */
+  zones?: string[]
+}
+
+/** Marks a node whose replicas must move away. `since` is in epoch milliseconds. */
+export type DrainRecord = { since: number }
+
+/** Marks a node that holds replicas and is down. `since` is when that was noticed, in epoch milliseconds. */
+export type NodeDownRecord = { since: number; zone?: string; pool?: string }
+
+/** The settings of the current controller, published for status reports. The record is bound to its lease. */
+export type ControllerRecord = {
+  /** The placement of tables without a placement record. */
+  placement: PlacementRecord
+  /** A node that is down for this long counts as lost. */
+  repairAfterMs: number
+  /** The controller's `--auth` mode. Embedded servers and earlier versions do not publish it. */
+  authentication?: 'open' | 'permissive' | 'required'
+}
+
+export type MoveReason = 'repair' | 'drain' | 'placement' | 'replicas' | 'zones' | 'spread'
+
+/** A move adds a replica, removes one, or replaces one with another. */
+export type Move = {
+  /** The node that copies a replica's file and follows the log. It joins `replicas` when it has caught up. */
+  joining?: string
+  /** The node that is removed from `replicas` as soon as enough others are healthy. */
+  leaving?: string
+  why: MoveReason
+  /** The start of the move in epoch milliseconds. */
+  since: number
+}
+
+/** Assigns a partition to nodes. API servers write these records, and storage nodes watch them. */
+export type PartitionRecord = {
+  id: string
+  tableId: string
+  /** The nodes that hold a replica. The first is the preferred leader. */
+  replicas: string[]
+  move?: Move
+  /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
+  lead?: { node: string; since: number }
+  /** The schema of a table partition. Index partitions have one only during and after a split or merge. */
+  schema?: PartitionSchema
+}
+
+/** Names a partition's leader and reports its progress. The record is bound to the leader's lease. */
+export type LeaderRecord = {
+  node: string
+  /** The number of the node's additional process that leads. It is absent for the main process. */
+  process?: number
+  /** The ID of the lease. */
+  lease: string
+  /** The leader's epoch, or 0 until it is ready to serve. */
+  epoch: number
+  schemaVersion: number
+  /** The IDs of the global indexes that this partition has finished backfilling. */
+  built: string[]
+  /** The partition is being deleted, and no other partition needs its transaction decisions. */
+  closed: boolean
+  /** The final state of a split or merged partition. It is set when the children have all of its rows. */
+  sealed?: HandedOver
+}
+
+export const TABLES = 'tables/'
+export const DELETED_TABLES = 'remains/'
+export const PARTITIONS = 'partitions/'
+export const LEADERS = 'leaders/'
+/** These keys name the next leader of a partition whose leader has left. */
+export const NEXT = 'next/'
+/** A leased key under this prefix names the node that is converting its file of a partition. */
+export const CONVERSIONS = 'conversions/'
+export const NODES = 'nodes/'
+/** Each API server has a leased key under this prefix, named by its lease id. Triggers are divided among them. */
+export const RUNNERS = 'runners/'
+export const PLACEMENTS = 'placements/'
+export const DRAINS = 'drains/'
+export const DOWN_NODES = 'absences/'
+export const CONTROLLER = 'keeper/moves'
+/** These keys record on which nodes a partition's file was created. A file that is missing later is lost, not new. */
+export const MADE = 'made/'
+/** The values of those keys before and after the file is created. */
+export const FILE_BEGUN = '{"begun":true}'
+export const FILE_MADE = '{}'
+
+/** Returns an ID that sorts by time, such as `01700000000000-1a2b3c4d`. */
+export function stampedId(time: number, uuid: string): string {
+  return `${String(time).padStart(14, '0')}-${uuid.slice(0, 8)}`
+}
+
+/** Extracts the realm from a key of the form `<kind>/<account>/<region>/...`. */
+export function realmOf(key: string): Realm {
+  const [, account = '', region = ''] = key.split('/', 3)
+  return { account, region }
+}
+
+/** Keeps the entries of all accounts in one region. */
+export function inRegion<E extends { key: string }>(entries: E[], region: string): E[] {
+  return entries.filter(({ key }) => realmOf(key).region === region)
+}
+
+export function tablesPrefix({ account, region }: Realm): string {
+  return `${TABLES}${account}/${region}/`
+}
+
+/** The keys under this prefix hold deleted tables whose streams can still be read, by table ID. */
+export function deletedTablesPrefix({ account, region }: Realm): string {
+  return `${DELETED_TABLES}${account}/${region}/`
+}
+
+/** Returns the key to which the table record at `key` moves when the table is deleted. */
+export function deletedTableKey(key: string, id: string): string {
+  return deletedTablesPrefix(realmOf(key)) + id
+}
+
+export function tableKey(realm: Realm, name: string): string {
+  return tablesPrefix(realm) + name
+}
+
+/** This key holds the record of the hidden table of client tokens (cluster/router/idempotency-tokens.ts). */
+export function tokensKey({ account, region }: Realm): string {
+  return `system/${account}/${region}/tokens`
+}
+
+export function partitionKey(id: string): string {
+  return PARTITIONS + id
+}
+
+export function leaderKey(id: string): string {
+  return LEADERS + id
+}
+
+export function nextKey(id: string): string {
+  return NEXT + id
+}
+
+export function nodeKey(node: string): string {
+  return NODES + node
+}
+
+/** `table` is a qualified name. */
+export function placementKey(table: string): string {
+  return PLACEMENTS + table
+}
+
+export function drainKey(node: string): string {
+  return DRAINS + node
+}
+
+export function nodeDownKey(node: string): string {
+  return DOWN_NODES + node
+}
+
+/** Without a node, the result is the prefix of all nodes' keys, and also the key that single-node versions wrote. */
+export function madeKey(id: string, node?: string): string {
+  return node === undefined ? MADE + id : `${MADE}${id}/${node}`
+}
+
+/** Parses a partition record. Records written by single-node versions have `node` instead of `replicas`. */
+export function parsePartition(value: string): PartitionRecord {
+  const { node, ...record } = JSON.parse(value) as PartitionRecord & { node?: string }
+  return { ...record, replicas: record.replicas ?? [node!] }
+}
+
+/** Parses a node record. Older records have no pool. */
+export function parseNode(value: string): NodeRecord {
+  return { pool: DEFAULT_POOL, ...(JSON.parse(value) as Omit<NodeRecord, 'pool'>) }
+}
+
+/** Returns the newest format that a node reads. Nodes that do not state one read format 4. */
+export function formatOf({ format = 4 }: NodeRecord): number {
+  return format
+}
+
+/** Returns the nodes that have the partition's file or are copying it. */
+export function holdersOf({ replicas, move }: PartitionRecord): string[] {
+  return move?.joining === undefined ? replicas : [...replicas, move.joining]
+}

@@ -1,0 +1,89 @@
+/** Storage nodes report the state of their replicas for rebalancing and for the cluster status. */
+
+import type { Clock } from '../../base/clock.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import type { EncryptionProgress } from '../../ports/encryption/records.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { NodeRecord } from './records.ts'
+
+const ANSWER_MS = 2000
+
+export type ReplicaReport = {
+  partition: string
+  /**
+   * `opening` means that the file is being opened or copied. `stale` means that the node cannot reach the log.
+   * `stopped` means that the replica has failed, and `reason` says why.
+   */
+  state: 'opening' | 'following' | 'stale' | 'leading' | 'stopped'
+  /** The position of the last applied entry. */
+  applied: Position
+  /** The last log position that the node knows. */
+  end: Position
+  /** The size of the replica's file. */
+  bytes: number
+  /** The bytes received so far while another replica's file is copied. */
+  received?: number
+  /** The free bytes on the node's disk. It is undefined in memory mode. */
+  room?: number
+  /** The age of the oldest unpublished change. Only leaders that publish changes report it. */
+  publishLagMs?: number
+  reason?: string
+  /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */
+  doubt?: string
+  encryption?: EncryptionProgress
+  /** This is present while the file has an old layout. */
+  conversion?: ConversionReport
+}
+
+/** `share` is the finished part of a running conversion, and `failure` says why the last attempt failed. */
+export type ConversionReport = { share?: number; failure?: string }
+
+export interface Reporters {
+  /** Returns the reports of all replicas on the node. It rejects if the node cannot be reached. */
+  report(node: NodeRecord): Promise<ReplicaReport[]>
+}
+
+/** The reports by node and partition. Nodes that did not answer are missing. */
+export type Reports = ReadonlyMap<string, ReadonlyMap<string, ReplicaReport>>
+
+export async function askForReports(reporters: Reporters, nodes: Iterable<NodeRecord>, clock: Clock): Promise<Reports> {
+  const reports = new Map<string, Map<string, ReplicaReport>>()
+  const ask = async (node: NodeRecord) => {
+    const report = await withTimeout(clock, ANSWER_MS, reporters.report(node))
+    reports.set(node.node, new Map(report.map(replica => [replica.partition, replica])))
+  }
+  await Promise.allSettled([...nodes].map(ask))
+  return reports
+}
+
+/** A replica that is at most this many entries behind counts as caught up. */
+export const SMALL_LAG = 1000
+
+/** Returns the leader's applied position or, without a leader, the highest position that any replica knows. */
+export function reached(reports: Reports, partition: string, holders: string[]): Position {
+  const told = holders.flatMap(node => reports.get(node)?.get(partition) ?? [])
+  const leader = told.find(({ state }) => state === 'leading')
+  return leader ? leader.applied : Math.max(0, ...told.map(({ applied, end }) => Math.max(applied, end)))
+}
+
+/** Tells whether the replica serves and has caught up with `end`, the result of `reached`. */
+export function isHealthy(report: ReplicaReport | undefined, end: Position): boolean {
+  return report !== undefined && isServing(report) && end - report.applied <= SMALL_LAG
+}
+
+/**
+ * Tells whether the disk has room for a split. The children hold all rows while the parent remains (for a day if the
+ * table has a stream), and writes continue.
+ */
+export function hasRoom(report: ReplicaReport | undefined): boolean {
+  return report?.room === undefined || report.room > 2 * report.bytes
+}
+
+/** Returns the error that keeps the replica from serving, if there is one. */
+export function failureOf(report: ReplicaReport | undefined): string | undefined {
+  return report && !isServing(report) ? report.reason : undefined
+}
+
+function isServing({ state }: ReplicaReport): boolean {
+  return state === 'leading' || state === 'following'
+}

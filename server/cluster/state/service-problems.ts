@@ -1,0 +1,79 @@
+/**
+ * Problems with the services that a cluster depends on. The controller records those of backups in the metadata, so
+ * that `tavola status` needs no access to the backup store. A full etcd accepts no records and is asked directly.
+ */
+import { type EtcdSpace, FREE_ETCD_SPACE, usedShare } from '../../ports/etcd/space.ts'
+import { type Metadata, RESTORE_METADATA } from '../../ports/metadata/metadata.ts'
+import { isLogFull } from './full-etcd.ts'
+import { readStrangers, type Stranger } from './installation.ts'
+
+export type ServiceProblem = {
+  reason:
+    | 'BackupStoreUnavailable'
+    | 'BackupFailed'
+    | 'FinalBackupMissing'
+    | 'ArchiveLate'
+    | 'EtcdAlmostFull'
+    | 'EtcdFull'
+    | 'MetadataLost'
+    | 'EncryptionKeyInaccessible'
+    | 'EncryptionKeyFailed'
+    | 'EncryptionInProgress'
+    | 'EncryptionWaiting'
+  /** The qualified name of the table, if the problem concerns only one. */
+  table?: string
+  level: 'down' | 'risk' | 'note'
+  what: string
+  doing: string
+}
+
+/** A past event is reported until `expiresAt`, in epoch milliseconds. Other problems last as long as their cause. */
+export type ProblemRecord = ServiceProblem & { expiresAt?: number }
+
+export const PROBLEMS = 'problems/'
+export const ENCRYPTION_PROBLEMS = `${PROBLEMS}Encryption`
+const ALMOST_FULL = 0.8
+const LOG_FULL: ServiceProblem = {
+  reason: 'EtcdFull',
+  level: 'down',
+  what: 'the etcd of the logs is full (alarm NOSPACE): items cannot be written and leaders cannot be elected',
+  doing: FREE_ETCD_SPACE,
+}
+
+/** Returns the metadata entry that records a problem. There is at most one per reason and table. */
+export function problemEntry(record: ProblemRecord): { key: string; value: string } {
+  return { key: `${PROBLEMS}${record.reason}/${record.table ?? ''}`, value: JSON.stringify(record) }
+}
+
+/** Errors: MetadataUnavailable. */
+export async function readServiceProblems(metadata: Metadata, now: number): Promise<ServiceProblem[]> {
+  const [space, entries, strangers] = await Promise.all([
+    metadata.space?.(),
+    metadata.list(PROBLEMS),
+    readStrangers(metadata),
+  ])
+  const ofLogs = space && !space.isFull && (await isLogFull(metadata, now)) ? [LOG_FULL] : []
+  const recorded = entries.flatMap(({ value }) => {
+    const { expiresAt, ...problem } = JSON.parse(value) as ProblemRecord
+    return expiresAt === undefined || expiresAt > now ? problem : []
+  })
+  return [...strangerProblems(strangers), ...(space ? etcdProblems(space) : []), ...ofLogs, ...recorded]
+}
+
+function strangerProblems(strangers: Stranger[]): ServiceProblem[] {
+  if (strangers.length === 0) return []
+  const names = strangers.map(({ name }) => name).join(', ')
+  const what = `etcd does not hold the metadata of the installation that these processes belong to: ${names}`
+  return [{ reason: 'MetadataLost', level: 'down', what, doing: `they change nothing; ${RESTORE_METADATA}` }]
+}
+
+function etcdProblems(space: EtcdSpace): ServiceProblem[] {
+  if (space.isFull) {
+    const what = 'etcd is full (alarm NOSPACE): tables cannot be changed and leaders cannot be elected'
+    return [{ reason: 'EtcdFull', level: 'down', what, doing: FREE_ETCD_SPACE }]
+  }
+  if (usedShare(space) < ALMOST_FULL) return []
+  const what = `etcd uses ${Math.floor(usedShare(space) * 100)}% of its quota and will refuse writes at 100%`
+  const doing = 'compact and defragment etcd, or raise its --quota-backend-bytes'
+  return [{ reason: 'EtcdAlmostFull', level: 'risk', what, doing }]
+}

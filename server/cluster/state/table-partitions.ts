@@ -1,0 +1,226 @@
+/**
+ * Pure functions that derive partition records from a table record, and the table's next state from the progress of its
+ * partitions.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import type { TableSchema } from '../../data/model/schema.ts'
+import type { GlobalIndexRecord, PartitionSlice, Resharding, TableRecord } from '../../data/model/table.ts'
+import { schemaOf } from '../../data/model/table.ts'
+import type { PartitionSchema } from '../../engine/partition/schema.ts'
+import type { LeaderRecord, PartitionRecord } from './records.ts'
+import { commonVersion } from './schema-versions.ts'
+import { lastRetention } from './table-streams.ts'
+
+const HASHES = 2 ** 32
+
+/** Divides the hash space into `count` slices of equal width. */
+export function slices(count: number, uuid: () => string): PartitionSlice[] {
+  const bound = (index: number) => Math.floor((HASHES * index) / count)
+  return Array.from({ length: count }, (_, index) => ({ id: uuid(), from: bound(index), to: bound(index + 1) }))
+}
+
+/** Returns the IDs of all partitions of the table, followed by those of its indexes. */
+export function partitionIds(table: TableRecord): string[] {
+  return [...ownPartitionIds(table), ...indexPartitionIds(table)]
+}
+
+/** Returns the IDs of the current, retired and future partitions that hold the table's items. */
+export function ownPartitionIds(table: TableRecord): string[] {
+  const { partitions, retired = [] } = table
+  return [...partitions, ...retired, ...childrenOf(table, undefined)].map(({ id }) => id)
+}
+
+export function indexPartitionIds(table: TableRecord): string[] {
+  return table.globalIndexes.flatMap(index => [...index.partitions, ...childrenOf(table, index.id)]).map(({ id }) => id)
+}
+
+/** Returns the children of the split or merge in progress: of the index or, without one, of the table. */
+export function childrenOf({ resharding }: TableRecord, index: string | undefined): PartitionSlice[] {
+  return resharding && resharding.index === index ? resharding.children : []
+}
+
+/** A partition record without its placement. */
+type Unplaced = Omit<PartitionRecord, 'replicas' | 'move' | 'lead'>
+
+/** Returns the records of all partitions that the table should have now. */
+export function partitionRecords(table: TableRecord): Unplaced[] {
+  const { id: tableId, partitions, retired = [] } = table
+  const own = [
+    ...partitions.map(slice => ({ id: slice.id, tableId, schema: currentSchema(table, slice) })),
+    ...retired.map(slice => ({ id: slice.id, tableId, schema: retiredSchema(table, slice) })),
+    ...childrenOf(table, undefined).map(({ id }) => ({ id, tableId, schema: fillingSchema(table) })),
+  ]
+  if (table.status === 'DELETING') return own
+  return [...own, ...table.globalIndexes.flatMap(index => indexPartitionRecords(table, index))]
+}
+
+/** Returns the records of an index's partitions. Only parents and children of a split or merge have a schema. */
+function indexPartitionRecords(table: TableRecord, index: GlobalIndexRecord): Unplaced[] {
+  const recordOf = (id: string, schema: PartitionSchema | undefined) => ({
+    id,
+    tableId: table.id,
+    ...(schema && { schema }),
+  })
+  const children = index.status === 'DELETING' ? [] : childrenOf(table, index.id)
+  return [
+    ...index.partitions.map(slice => recordOf(slice.id, indexSchema(table, index, slice))),
+    ...children.map(({ id }) =>
+      recordOf(id, {
+        ...indexPartitionSchema(table, index),
+        filling: true,
+        sources: table.resharding!.parents,
+      }),
+    ),
+  ]
+}
+
+/** Looks up the leader record of a partition by its ID. */
+export type LeaderRecords = (partition: string) => LeaderRecord | undefined
+
+/** A step holds a table's next record and the partitions to delete with it. `gone` deletes the record. */
+export type LifecycleStep = {
+  record: TableRecord | 'gone'
+  drop: string[]
+  /** The record to keep for the streams of a deleted table. See cluster/controller/deleted-tables.ts. */
+  remains?: TableRecord
+}
+
+/** Returns the table's next step, or undefined if it has to wait. */
+export function advance(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
+  if (table.farewell || (table.filling && table.status === 'CREATING')) return undefined
+  if (table.status === 'DELETING') return advanceDeletion(table, leaders)
+  const settled = table.status === 'ACTIVE' && table.globalIndexes.every(index => index.status === 'ACTIVE')
+  if (settled || !hasAdopted(table, leaders)) return undefined
+  if (table.status === 'CREATING') return advanceCreation(table, leaders)
+  const deleted = table.globalIndexes.filter(index => index.status === 'DELETING' && !index.dropped)
+  const globalIndexes = table.globalIndexes
+    .filter(index => !(index.dropped && index.partitions.every(({ id }) => !leaders(id))))
+    .map(index => advanceIndex(table, index, leaders))
+  const { updating: _, resharding, ...rest } = table
+  const busy = globalIndexes.some(index => index.status === 'DELETING')
+  const record: TableRecord = busy ? { ...table, globalIndexes } : { ...rest, globalIndexes, status: 'ACTIVE' }
+  // Deleting an index also ends its split or merge.
+  if (deleted.some(index => index.id === resharding?.index)) delete record.resharding
+  else if (resharding) record.resharding = resharding
+  const drop = deleted.flatMap(index => [...index.partitions, ...childrenOf(table, index.id)]).map(({ id }) => id)
+  return isDeepStrictEqual(record, table) ? undefined : { record, drop }
+}
+
+/** Tells whether all partitions have adopted the table's current keys and indexes. */
+function hasAdopted(table: TableRecord, leaders: LeaderRecords): boolean {
+  return table.partitions.every(({ id }) => (leaders(id)?.schemaVersion ?? -1) >= commonVersion(table))
+}
+
+function advanceCreation(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
+  if (!partitionIds(table).every(id => leaders(id))) return undefined
+  const globalIndexes = table.globalIndexes.map(index => ({ ...index, status: 'ACTIVE' as const }))
+  return { record: { ...table, status: 'ACTIVE', globalIndexes }, drop: [] }
+}
+
+/** A partition is deleted only when no transaction depends on its decisions (INV-T3). */
+function advanceDeletion(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
+  if (table.dropped) return partitionIds(table).some(id => leaders(id)) ? undefined : { record: 'gone', drop: [] }
+  const areClosed = ownPartitionIds(table).every(id => leaders(id)?.closed)
+  if (!areClosed) return undefined
+  if (lastRetention(table) !== undefined) {
+    const isAlone = !indexPartitionIds(table).some(id => leaders(id))
+    return isAlone ? { record: 'gone', drop: [], remains: table } : undefined
+  }
+  return { record: { ...table, dropped: true }, drop: ownPartitionIds(table) }
+}
+
+/** Moves a new index from CREATING through its backfill to ACTIVE. */
+function advanceIndex(table: TableRecord, index: GlobalIndexRecord, leaders: LeaderRecords): GlobalIndexRecord {
+  if (index.status === 'DELETING') return { ...index, dropped: true }
+  if (index.status !== 'CREATING') return { ...index, status: 'ACTIVE' }
+  const isLed = index.partitions.every(({ id }) => leaders(id))
+  const isBuilt = isLed && table.partitions.every(({ id }) => leaders(id)?.built.includes(index.id))
+  if (!isBuilt) return { ...index, backfilling: true }
+  const { backfilling: _, ...built } = index
+  return { ...built, status: 'ACTIVE' }
+}
+
+function partitionSchema(table: TableRecord, { base }: Pick<PartitionSlice, 'base'>): PartitionSchema {
+  const isClosing = table.status === 'DELETING'
+  const live = isClosing ? [] : table.globalIndexes.filter(index => index.status !== 'DELETING')
+  return {
+    version: table.schemaVersion ?? 0,
+    table: isClosing ? withoutStreamAndTtl(schemaOf(table)) : schemaOf(table),
+    routes: Object.fromEntries(live.map(index => [index.id, routeOf(index)])),
+    backfill: live.filter(index => index.backfilling !== undefined).map(index => index.id),
+    ...(table.pointInTimeRecovery && !isClosing && { archived: true }),
+    ...(isClosing && { closing: true }),
+    ...(base !== undefined && { base }),
+  }
+}
+
+/** Returns an index's partitions without their split state, which every table partition would otherwise copy. */
+function routeOf({ partitions }: GlobalIndexRecord): PartitionSlice[] {
+  if (partitions.every(({ told }) => told === undefined)) return partitions
+  return partitions.map(({ consumed: _, told: __, ...place }) => place)
+}
+
+/** Returns the schema of a table partition, which may be the parent of a split or merge. */
+function currentSchema(table: TableRecord, slice: PartitionSlice): PartitionSchema {
+  const schema = partitionSchema(table, slice)
+  const { resharding } = table
+  const isParent = resharding && resharding.phase !== 'making' && resharding.parents.includes(slice.id)
+  return isParent ? parentSchema(schema, resharding) : schema
+}
+
+function indexSchema(table: TableRecord, index: GlobalIndexRecord, slice: PartitionSlice): PartitionSchema | undefined {
+  const { id, base, consumed } = slice
+  const schema = { ...indexPartitionSchema(table, index), ...(consumed && { base, consumed }) }
+  const { resharding } = table
+  const isParent = resharding && resharding.phase !== 'making' && resharding.parents.includes(id)
+  if (isParent) return parentSchema(schema, resharding)
+  return consumed && schema
+}
+
+function indexPartitionSchema(table: TableRecord, { id }: GlobalIndexRecord): PartitionSchema {
+  const { indexes, ...keys } = withoutStreamAndTtl(schemaOf(table))
+  const index = indexes.find(index => index.id === id)
+  return { version: table.schemaVersion ?? 0, table: { ...keys, indexes: [] }, index, routes: {}, backfill: [] }
+}
+
+/** Makes a parent send all rows to its children, and seals it in the last phase. */
+function parentSchema(schema: PartitionSchema, { id, children, phase }: Resharding): PartitionSchema {
+  const { routes, backfill, table } = schema
+  const handing = { ...schema, routes: { ...routes, [id]: children }, backfill: [...backfill, id], handing: id }
+  return phase === 'filling' ? handing : { ...handing, table: withoutStreamAndTtl(table), sealed: true }
+}
+
+/** Returns the schema of a retired parent, which keeps its data but accepts no writes. */
+function retiredSchema(table: TableRecord, slice: PartitionSlice): PartitionSchema {
+  const { version, table: keys, archived, base, closing } = partitionSchema(table, slice)
+  const kept = {
+    ...(archived && { archived }),
+    ...(base !== undefined && { base }),
+    ...(!closing && { retired: true }),
+  }
+  return { version, table: withoutStreamAndTtl(keys), routes: {}, backfill: [], ...kept, sealed: true, closing: true }
+}
+
+/** Returns the schema of a child being filled. Its parent still writes stream records and updates indexes. */
+function fillingSchema(table: TableRecord): PartitionSchema {
+  const { version, table: keys, archived, closing } = partitionSchema(table, {})
+  const kept = { ...(archived && { archived }), ...(closing && { closing }) }
+  return { version, table: withoutStreamAndTtl(keys), routes: {}, backfill: [], ...kept, filling: true }
+}
+
+/** Turns off stream records and TTL deletion. */
+function withoutStreamAndTtl({ stream: _, timeToLive: __, ...schema }: TableSchema): TableSchema {
+  return schema
+}
+
+/**
+ * Limits the pairs of table and index partitions. When an index is split, one commit updates the routes of all table
+ * partitions. It takes about 95 bytes per pair, and etcd is configured to accept 16 MB.
+ */
+const MAX_PAIRS = 160_000
+
+/** Returns how many more partitions the table's indexes may have. */
+export function roomForIndexes({ partitions, globalIndexes }: TableRecord): number {
+  const fed = globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
+  return Math.floor(MAX_PAIRS / partitions.length) - fed
+}

@@ -1,0 +1,150 @@
+/** Opens and removes a node's partitions as their records in the metadata change. */
+
+import { retryUntil } from '../../base/retry.ts'
+import type { MetadataChange } from '../../ports/metadata/metadata.ts'
+import { holdersOf, PARTITIONS, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
+import type { HostedDeps } from './deps.ts'
+import { HostedPartition, REST_MS } from './hosted-partition.ts'
+import { removePartition } from './orphan-cleanup.ts'
+
+/** The number of record changes that are handled in one turn of the event loop. */
+const PER_TURN = 8
+
+export class Assignments implements Iterable<HostedPartition> {
+  readonly #deps: HostedDeps
+  readonly #hosted = new Map<string, HostedPartition>()
+  readonly #isChild: boolean
+  /** The partitions that a child has adopted, or that the main process has released. */
+  readonly #moved = new Set<string>()
+  /** The record versions that were read for adoptions. The watch may still deliver older ones. */
+  readonly #adoptedAt = new Map<string, number>()
+  /** The partitions that are being removed or adopted. */
+  readonly #busy = new Set<string>()
+  /** The busy partitions whose record has changed meanwhile. */
+  readonly #missed = new Set<string>()
+  #taken: Promise<void> = Promise.resolve()
+  #closing = false
+
+  constructor(deps: HostedDeps) {
+    this.#deps = deps
+    this.#isChild = deps.childNumber !== undefined
+  }
+
+  [Symbol.iterator](): Iterator<HostedPartition> {
+    return this.#hosted.values()
+  }
+
+  get(id: string): HostedPartition | undefined {
+    return this.#hosted.get(id)
+  }
+
+  /** Queues changes of partition records, which are handled in order. */
+  changed(changes: MetadataChange[]): void {
+    this.#taken = this.#taken.then(() => this.#take(changes))
+  }
+
+  /** Resolves when all queued changes are handled. Partitions may still be opening. */
+  taken(): Promise<void> {
+    return this.#taken
+  }
+
+  /** Removes a partition that left this node between the first listing and the start of the watch. */
+  async dropMissed(record: PartitionRecord): Promise<void> {
+    if (this.#hosted.has(record.id)) return
+    const isGone = (await this.#deps.metadata.get(partitionKey(record.id))) === undefined
+    if (this.#hosted.has(record.id)) return
+    this.#hosted.set(record.id, new HostedPartition(record, this.#deps))
+    void this.#drop(record.id, isGone)
+  }
+
+  /** Closes a partition and ignores its record from then on. Returns false if it cannot move now. */
+  async release(id: string): Promise<boolean> {
+    const hosted = this.#hosted.get(id)
+    // The checkpoint shortens the time for which the file is closed.
+    if (hosted?.isMovable) await hosted.replica!.checkpoint().catch(() => {})
+    if (this.#busy.has(id) || this.#hosted.get(id) !== hosted || hosted?.isMovable === false) return false
+    this.#setOwned(id, false)
+    this.#adoptedAt.delete(id)
+    await hosted?.release()
+    this.#hosted.delete(id)
+    return true
+  }
+
+  /** Takes over partitions from another process. It retries until their records can be read. */
+  async adopt(ids: string[]): Promise<void> {
+    for (const id of ids) {
+      this.#setOwned(id, true)
+      this.#busy.add(id)
+    }
+    await this.#retry(() => this.#deps.files.removeCopies(new Set(ids)))
+    for (const id of ids) await this.#retry(() => this.#adopt(id))
+  }
+
+  async close(): Promise<void> {
+    this.#closing = true
+    await Promise.all([...this.#hosted.values()].map(hosted => hosted.close()))
+  }
+
+  /** Yields to requests after each new partition and after every few other changes. */
+  async #take(changes: MetadataChange[]): Promise<void> {
+    for (const [i, { key, entry }] of changes.entries()) {
+      if (this.#closing) return
+      const id = key.slice(PARTITIONS.length)
+      if (this.#moved.has(id) !== this.#isChild || (entry && entry.version < (this.#adoptedAt.get(id) ?? 0))) continue
+      this.#adoptedAt.delete(id)
+      const record = entry && parsePartition(entry.value)
+      const before = this.#hosted.size
+      if (this.#busy.has(id)) this.#missed.add(id)
+      else if (record && holdersOf(record).includes(this.#deps.node)) this.#assign(record)
+      else if (this.#hosted.has(id)) void this.#drop(id, record === undefined)
+      if (this.#hosted.size === before && i % PER_TURN > 0) continue
+      await new Promise<void>(resolve => this.#deps.clock.soon(resolve))
+    }
+  }
+
+  #setOwned(id: string, isOwned: boolean): void {
+    if (isOwned === this.#isChild) this.#moved.add(id)
+    else this.#moved.delete(id)
+  }
+
+  /** The partition may have left the node while no process owned it. */
+  async #adopt(id: string): Promise<void> {
+    const { metadata, files, node } = this.#deps
+    this.#missed.delete(id)
+    const entry = await metadata.get(partitionKey(id))
+    const record = entry && parsePartition(entry.value)
+    const isHeld = record && holdersOf(record).includes(node)
+    if (!isHeld && !(await files.isAbsent(id))) await removePartition(id, undefined, !entry, this.#deps)
+    if (this.#missed.has(id)) return this.#adopt(id)
+    this.#busy.delete(id)
+    if (entry) this.#adoptedAt.set(id, entry.version)
+    if (isHeld && !this.#closing) this.#assign(record)
+  }
+
+  #retry(work: () => Promise<void>): Promise<void> {
+    return retryUntil(this.#deps.clock, REST_MS, () => this.#closing, work)
+  }
+
+  #assign(record: PartitionRecord): void {
+    let hosted = this.#hosted.get(record.id)
+    if (!hosted) this.#hosted.set(record.id, (hosted = new HostedPartition(record, this.#deps)))
+    hosted.assign(record)
+  }
+
+  /** Changes during the removal are handled after it, so that a new file never meets the deletion of the old one. */
+  async #drop(id: string, isGone: boolean): Promise<void> {
+    this.#busy.add(id)
+    await this.#hosted.get(id)!.drop(isGone)
+    this.#hosted.delete(id)
+    await this.#retry(() => this.#recheck(id, isGone))
+  }
+
+  async #recheck(id: string, isGone: boolean): Promise<void> {
+    this.#missed.delete(id)
+    const entry = await this.#deps.metadata.get(partitionKey(id))
+    if (this.#missed.has(id)) return this.#recheck(id, isGone)
+    if (!entry && !isGone) await this.#deps.logs.drop(id)
+    this.#busy.delete(id)
+    if (entry) this.changed([{ key: entry.key, entry }])
+  }
+}

@@ -1,0 +1,98 @@
+/** The background task that makes the node's files durable and trims their logs. */
+
+import type { Clock } from '../../base/clock.ts'
+import { DURATIONS, Histogram } from '../../base/histogram.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { LogStore } from '../../ports/log/log.ts'
+
+const INTERVAL_MS = 1000
+/** WALs are synced this often, because one large sync would delay the syncs of the log. */
+const FLUSH_MS = 250
+/** Above this log size, every partition that holds the log back is checkpointed. This bounds the replay at start. */
+const MAX_LOG_BYTES = 64 * 1024 * 1024
+/** A changed partition is checkpointed at least this often. */
+const MAX_AGE_MS = 60_000
+/** A partition is also checkpointed when its WAL exceeds this size, because a long WAL slows down reads. */
+const MAX_UNSAVED_BYTES = 64 * 1024 * 1024
+
+export class CheckpointScheduler {
+  /** The durations of checkpoints, in seconds. */
+  readonly checkpoints = new Histogram(DURATIONS)
+  failedCheckpoints = 0
+  readonly #replicas: () => Replica[]
+  readonly #logs: LogStore
+  readonly #clock: Clock
+  readonly #logger: Logger
+  #fullRoundAt = 0
+  readonly #periodic: Periodic
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(replicas: () => Replica[], logs: LogStore, clock: Clock, logger: Logger) {
+    this.#replicas = replicas
+    this.#logs = logs
+    this.#clock = clock
+    this.#logger = logger
+    this.#periodic = new Periodic(clock, FLUSH_MS, () => (this.#running = this.#round()))
+  }
+
+  start(): void {
+    this.#periodic.start()
+  }
+
+  async stop(): Promise<void> {
+    this.#periodic.stop()
+    await this.#running
+  }
+
+  async #round(): Promise<void> {
+    const now = this.#clock.monotonic()
+    const isWhole = now - this.#fullRoundAt >= INTERVAL_MS
+    if (isWhole) this.#fullRoundAt = now
+    const long = this.#logs.size() > MAX_LOG_BYTES
+    for (const replica of this.#replicas()) {
+      if (!this.#periodic.isStarted) return
+      // The replica may have been closed during this round.
+      if (replica.closed || replica.damage || !(isWhole || replica.hasUncommitted)) continue
+      await this.#maintain(replica, isWhole, long)
+      // A commit takes milliseconds, so requests are served between commits.
+      await new Promise<void>(resolve => this.#clock.soon(resolve))
+    }
+  }
+
+  async #maintain(replica: Replica, isWhole: boolean, long: boolean): Promise<void> {
+    try {
+      await replica.writable()
+      if (replica.closed) return
+      replica.commit()
+      if (isWhole && isDue(replica, long)) return await this.#checkpoint(replica)
+      if (isWhole) await replica.trim()
+      await replica.flush()
+    } catch (error) {
+      this.#logger.warn(
+        { err: error, partition: replica.partition },
+        'writing a partition file failed; the entries will be replayed from the log',
+      )
+    }
+  }
+
+  async #checkpoint(replica: Replica): Promise<void> {
+    const start = this.#clock.monotonic()
+    try {
+      await replica.checkpoint()
+      this.checkpoints.observe((this.#clock.monotonic() - start) / 1000)
+    } catch (error) {
+      this.failedCheckpoints += 1
+      this.#logger.warn({ err: error, partition: replica.partition }, 'a checkpoint failed; it will be tried again')
+    }
+  }
+}
+
+function isDue(replica: Replica, long: boolean): boolean {
+  const { checkpoints } = replica
+  // Background encryption fills the WAL without applying entries.
+  if (replica.encryption.state?.phase === 'rows' && checkpoints.unsavedBytes > MAX_UNSAVED_BYTES) return true
+  if (checkpoints.unsaved === 0) return checkpoints.age > MAX_AGE_MS && checkpoints.hasSpareSpace
+  return (long && replica.holdsLog) || checkpoints.age > MAX_AGE_MS || checkpoints.unsavedBytes > MAX_UNSAVED_BYTES
+}

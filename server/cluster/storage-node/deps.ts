@@ -1,0 +1,17 @@
+/** The dependencies of a hosted partition. */
+
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { LeaseKeeper } from '../state/lease-keeper.ts'
+import type { DiskHealth } from './disk-health.ts'
+import type { HostedPartition } from './hosted-partition.ts'
+import type { OpenReplicaDeps } from './open-replica.ts'
+
+export type HostedDeps = OpenReplicaDeps & {
+  metadata: Metadata
+  leaseKeeper: LeaseKeeper
+  /** It is set in an additional process of a node, which hosts only the partitions that it adopts. */
+  childNumber?: number
+  disk: DiskHealth
+  /** Logs a failure of the partition. */
+  reportFailure(hosted: HostedPartition, failure: Error): void
+}

@@ -1,0 +1,88 @@
+/**
+ * Tracks whether the node's disk accepts writes. While it does not, the node leads only partitions without other
+ * replicas, and its followers wait. A periodic probe detects the recovery.
+ */
+
+import { join } from 'node:path'
+import type { Clock } from '../../base/clock.ts'
+import type { FileSystem } from '../../base/filesystem.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { isDiskFailure } from '../../engine/store/failure.ts'
+
+const INTERVAL_MS = 1000
+/** The probe is about as large as a commit. A disk with less free space counts as full. */
+const PROBE_BYTES = 1024 * 1024
+const PROBE = '.probe'
+
+export type DiskHooks = {
+  failed(): void
+  recovered(): void
+}
+
+export class DiskHealth {
+  readonly #folder: string | undefined
+  readonly #fileSystem: FileSystem
+  readonly #logger: Logger
+  readonly #hooks: DiskHooks
+  #isFailing = false
+  #stopped = false
+  readonly #periodic: Periodic
+
+  /** `folder` is undefined for in-memory partitions. */
+  constructor(folder: string | undefined, fileSystem: FileSystem, clock: Clock, logger: Logger, hooks: DiskHooks) {
+    this.#fileSystem = fileSystem
+    this.#folder = folder
+    this.#logger = logger
+    this.#hooks = hooks
+    this.#periodic = new Periodic(clock, INTERVAL_MS, () => this.#probe())
+  }
+
+  get isFailing(): boolean {
+    return this.#isFailing
+  }
+
+  /** Returns whether the disk caused the error, and marks the disk as failing if so. */
+  reportError(error: Error): boolean {
+    if (!isDiskFailure(error)) return false
+    if (this.#isFailing || this.#stopped) return true
+    this.#isFailing = true
+    this.#logger.error(
+      { err: error, folder: this.#folder },
+      'the disk refuses writes, so this node gives up leadership; no data is lost. Free space or enlarge the disk',
+    )
+    this.#hooks.failed()
+    this.#periodic.start()
+    return true
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#periodic.stop()
+  }
+
+  async #probe(): Promise<void> {
+    if (!(await this.#takesWrites()) || this.#stopped) return
+    this.#periodic.stop()
+    this.#isFailing = false
+    this.#logger.warn({ folder: this.#folder }, 'the disk accepts writes again')
+    this.#hooks.recovered()
+  }
+
+  async #takesWrites(): Promise<boolean> {
+    if (this.#folder === undefined) return true
+    const path = join(this.#folder, PROBE)
+    try {
+      await this.#fileSystem.write(path, probe())
+      return true
+    } catch {
+      return false
+    } finally {
+      await this.#fileSystem.remove(path).catch(() => {})
+    }
+  }
+}
+
+async function* probe(): AsyncIterable<Uint8Array> {
+  yield Buffer.alloc(PROBE_BYTES, 1)
+}

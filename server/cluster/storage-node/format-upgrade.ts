@@ -1,0 +1,66 @@
+/**
+ * Raises the format (engine/store/format.ts) of the partitions led here once every live node can read it. Until then, nodes
+ * can be upgraded and downgraded in any order.
+ *
+ * INV-V1  A partition's format is raised, and its files are created in or converted to a format, only when the nodes of
+ * all its replicas are live and every live node can read it. A node that is downgraded afterwards stops its replica and
+ * does not rebuild it.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { HostedPartition } from './hosted-partition.ts'
+
+const INTERVAL_MS = 3000
+
+export type FormatUpgradeDeps = {
+  clock: Clock
+  logger: Logger
+  /** Returns all partitions of this node. */
+  hosted(): Iterable<HostedPartition>
+  /** Returns the newest format that each live node reads. */
+  formats(): ReadonlyMap<string, number>
+}
+
+/** Returns the newest format that a partition on the nodes `holders` may use, or undefined while one of them is down. */
+export function agreedFormat(formats: ReadonlyMap<string, number>, holders: string[]): number | undefined {
+  return holders.every(node => formats.has(node)) ? Math.min(...formats.values()) : undefined
+}
+
+export class FormatUpgrade {
+  readonly #deps: FormatUpgradeDeps
+  readonly #periodic: Periodic
+
+  constructor(deps: FormatUpgradeDeps) {
+    this.#deps = deps
+    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
+  }
+
+  start(): void {
+    this.#periodic.start()
+  }
+
+  stop(): void {
+    this.#periodic.stop()
+  }
+
+  async #upgradeAll(): Promise<void> {
+    for (const { id: partition, leader, holders } of this.#deps.hosted()) {
+      // Nodes come and go while the entries of many partitions are logged.
+      const format = leader && agreedFormat(this.#deps.formats(), holders)
+      if (!format) continue
+      try {
+        if (leader.format >= format) continue
+        await leader.raiseFormat(format)
+        this.#deps.logger.info(
+          { partition, format },
+          'all nodes read the later format; downgrades are no longer possible',
+        )
+      } catch (error) {
+        // The next round or the next leader tries again.
+        this.#deps.logger.warn({ err: error, partition }, 'raising the format failed; retrying')
+      }
+    }
+  }
+}

@@ -1,0 +1,45 @@
+import type { Clock } from '../../base/clock.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import type { NodeClient } from '../../engine/replica/node-client.ts'
+import type { ReplicaProgress } from '../../engine/replica/replica-progress.ts'
+import type { Position } from '../../ports/log/log.ts'
+
+/** The timeout for another node's answer. */
+export const ANSWER_MS = 300
+
+export type AskingDeps = { node: string; nodeClient: NodeClient; clock: Clock }
+
+/** The reachable replicas that have applied more than a given position. */
+export type Further = {
+  /** The running replicas, furthest first. */
+  nodes: string[]
+  /** The stopped replicas, furthest first. */
+  stopped: string[]
+  /** Whether all other replicas answered. */
+  isWhole: boolean
+}
+
+/** Asks the other replicas which of them are beyond `applied`. */
+export async function furthest(
+  partition: string,
+  replicas: string[],
+  { node, nodeClient, clock }: AskingDeps,
+  applied: Position,
+): Promise<Further> {
+  const others = replicas.filter(other => other !== node)
+  const standings = await Promise.all(
+    others.map(other =>
+      withTimeout(clock, ANSWER_MS, nodeClient.standings(other, [partition])).catch(
+        () => new Map<string, ReplicaProgress>(),
+      ),
+    ),
+  )
+  const answers = others.flatMap((node, i) => {
+    const standing = standings[i]!.get(partition)
+    return standing && !standing.isComing ? [{ node, ...standing }] : []
+  })
+  const further = answers.filter(there => there.applied > applied).sort((a, b) => b.applied - a.applied)
+  const named = (isStopped: boolean) =>
+    further.filter(there => (there.isStopped ?? false) === isStopped).map(({ node }) => node)
+  return { nodes: named(false), stopped: named(true), isWhole: answers.length === others.length }
+}

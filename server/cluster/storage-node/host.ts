@@ -1,0 +1,347 @@
+/** Hosts the partitions that the metadata assigns to this storage node, and answers other nodes' calls about them. */
+
+import type { FileSystem } from '../../base/filesystem.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { retryUntil } from '../../base/retry.ts'
+import { Differing, type DigestAnswer, type DigestQuestion, type Finding } from '../../engine/replica/digest.ts'
+import { NotLeading } from '../../engine/replica/errors.ts'
+import type { Leader } from '../../engine/replica/leader.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
+import { type Converter, ThreadConverter } from '../../engine/store/conversion/converter.ts'
+import { isUnreadablePage } from '../../engine/store/failure.ts'
+import { FIRST_FORMAT, FORMAT } from '../../engine/store/format.ts'
+import { type OpenStore, Store } from '../../engine/store/store.ts'
+import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { LEADERS, type LeaderRecord, PARTITIONS } from '../state/records.ts'
+import type { ReplicaReport } from '../state/replica-reports.ts'
+import { Assignments } from './assignments.ts'
+import { Compactor } from './compactor.ts'
+import { Conversion } from './conversion/conversion.ts'
+import { CopyQueue } from './copy-queue.ts'
+import type { HostedDeps } from './deps.ts'
+import { DiskHealth } from './disk-health.ts'
+import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
+import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
+import { type HostedPartition, REST_MS } from './hosted-partition.ts'
+import { failureOf } from './open-replica.ts'
+import { removeOrphans } from './orphan-cleanup.ts'
+import { PartitionFiles } from './partition-files.ts'
+import { COPY_RATE } from './rate-limit.ts'
+import { Reencryption } from './reencryption.ts'
+import { reportOf } from './replica-report.ts'
+import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
+import { sendSnapshot } from './snapshot-transfer.ts'
+
+const CONCURRENT_TRANSFERS = 2
+const DISK_USAGE_MS = 2000
+
+export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies' | 'newFormat' | 'reportFailure'> & {
+  /** The folder for partition files. Undefined keeps them in memory. */
+  folder: string | undefined
+  fileSystem?: FileSystem
+  converter?: Converter
+  grace?: Grace
+  /** The limit for copying replicas to this node, and for converting files, in bytes per second. */
+  copyRate?: number
+  /** Without these settings, replicas are not compared. */
+  scrubbing?: ScrubSettings
+  /** The newest format that this node reads. Only tests override it. */
+  reads?: number
+  /** Returns the newest format that each live node reads. Without it, files keep their format. */
+  formats?: () => ReadonlyMap<string, number>
+  /** Returns the age of the partition's oldest unpublished change, if changes are published. */
+  publishLag?(partition: string): number | undefined
+}
+
+export class PartitionHost {
+  readonly scrubber: Scrubber
+  readonly followerProgress: FollowerProgress
+  readonly formatUpgrade: FormatUpgrade | undefined
+  readonly reencryption: Reencryption | undefined
+  readonly conversion: Conversion | undefined
+  /** Measures files and free space in the background, so that `report` needs no disk access. */
+  readonly diskUsage: Periodic
+  readonly #deps: HostedDeps
+  readonly #publishLag: HostDeps['publishLag']
+  readonly #hosted: Assignments
+  #unwatch: (() => void)[] = []
+  #started = false
+  #isWhole = false
+
+  constructor({
+    folder,
+    fileSystem,
+    converter = new ThreadConverter(),
+    grace = GRACE,
+    copyRate = COPY_RATE,
+    scrubbing = NO_SCRUBBING,
+    reads = FORMAT,
+    formats,
+    publishLag,
+    ...deps
+  }: HostDeps) {
+    this.#publishLag = publishLag
+    const { node, metadata, nodeClient, clock, logs } = deps
+    const files = new PartitionFiles(folder, metadata, node, fileSystem, reads, deps.checkpointer)
+    const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
+    const disk = new DiskHealth(folder, files.fileSystem, clock, deps.logger, {
+      failed: () => void handOverAll([...this.#hosted]),
+      recovered: () => {
+        for (const hosted of this.#hosted) hosted.trigger()
+      },
+    })
+    const copies = new CopyQueue(nodeClient, clock, copyRate)
+    const reportFailure = (hosted: HostedPartition, failure: Error) => this.#logFailure(hosted, failure)
+    const openOwn: OpenStore = (path, id, tailBytes, creates) => new Store(path, id, tailBytes, reads, creates)
+    // No other node ever reads a partition that is in memory.
+    const newFormat = (holders: string[]) =>
+      formats && folder !== undefined ? Math.min(reads, agreedFormat(formats(), holders) ?? FIRST_FORMAT) : reads
+    const own = { reads, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
+    this.#deps = { ...deps, ...own, reportFailure }
+    this.#hosted = new Assignments(this.#deps)
+    const hosted = () => this.#hosted
+    this.followerProgress = followers
+    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => files.measure([...this.#hosted].map(({ id }) => id)))
+    this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
+    const compactor = new Compactor(files, clock)
+    if (deps.encryption?.isEnabled)
+      this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, compactor, hosted })
+    if (formats && folder !== undefined) {
+      const bytesPerSecond = copyRate
+      this.conversion = new Conversion({ ...this.#deps, compactor, converter, hosted, formats, bytesPerSecond })
+    }
+    const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
+    this.scrubber = new Scrubber({ ...deps, digest, hosted }, scrubbing)
+  }
+
+  /**
+   * Starts opening all partitions, and resolves when those without other replicas are open. The others are served
+   * elsewhere meanwhile, and copying one can take hours.
+   * Errors: FatalError if a sole replica cannot be opened. See `preventsStart`.
+   */
+  async start(): Promise<void> {
+    const { metadata, leaseKeeper } = this.#deps
+    const own = this.#deps.childNumber ? [] : await removeOrphans(this.#deps)
+    // Leader keys are watched first, because a partition reads its key once and then relies on the watch.
+    this.#unwatch = [
+      leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),
+      await metadata.watch(LEADERS, changes => this.#leadersChanged(changes)),
+      await metadata.watch(PARTITIONS, changes => this.#hosted.changed(changes)),
+    ]
+    await this.#hosted.taken()
+    for (const record of own) await this.#hosted.dropMissed(record)
+    const alone = [...this.#hosted].filter(({ isAlone }) => isAlone)
+    await Promise.all(alone.map(({ settled }) => settled))
+    for (const { id, failure } of alone) if (failure && preventsStart(failure)) throw failureOf(id, failure)
+    this.#started = true
+  }
+
+  /** Whether every partition is open or stopped. Once true it stays true, even while more replicas are moved here. */
+  get isWhole(): boolean {
+    this.#isWhole ||=
+      this.#started && [...this.#hosted].every(each => each.replica || each.isStopped || each.isLockedOut)
+    return this.#isWhole
+  }
+
+  leader(partition: string): Leader | undefined {
+    return this.#hosted.get(partition)?.leader
+  }
+
+  /** Returns the replica for eventually consistent reads, unless it is absent or stopped. */
+  replica(partition: string): Replica | undefined {
+    const hosted = this.#hosted.get(partition)
+    return hosted?.isStopped ? undefined : hosted?.replica
+  }
+
+  /** Returns all open replicas. */
+  replicas(): Replica[] {
+    return [...this.#hosted].flatMap(({ replica }) => (replica?.closed === false ? replica : []))
+  }
+
+  /** Returns the replicas that have stopped because their file or log is damaged. */
+  stopped(): { partition: string; reason: string }[] {
+    return [...this.#hosted]
+      .filter(({ isStopped }) => isStopped)
+      .map(({ id, failure }) => ({ partition: id, reason: failure!.message }))
+  }
+
+  /** Whether the disk currently refuses writes. */
+  get isDiskFailing(): boolean {
+    return this.#deps.disk.isFailing
+  }
+
+  /** Counts the partitions on this node that have no known leader. */
+  unled(): number {
+    return [...this.#hosted].filter(({ isLed }) => !isLed).length
+  }
+
+  /** Answers `NodeClient.standings`. */
+  standings(partitions: string[]): Map<string, ReplicaProgress> {
+    return new Map(
+      partitions.flatMap(id => {
+        const { replica, isStopped } = this.#hosted.get(id) ?? {}
+        if (replica) return [[id, { ...replica.progress, ...(isStopped && { isStopped }) }] as const]
+        const durable = this.#deps.copies.needed(id)
+        return durable === undefined ? [] : [[id, { applied: 0, durable, isComing: true }] as const]
+      }),
+    )
+  }
+
+  /** Returns the state of all replicas for the controller. */
+  report(): ReplicaReport[] {
+    const { files } = this.#deps
+    const { room } = files
+    return [...this.#hosted].map(hosted => {
+      const [doubt, publishLagMs] = [this.scrubber.doubt(hosted.id), this.#publishLag?.(hosted.id)]
+      const encryption = hosted.replica?.encryptionProgress
+      const conversion = this.conversion?.report(hosted)
+      const report = reportOf(hosted, files, { room, doubt, publishLagMs })
+      return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }) }
+    })
+  }
+
+  /** Answers `NodeClient.snapshot`. */
+  snapshot(partition: string): AsyncIterable<Uint8Array> {
+    const replica = this.replica(partition)
+    if (!replica) throw new Error(`partition ${partition} is not here`)
+    return this.#send(this.#hosted.get(partition)!, replica)
+  }
+
+  async *#send(hosted: HostedPartition, replica: Replica): AsyncIterable<Uint8Array> {
+    hosted.outgoingCopies += 1
+    try {
+      // The leader learns here that the receiver will need the log after the copy.
+      if (replica.leader) await this.#deps.followers.ask()
+      yield* sendSnapshot(replica, this.#deps.files)
+    } finally {
+      hosted.outgoingCopies -= 1
+    }
+  }
+
+  /** Answers `NodeClient.chain`. */
+  chain(partition: string, position: Position): string | undefined {
+    return this.replica(partition)?.chainAt(position)
+  }
+
+  /** Answers `NodeClient.digest`. */
+  async digest(partition: string, question: DigestQuestion): Promise<DigestAnswer> {
+    const replica = this.replica(partition)
+    if (!replica || replica.closed) throw new NotLeading(`partition ${partition} is not here`)
+    return replica.digest(question)
+  }
+
+  /** Answers `NodeClient.distrust`. */
+  async distrust(partition: string, finding: Finding): Promise<void> {
+    await this.#hosted.get(partition)?.distrust(new Differing(finding))
+  }
+
+  /** Answers `NodeClient.expect`. Errors: NotLeading if this node cannot lead. */
+  expect(partition: string): void {
+    const hosted = this.#hosted.get(partition)
+    if (!hosted?.isAble || hosted.leader) throw new NotLeading(`partition ${partition} cannot be led here`)
+    hosted.arrival.begin(this.#deps.clock)
+  }
+
+  /** Answers `NodeClient.succeed`. */
+  async succeed(partition: string, transfer: TransferState): Promise<void> {
+    const hosted = this.#hosted.get(partition)
+    if (!hosted) throw new Error(`partition ${partition} is not here`)
+    await hosted.succeed(transfer)
+  }
+
+  /** Returns the target of an outgoing leadership transfer, if there is one. */
+  successor(partition: string): Promise<string | undefined> | undefined {
+    return this.#hosted.get(partition)?.successor
+  }
+
+  /** Returns a promise for the end of an incoming leadership transfer, if there is one. */
+  arrival(partition: string): Promise<void> | undefined {
+    return this.#hosted.get(partition)?.arrival.finished
+  }
+
+  /** Returns the applied position of each partition, which is 0 while its file is closed. */
+  positions(): [partition: string, position: Position][] {
+    return [...this.#hosted].map(({ id, replica }) => [id, replica?.progress.applied ?? 0])
+  }
+
+  /** Closes a partition so that another process of this node can adopt it. Returns false if it cannot move now. */
+  release(partition: string): Promise<boolean> {
+    return this.#hosted.release(partition)
+  }
+
+  /** Begins to open partitions that no other process of this node has open (INV-N1). */
+  async adopt(partitions: string[]): Promise<void> {
+    await this.#hosted.adopt(partitions)
+  }
+
+  /** Transfers all leaderships to other replicas and stops competing for new ones. */
+  async leave(): Promise<void> {
+    for (const hosted of this.#hosted) hosted.leave()
+    await handOverAll([...this.#hosted])
+  }
+
+  async close(): Promise<void> {
+    for (const unwatch of this.#unwatch) unwatch()
+    this.#deps.disk.stop()
+    await this.#hosted.close()
+  }
+
+  /** Logs a failure, unless `start` is going to throw it. */
+  #logFailure({ id, isAlone, isStopped, isLockedOut }: HostedPartition, failure: Error): void {
+    if (isAlone && !this.#started && preventsStart(failure)) return
+    const { logger, disk } = this.#deps
+    // A failing disk and an inaccessible key are logged once for all partitions.
+    if ((disk.isFailing && !isStopped) || isLockedOut) return
+    const fields = { err: failure, partition: id }
+    const remedy = isAlone
+      ? 'it is the only one, so repair the disk and restart, or restore the table from a backup'
+      : 'it is rebuilt from the leader if that loses no data'
+    if (isStopped) logger.error(fields, `a replica has stopped on this node; ${remedy}`)
+    else logger.warn(fields, 'a replica is temporarily unavailable; retrying')
+  }
+
+  /** A new leader key concerns the current leader and the key's owner. A deleted key concerns every replica. */
+  #leadersChanged(changes: MetadataChange[]): void {
+    for (const { key, entry } of changes) {
+      const hosted = this.#hosted.get(key.slice(LEADERS.length))
+      if (hosted && (!entry || hosted.leader || isLedBy(entry, this.#deps.node))) hosted.trigger()
+      if (!hosted && entry && isLedBy(entry, this.#deps.node)) void this.#freeStrayKey(entry)
+    }
+  }
+
+  /** A delayed commit can take a leader key for a partition that has left this process. Nobody would lead it then. */
+  async #freeStrayKey({ key, value, version }: MetadataEntry): Promise<void> {
+    const { metadata, leaseKeeper, clock } = this.#deps
+    const { lease } = JSON.parse(value) as LeaderRecord
+    const isSettled = () => leaseKeeper.lease?.id !== lease || this.#hosted.get(key.slice(LEADERS.length)) !== undefined
+    await retryUntil(clock, REST_MS, isSettled, () => metadata.commit({ guards: [{ key, version }], deletes: [key] }))
+  }
+
+  #leaseChanged(isHeld: boolean): void {
+    for (const hosted of this.#hosted) {
+      if (isHeld) hosted.trigger()
+      else hosted.leaseLost()
+    }
+  }
+}
+
+/** An unreadable page or an unavailable key concerns one table, so the process serves the others. */
+function preventsStart(failure: Error): boolean {
+  return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadablePage(failure)
+}
+
+function isLedBy({ value }: MetadataEntry, node: string): boolean {
+  return (JSON.parse(value) as LeaderRecord).node === node
+}
+
+/** Transfers a few leaderships at a time, so that each transfer is short. */
+async function handOverAll(partitions: HostedPartition[]): Promise<void> {
+  const remaining = partitions.values()
+  const work = async () => {
+    for (const partition of remaining) await partition.handOver()
+  }
+  await Promise.all(Array.from({ length: CONCURRENT_TRANSFERS }, work))
+}

@@ -1,0 +1,395 @@
+/** The reconcile loop of one partition on this node. Every event triggers it, and its tasks run one at a time. */
+
+import { retryUntil } from '../../base/retry.ts'
+import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
+import type { Leader } from '../../engine/replica/leader.ts'
+import { Behind } from '../../engine/replica/log-recovery.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { TransferState } from '../../engine/replica/replica-progress.ts'
+import { isUnreadablePage } from '../../engine/store/failure.ts'
+import { KeyUnavailable } from '../../ports/encryption/errors.ts'
+import { PositionConflict } from '../../ports/log/log.ts'
+import type { Lease } from '../../ports/metadata/metadata.ts'
+import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import type { HostedDeps } from './deps.ts'
+import { ElectionDelay } from './election-delay.ts'
+import { Leadership } from './leadership.ts'
+import { IncomingTransfer } from './leadership-transfer.ts'
+import { openReplica } from './open-replica.ts'
+import { removePartition } from './orphan-cleanup.ts'
+import { NoRoom } from './partition-files.ts'
+import { isFinal, isUndecided, repair } from './scrub/rebuild.ts'
+import { TaskQueue } from './task-queue.ts'
+
+/** The delay before a partition is opened or led again after a failure. */
+export const REST_MS = 1000
+/** The delay after losing a race with another node. */
+const SHORT_REST_MS = 20
+/** The interval between attempts to rebuild a stopped replica. */
+const REPAIR_MS = 3000
+/** The interval between checks whether the other replicas are back. */
+const CHECK_MS = 100
+
+export class HostedPartition {
+  readonly id: string
+  readonly arrival = new IncomingTransfer()
+  /** The number of copies of the file that are being sent to other nodes or compacted. */
+  outgoingCopies = 0
+  readonly #deps: HostedDeps
+  readonly #leadership: Leadership
+  readonly #electionDelay: ElectionDelay
+  readonly #tasks: TaskQueue
+  /** This is aborted when the node gives up the partition. It cancels copies and prevents new leadership. */
+  readonly #leaving = new AbortController()
+  #record: PartitionRecord
+  #replica: Replica | undefined
+  #failure: Error | undefined
+  #isLedElsewhere = false
+  #isStopped = false
+  #isDue = false
+  #over: 'dropped' | 'closed' | undefined
+
+  constructor(record: PartitionRecord, deps: HostedDeps) {
+    this.id = record.id
+    this.#record = record
+    this.#deps = deps
+    this.#electionDelay = new ElectionDelay(deps.node, deps.clock)
+    this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
+    this.#leadership = new Leadership(record, deps, {
+      broke: error => this.#broke(error),
+      lost: error => void this.#tasks.add(() => Promise.reject(error)),
+      deposed: () => this.trigger(),
+      interrupted: () => this.#later(REST_MS),
+      leads: () => this.arrival.end(),
+    })
+  }
+
+  get replica(): Replica | undefined {
+    return this.#replica
+  }
+
+  get leader(): Leader | undefined {
+    return this.#replica?.leader
+  }
+
+  /** Whether the file or log is damaged, or the two disagree. `failure` has the details. */
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Whether the partition has a known leader. */
+  get isLed(): boolean {
+    return this.#isLedElsewhere || this.leader !== undefined
+  }
+
+  /** The current problem, if there is one. */
+  get failure(): Error | undefined {
+    return this.#failure
+  }
+
+  /** Whether the replica cannot open because its table's key is inaccessible to the whole cluster. */
+  get isLockedOut(): boolean {
+    if (this.#replica || !(this.#failure instanceof KeyUnavailable)) return false
+    return this.#deps.encryption?.records.get(this.#record.tableId)?.inaccessible !== undefined
+  }
+
+  /** The nodes that may lead the partition. */
+  get replicas(): string[] {
+    return this.#record.replicas
+  }
+
+  /** The nodes that have the partition's file or are copying it. */
+  get holders(): string[] {
+    return holdersOf(this.#record)
+  }
+
+  /** Whether no other node holds the partition. */
+  get isAlone(): boolean {
+    return this.holders.length === 1
+  }
+
+  /** Whether this node is still joining the replicas or has left them. */
+  get #isNonMember(): boolean {
+    return !this.#record.replicas.includes(this.#deps.node)
+  }
+
+  /** The target of an outgoing leadership transfer. */
+  get successor(): Promise<string | undefined> | undefined {
+    return this.#leadership.successor
+  }
+
+  /** Whether this node stays out of elections, because it is leaving or its disk is failing. */
+  get #abstains(): boolean {
+    return this.#leaving.signal.aborted || (this.#deps.disk.isFailing && !this.isAlone)
+  }
+
+  /** Whether this replica can accept a leadership transfer. */
+  get isAble(): boolean {
+    const isWell = this.#replica?.isStale === false && !this.#isStopped && !this.#over
+    return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
+  }
+
+  /** Whether another process can take over without interrupting a copy, a transfer, a repair or re-encryption. */
+  get isMovable(): boolean {
+    const isEncrypting = (this.#replica?.encryptionProgress?.phase ?? 'done') !== 'done'
+    return this.isAble && this.isLed && this.outgoingCopies === 0 && !this.arrival.finished && !isEncrypting
+  }
+
+  /** Resolves when the queued tasks are done. */
+  get settled(): Promise<void> {
+    return this.#tasks.settled
+  }
+
+  assign(record: PartitionRecord): void {
+    this.#record = record
+    this.#leadership.assign(record)
+    this.trigger()
+  }
+
+  trigger(): void {
+    if (this.#isDue || this.#over) return
+    this.#isDue = true
+    void this.#tasks.add(() => {
+      this.#isDue = false
+      return this.#reconcile()
+    })
+  }
+
+  /** Steps down immediately, without waiting for queued tasks. */
+  leaseLost(): void {
+    this.#replica?.stepDown('the lease has run out')
+    this.trigger()
+  }
+
+  /** Stops competing for leadership. A current leader serves until `handOver`. */
+  leave(): void {
+    this.#leaving.abort(new Error('this node is giving up the partition'))
+  }
+
+  /** Transfers leadership if possible. It does not wait for a replica that is still opening, which can take hours. */
+  async handOver(): Promise<void> {
+    if (this.#replica) await this.#tasks.add(() => this.#handOver())
+  }
+
+  /** Accepts a leadership transfer and resolves when this node leads. */
+  succeed(transfer: TransferState): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    void this.#tasks.add(async () => {
+      if (!this.isAble) return reject(new NotLeading('this replica cannot lead'))
+      const [replica, lease] = [this.#replica!, this.#deps.leaseKeeper.lease!]
+      resolve(this.#leadership.takeOver(replica, lease, transfer))
+      await promise
+      await this.#leadership.serve(replica, lease)
+    })
+    return promise.finally(() => this.arrival.end())
+  }
+
+  /** Whether `replica` is the current one, is not stopped, and stays in this process. */
+  holds(replica: Replica): boolean {
+    return this.#replica === replica && !this.#isStopped && !this.#leaving.signal.aborted
+  }
+
+  /** Transfers leadership, closes `replica`, runs `work` and opens the file again. Errors: those of `work`. */
+  async whileClosed(replica: Replica, work: () => Promise<void>): Promise<void> {
+    let result: Promise<void> | undefined
+    await this.#tasks.add(async () => {
+      if (!this.holds(replica)) return
+      await this.#handOver()
+      await replica.leader?.retire()
+      this.#replica = undefined
+      this.trigger()
+      await replica.close('its file is being replaced')
+      result = work()
+      // A failure of `work` says nothing about the replica's own file, and must not stop it.
+      await result.catch(() => {})
+    })
+    await this.settled
+    return result
+  }
+
+  /** Stops a replica whose rows are wrong. A leader first transfers leadership, preferably to `to`. */
+  distrust(error: Error, to?: string): Promise<void> {
+    return this.#tasks.add(async () => {
+      if (!isUndecided(error)) await this.#handOver(to)
+      throw error
+    })
+  }
+
+  /**
+   * Removes the replica, and with `isGone` the log too. It retries, because a table's deletion waits for the leader
+   * key.
+   */
+  async drop(isGone: boolean): Promise<void> {
+    this.leave()
+    await this.#tasks.add(async () => {
+      const { leaseKeeper, followers, clock } = this.#deps
+      this.#over ??= 'dropped'
+      this.#tasks.cancel()
+      followers.forget(this.id)
+      const undo = async () => {
+        await removePartition(this.id, this.#replica, isGone, this.#deps)
+        if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
+      }
+      await retryUntil(clock, REST_MS, () => this.#over === 'closed', undo)
+    })
+  }
+
+  /** Closes the replica for another process of this node, which also becomes the leader if this one is. */
+  async release(): Promise<void> {
+    const { leaseKeeper, logger } = this.#deps
+    this.leave()
+    await this.#tasks.add(async () => {
+      this.#over = 'closed'
+      if (this.leader) await this.#leadership.stepDownForMove(this.#replica!, this.leader)
+    })
+    // The key is released first, so that another node takes over if closing or opening the file is slow.
+    const { lease } = leaseKeeper
+    if (lease) await this.#leadership.releaseToOwnNode(lease)
+    await this.close().catch(err => logger.warn({ err, partition: this.id }, 'a replica was not closed cleanly'))
+  }
+
+  async close(): Promise<void> {
+    this.leave()
+    this.#over = 'closed'
+    this.#tasks.cancel()
+    await this.#tasks.settled
+    await this.#replica?.close('this node is closing')
+  }
+
+  async #handOver(to?: string): Promise<void> {
+    const { lease } = this.#deps.leaseKeeper
+    if (this.leader && lease && !this.isAlone) await this.#leadership.handOver(this.#replica!, this.leader, lease, to)
+  }
+
+  #later(ms: number): void {
+    this.#tasks.later(ms, () => this.trigger())
+  }
+
+  async #reconcile(): Promise<void> {
+    if (this.#over || (this.#leaving.signal.aborted && (this.leader || !this.#replica))) return
+    this.#tasks.cancel()
+    if (this.#isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
+    if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
+    const replica = (this.#replica ??= await this.#open())
+    const { lease } = this.#deps.leaseKeeper
+    if (!lease) return this.#leadership.follow(this.#replica, 'there is no lease')
+    const holder = await this.#leadership.key.holder(lease)
+    this.#isLedElsewhere = holder.kind === 'other'
+    if (holder.kind !== 'free') this.#electionDelay.reset()
+    if (holder.kind !== 'other') this.#leadership.forgetTransfer()
+    if (holder.kind === 'other') return this.#leadership.follow(this.#replica, `${holder.node} leads`)
+    if (holder.kind === 'free' && !(await this.#compete(replica, lease, holder.next))) return
+    if (this.#electionDelay.isResting || this.#isNonMember || (this.#abstains && !replica.leader)) {
+      if (this.#electionDelay.isResting) this.#later(this.#electionDelay.restMs)
+      return this.#leadership.giveWay(replica, lease)
+    }
+    const given = await this.#leadership.transferToPreferred(replica, lease)
+    if (given === 'later') this.#later(REST_MS)
+    if (given === 'now') return
+    await this.#leadership.serve(replica, lease)
+    this.#failure = undefined
+  }
+
+  /** Tries to take the free leader key and returns whether it did. */
+  async #compete(replica: Replica, lease: Lease, next: string | undefined): Promise<boolean> {
+    const wait =
+      this.#abstains || this.#isNonMember ? undefined : this.#electionDelay.of(this.#record.replicas, replica, next)
+    if (wait !== 0 || replica.leader) this.#leadership.follow(this.#replica, 'nobody leads')
+    if (wait) this.#later(wait)
+    if (wait !== 0) return false
+    const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.furthest(-1)).isWhole
+    const isTaken = !isUnsure && (await this.#leadership.key.take(lease, next))
+    // Otherwise the other replicas are not back yet, or one of them was faster.
+    if (isTaken) this.#electionDelay.reset()
+    else this.#later(isUnsure ? CHECK_MS : SHORT_REST_MS)
+    return isTaken
+  }
+
+  async #open(): Promise<Replica> {
+    // These failures stay visible to the controller during the retry, because they are likely to recur.
+    if (!(this.#failure instanceof NoRoom || this.#failure instanceof KeyUnavailable)) this.#failure = undefined
+    const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
+    this.#failure = undefined
+    replica.onDamage = error => void this.#tasks.add(() => Promise.reject(error))
+    if (replica.progress.applied > 0) this.#electionDelay.opened()
+    return replica
+  }
+
+  /** Handles a leader that stepped down because it could not append or apply. */
+  #broke(error: Error): void {
+    const { logger } = this.#deps
+    if (this.#replica?.damage) return
+    if (error instanceof PositionConflict) {
+      logger.warn({ err: error, partition: this.id }, 'another leader has appended: this one has stepped down')
+    } else {
+      this.#deps.disk.reportError(error)
+      logger.error(
+        { err: error, partition: this.id },
+        'a leader failed and stepped down; the next leader continues from the log',
+      )
+      this.#electionDelay.rest(REST_MS)
+    }
+    this.trigger()
+  }
+
+  async #failed(thrown: Error): Promise<void> {
+    if (this.#over || thrown === this.#leaving.signal.reason) return
+    const error = this.#replica?.damage ?? thrown
+    this.#failure = error
+    if (error instanceof Behind && !this.isAlone) return this.#rebuild(error)
+    const isDisk = this.#deps.disk.reportError(error)
+    this.#isStopped = isFinal(error) && !isDisk
+    this.#deps.reportFailure(this, error)
+    const isLate = error instanceof PositionConflict || error instanceof LeaderError
+    if (this.#isStopped) this.#replica?.stepDown(error.message)
+    // A leader keeps serving while its lease lasts.
+    if (!this.leader) {
+      if (this.#replica && !isLate) this.#electionDelay.rest(REST_MS)
+      // On a failing disk, a follower would fail again immediately.
+      if (!this.#isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
+      if (!isLate) await this.#leadership.giveUp()
+    }
+    this.#later(this.#isStopped ? REPAIR_MS : isLate ? SHORT_REST_MS : REST_MS)
+  }
+
+  /** Tries to rebuild a stopped replica from the leader's file. */
+  async #repair(): Promise<void> {
+    const { lease } = this.#deps.leaseKeeper
+    if (!lease) return
+    if (this.isAlone && isUnreadablePage(this.#failure)) await this.#allowDeletion()
+    if (this.isAlone) return
+    this.#later(REPAIR_MS)
+    const holder = await this.#leadership.key.holder(lease)
+    if (holder.kind === 'own') await this.#leadership.giveUp()
+    if (holder.kind !== 'other') return
+    await this.#replica?.close('it is rebuilt').catch(() => {})
+    this.#replica = undefined
+    if (!(await repair(this.id, holder.node, this.#failure!, this.#deps, this.#leaving.signal))) return
+    this.#isStopped = false
+    this.#later(0)
+  }
+
+  /**
+   * Reports a partition that nobody can read as closed when its table is deleted, because the deletion would otherwise
+   * wait forever. As with a lost node, its transaction decisions are lost. Returns whether this node has reported it.
+   */
+  async #allowDeletion(): Promise<boolean> {
+    const { schema } = this.#record
+    const { lease } = this.#deps.leaseKeeper
+    if (!lease || !schema?.closing || schema.retired) return false
+    const { key } = this.#leadership
+    const holder = await key.holder(lease)
+    if (holder.kind !== 'free') return holder.kind === 'own'
+    // The controller ignores a report with the epoch 0.
+    return key.take(lease, holder.next, { epoch: 1, schemaVersion: schema.version, built: [], closed: true })
+  }
+
+  /** Closes a replica whose next entry is already trimmed. Reopening it copies another replica's file. */
+  async #rebuild(error: Behind): Promise<void> {
+    this.#deps.logger.warn({ err: error, partition: this.id }, 'a replica is too far behind its log: it is rebuilt')
+    await this.#replica?.close('it is rebuilt').catch(() => {})
+    this.#replica = undefined
+    await this.#leadership.giveUp()
+    this.#later(SHORT_REST_MS)
+  }
+}

@@ -1,0 +1,197 @@
+/** Starts, maintains and transfers this node's leadership of one partition. */
+import { retryUntil } from '../../base/retry.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
+import type { Leader } from '../../engine/replica/leader.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { TransferState } from '../../engine/replica/replica-progress.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { Lease } from '../../ports/metadata/metadata.ts'
+import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import type { HostedDeps } from './deps.ts'
+import { ANSWER_MS, furthest } from './furthest-replica.ts'
+import { LeaderKey } from './leader-key.ts'
+import { LeadershipTransfer, type TransferTarget } from './leadership-transfer.ts'
+import { PreferredLeader } from './preferred-leader.ts'
+import { SchemaAdoption } from './schema-adoption.ts'
+
+const RETRY_MS = 100
+
+export type LeadershipHooks = {
+  /** The leader failed and has stepped down. */
+  broke(error: Error): void
+  /** The follower failed; see `Replica.follow`. */
+  lost(error: Error): void
+  /** This node no longer holds the leader key. */
+  deposed(): void
+  /** Background work of the leader failed, so `serve` must be called again later. */
+  interrupted(): void
+  /** This node has become the leader. */
+  leads(): void
+}
+
+export class Leadership {
+  readonly key: LeaderKey
+  readonly #deps: HostedDeps
+  readonly #hooks: LeadershipHooks
+  readonly #transfer: LeadershipTransfer
+  readonly #preferred: PreferredLeader
+  #record: PartitionRecord
+  #adoption: SchemaAdoption | undefined
+
+  constructor(record: PartitionRecord, deps: HostedDeps, hooks: LeadershipHooks) {
+    this.#record = record
+    this.#deps = deps
+    this.#hooks = hooks
+    this.key = new LeaderKey(deps.metadata, deps.node, record.id, deps.childNumber)
+    this.#transfer = new LeadershipTransfer(record.id, deps)
+    this.#preferred = new PreferredLeader(deps)
+  }
+
+  /** The target of an outgoing leadership transfer. */
+  get successor(): Promise<string | undefined> | undefined {
+    return this.#transfer.successor
+  }
+
+  assign(record: PartitionRecord): void {
+    this.#record = record
+  }
+
+  /** Asks the other replicas which of them are beyond `applied`. */
+  furthest(applied: Position): ReturnType<typeof furthest> {
+    return furthest(this.#record.id, this.#record.replicas, this.#deps, applied)
+  }
+
+  /** Starts or continues leading. This node must hold the key. Errors: those of `Replica.lead`. */
+  async serve(replica: Replica, lease: Lease): Promise<void> {
+    if (replica.leader && this.#adoption?.lease !== lease) replica.stepDown('the lease is another one')
+    if (!replica.leader) {
+      await replica.prepare()
+      const { nodes, stopped } = await this.furthest(replica.progress.applied)
+      const [ahead] = [...nodes, ...stopped]
+      if (ahead) return this.#giveBack(replica, lease, ahead, nodes.length === 0)
+      await this.#lead(replica, lease)
+    }
+    this.#deps.followers.watch(this.#record.id, holdersOf(this.#record))
+    await this.#adoption!.perform(this.#record.schema)
+  }
+
+  /** Takes over from a leader that has stepped down for a transfer. */
+  async takeOver(replica: Replica, lease: Lease, transfer: TransferState): Promise<void> {
+    const { epoch, applied, entries, version } = transfer
+    const held = this.key.takeOver(lease, epoch, version).then(isTaken => {
+      if (!isTaken) throw new NotLeading('the leader key changed during the transfer')
+    })
+    // `#lead` awaits this promise and handles its error.
+    held.catch(() => {})
+    await replica.prepare(applied, entries)
+    // A replica that lacks acknowledged writes must not lead.
+    if (replica.progress.applied < applied.position) throw new NotLeading('the log has lost entries')
+    await this.#lead(replica, lease, held)
+  }
+
+  /** Transfers leadership to `to` if it can lead, and otherwise to the furthest replica that can. */
+  async handOver(replica: Replica, leader: Leader, lease: Lease, to?: string): Promise<void> {
+    const target = (to && (await this.#announceTo(to))) || (await this.#findTarget())
+    await this.#give(replica, leader, lease, target)
+  }
+
+  async #give(replica: Replica, leader: Leader, lease: Lease, target: TransferTarget | undefined): Promise<void> {
+    // The version is read now, before requests have to wait.
+    const version = await this.key.version(lease).catch(() => undefined)
+    const { epoch } = leader
+    const isLed = await this.#transfer.give(leader, target, () => {
+      this.follow(replica, 'the partition is handed over')
+      return { epoch, version, ...replica.transferState() }
+    })
+    if (!isLed) await this.key.release(lease)
+  }
+
+  /** Transfers leadership to the preferred leader, if there is one. Returns 'later' while that replica lags. */
+  async transferToPreferred(replica: Replica, lease: Lease): Promise<'now' | 'later' | undefined> {
+    const preferred = await this.#preferred.of(this.#record, replica)
+    if (!preferred || preferred === 'later') return preferred
+    const target = await this.#announceTo(preferred.node)
+    const { leader } = replica
+    // The preferred leader may have started to shut down since it was chosen.
+    if (!target || !leader) return undefined
+    await this.#give(replica, leader, lease, target)
+    return 'now'
+  }
+
+  /** Finishes the proposed writes and steps down. The key stays taken. */
+  async stepDownForMove(replica: Replica, leader: Leader): Promise<void> {
+    await this.#transfer.retire(leader)
+    this.#deps.followers.forget(this.#record.id)
+    replica.stepDown('the partition moves to another process')
+  }
+
+  /** Releases the key and names this node as the next leader. It retries for as long as the lease holds the key. */
+  releaseToOwnNode(lease: Lease): Promise<void> {
+    const { clock, node } = this.#deps
+    const isLost = () => lease.lost.aborted
+    return retryUntil(clock, RETRY_MS, isLost, () => this.key.release(lease, node))
+  }
+
+  /** Becomes a follower and releases the key. */
+  giveWay(replica: Replica, lease: Lease): Promise<void> {
+    this.follow(replica, 'another one may lead')
+    return this.key.release(lease)
+  }
+
+  /** Releases the key if this node holds it, ignoring errors. */
+  async giveUp(): Promise<void> {
+    const { lease } = this.#deps.leaseKeeper
+    if (lease) await this.key.release(lease).catch(() => {})
+  }
+
+  /** Steps down if necessary and follows the log. */
+  follow(replica: Replica | undefined, reason: string): void {
+    this.#deps.followers.forget(this.#record.id)
+    this.#adoption = undefined
+    replica?.follow(reason, error => this.#hooks.lost(error))
+  }
+
+  /** Stops redirecting callers to the target of the last transfer. */
+  forgetTransfer(): void {
+    this.#transfer.forget()
+  }
+
+  async #findTarget(): Promise<TransferTarget | undefined> {
+    for (const node of (await this.furthest(-1)).nodes) {
+      const target = await this.#announceTo(node)
+      if (target) return target
+    }
+    return undefined
+  }
+
+  /** Announces a transfer to `node`. Returns undefined if it refuses. */
+  async #announceTo(node: string): Promise<TransferTarget | undefined> {
+    const { nodeClient, clock } = this.#deps
+    try {
+      await withTimeout(clock, ANSWER_MS, nodeClient.expect(node, this.#record.id))
+      return { node, isExpecting: true }
+    } catch (error) {
+      return error instanceof LeaderError ? undefined : { node, isExpecting: false }
+    }
+  }
+
+  /** Leaves the key to a replica that has acknowledged writes which the log lost. If it cannot lead, none does. */
+  async #giveBack(replica: Replica, lease: Lease, ahead: string, isStopped: boolean): Promise<void> {
+    const what = isStopped
+      ? 'the log has lost entries that only a stopped replica has; the partition has no leader until it is repaired'
+      : 'the log has lost entries; a replica that still has them will lead and restore them'
+    this.#deps.logger.error({ partition: this.#record.id, node: ahead }, what)
+    this.follow(replica, 'another replica is ahead')
+    await this.key.release(lease, ahead)
+  }
+
+  async #lead(replica: Replica, lease: Lease, held?: Promise<void>): Promise<void> {
+    const { logger } = this.#deps
+    const leader = await replica.lead(lease, error => this.#hooks.broke(error), held)
+    this.#transfer.forget()
+    this.#hooks.leads()
+    const { deposed, interrupted } = this.#hooks
+    this.#adoption = new SchemaAdoption(leader, lease, this.key, { logger, deposed, interrupted })
+  }
+}

@@ -1,0 +1,107 @@
+/** Opens a node's replica from its own file, from the log, or from a copy of another replica's file. */
+
+import { FatalError } from '../../base/fatal-error.ts'
+import type { ReplicaDeps } from '../../engine/replica/deps.ts'
+import { Behind } from '../../engine/replica/log-recovery.ts'
+import { type NodeClient, noOtherNodes } from '../../engine/replica/node-client.ts'
+import { Replica } from '../../engine/replica/replica.ts'
+import type { WrappedKeys } from '../../ports/encryption/records.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import type { CopyQueue } from './copy-queue.ts'
+import type { FollowerProgress } from './follower-progress.ts'
+import { furthest } from './furthest-replica.ts'
+import type { PartitionFiles } from './partition-files.ts'
+import { receiveSnapshot } from './snapshot-transfer.ts'
+
+export type OpenReplicaDeps = ReplicaDeps & {
+  nodeClient: NodeClient
+  files: PartitionFiles
+  followers: FollowerProgress
+  copies: CopyQueue
+  encryption?: TableKeys
+  /** Returns the format of a new file of a partition on the nodes `holders`. */
+  newFormat(holders: string[]): number
+  /** Whether the partition has a known leader. */
+  isLed(partition: string): boolean
+}
+
+/** In a cluster every replica keeps this much of its recent entries, even a sole one, to repair the log with. */
+const TAIL_BYTES = 64 * 1024 * 1024
+
+/**
+ * Opens a replica. A new partition starts empty; an existing one must survive in its file, its log or another replica.
+ * Errors: FatalError if it is lost or damaged; others if the log or the other replicas are unreachable.
+ */
+export async function openReplica(
+  record: PartitionRecord,
+  deps: OpenReplicaDeps,
+  signal: AbortSignal,
+): Promise<Replica> {
+  try {
+    return await opened(record, deps, signal)
+  } finally {
+    deps.copies.end(record.id)
+  }
+}
+
+async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<Replica> {
+  const { id, replicas } = record
+  const { node, files, logs, followers, encryption } = deps
+  const path = files.path(id)
+  const isAlone = holdersOf(record).length === 1
+  // Without the key, no file is created, copied or opened (INV-E4).
+  const keyring = encryption && (await encryption.keyring(record.tableId))
+  await files.begin(id)
+  if (!replicas.includes(node)) await join(record, deps, signal)
+  else if ((await files.isMissing(id)) && (await logs.open(id, 0)).end() === 0) {
+    if (isAlone) throw new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
+    await copy(id, replicas, deps, signal)
+  }
+  const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
+  const options = {
+    savedPosition: hasLocalLog ? await files.savedPosition(id) : 0,
+    savePosition: hasLocalLog ? (position: number) => files.savePosition(id, position) : undefined,
+    tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
+    followers: () => followers.durable(id),
+    creates: deps.newFormat(holdersOf(record)),
+    isLed: () => deps.isLed(id),
+    keyring:
+      keyring && (async (ofFile?: WrappedKeys) => (ofFile ? encryption!.keyring(record.tableId, ofFile) : keyring)),
+  }
+  const open = () => Replica.open(id, path, deps, options)
+  const replica = await open().catch(async error => {
+    if (!(error instanceof Behind) || isAlone) throw error
+    await copy(id, replicas, deps, signal)
+    return open()
+  })
+  await files.mark(id).catch(async error => {
+    // The retry opens the file again and would find it locked by this connection.
+    await replica.close('its file could not be marked as made')
+    throw error
+  })
+  return replica
+}
+
+/** A joining replica copies a file, which is less work than replaying the whole log. */
+async function join({ id, replicas }: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
+  const { files, logs } = deps
+  if ((await files.isAbsent(id)) && (await logs.open(id, 0)).end() > 0) await copy(id, replicas, deps, signal)
+}
+
+/** Copies the file of the furthest replica. */
+async function copy(partition: string, replicas: string[], deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
+  const { files, copies, logger } = deps
+  await copies.turn(signal, async () => {
+    const [node] = (await furthest(partition, replicas, deps, -1)).nodes
+    if (!node) throw new Error('no other replica can be reached to copy its file')
+    logger.warn({ partition, node }, 'this replica copies the file of another one')
+    await receiveSnapshot(partition, copies.from(node, partition, signal), files)
+  })
+}
+
+/** Returns the error to print when a partition prevents the node from starting. */
+export function failureOf(partition: string, failure: Error): FatalError {
+  if (failure instanceof FatalError) return failure
+  return new FatalError(`Partition ${partition} cannot be opened: ${failure.message}.`)
+}

@@ -1,0 +1,56 @@
+/**
+ * Removes the files and logs of partitions that a node no longer holds.
+ *
+ * INV-H2  A file or a shared log is deleted only if the metadata records that it was created and no longer has the
+ * partition. Metadata that was lost, restored from an old backup or belongs to another cluster deletes nothing.
+ */
+import type { Logger } from '../../base/logger.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { LogStore } from '../../ports/log/log.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { holdersOf, PARTITIONS, type PartitionRecord, parsePartition } from '../state/records.ts'
+import type { PartitionFiles } from './partition-files.ts'
+
+type RemovalDeps = { logs: LogStore; files: PartitionFiles; logger: Logger }
+export type OrphanCleanupDeps = RemovalDeps & { node: string; metadata: Metadata }
+
+const FORGOTTEN =
+  'etcd does not know that this node ever had these partitions: their files are left as they are. Is it the right etcd? Was it restored from a backup that is older than they are?'
+
+/** Deletes the replica's file, and with `isGone` the log too. Errors: those of the metadata, the log and the disk. */
+export async function removePartition(
+  id: string,
+  replica: Replica | undefined,
+  isGone: boolean,
+  { logs, files, logger }: RemovalDeps,
+): Promise<void> {
+  if (await files.isForgotten(id)) {
+    await replica?.close('it is forgotten')
+    logger.error({ partitions: [id] }, FORGOTTEN)
+    return
+  }
+  await (replica?.drop(isGone) ?? (isGone && logs.drop(id)))
+  await files.unmark(id)
+}
+
+/**
+ * Removes the partitions that were deleted or moved while the node was down, and returns the records of those it still
+ * holds. Errors: as `removePartition`.
+ */
+export async function removeOrphans({
+  node,
+  metadata,
+  logs,
+  files,
+  logger,
+}: OrphanCleanupDeps): Promise<PartitionRecord[]> {
+  // These are listed before the records, so that a partition created in between is not taken for an orphan.
+  const kept = logs.isShared ? await files.made() : logs.partitions()
+  const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+  const known = new Set(records.map(({ id }) => id))
+  for (const partition of kept) if (!known.has(partition)) await logs.drop(partition)
+  const own = records.filter(record => holdersOf(record).includes(node))
+  const forgotten = await files.removeOrphans(new Set(own.map(({ id }) => id)))
+  if (forgotten.length > 0) logger.error({ partitions: forgotten }, FORGOTTEN)
+  return own
+}

@@ -1,0 +1,245 @@
+/** Manages a node's partition files, and the marks in the metadata that distinguish a lost file from a new one. */
+
+import { join } from 'node:path'
+import { type FileSystem, systemFiles } from '../../base/filesystem.ts'
+import { type Checkpointer, noCheckpointer } from '../../engine/store/checkpointer.ts'
+import { FORMAT } from '../../engine/store/format.ts'
+import type { AppliedState } from '../../engine/store/rows.ts'
+import { Store, setupOf, storeFiles } from '../../engine/store/store.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { FILE_BEGUN, FILE_MADE, MADE, madeKey } from '../state/records.ts'
+
+/** The suffix of a copy that is being received. */
+const INCOMING = '.incoming'
+/** The suffix of a stopped replica's file, which is kept for inspection after a rebuild. */
+const ASIDE = '.stopped'
+/** The suffix of a copy that is being sent or compacted. */
+const OUTGOING = '.outgoing'
+
+/** The smaller of these two amounts is kept free for the existing partitions. */
+const RESERVE_BYTES = 1024 ** 3
+const RESERVE_SHARE = 0.05
+
+/** These metadata keys hold a position that is durable in a file whose log is local. */
+const POSITIONS = 'file-positions/'
+
+/** A copy would use up the disk's reserve. */
+export class NoRoom extends Error {}
+
+export class PartitionFiles {
+  readonly fileSystem: FileSystem
+  /** The newest file format that this node reads. */
+  readonly reads: number
+  /** The bytes received so far of each running copy, by partition. */
+  readonly received = new Map<string, number>()
+  readonly #folder: string | undefined
+  readonly #metadata: Metadata
+  readonly #node: string
+  readonly #checkpointer: Checkpointer
+  readonly #bytes = new Map<string, number>()
+  #room: number | undefined
+  #copies = 0
+
+  /** `folder` is undefined for in-memory partitions. */
+  constructor(
+    folder: string | undefined,
+    metadata: Metadata,
+    node: string,
+    fileSystem: FileSystem = systemFiles,
+    reads = FORMAT,
+    checkpointer = noCheckpointer,
+  ) {
+    this.#checkpointer = checkpointer
+    this.reads = reads
+    this.fileSystem = fileSystem
+    this.#folder = folder
+    this.#metadata = metadata
+    this.#node = node
+  }
+
+  path(partition: string): string {
+    return this.#folder === undefined ? ':memory:' : join(this.#folder, `${partition}.db`)
+  }
+
+  /** Returns the path for receiving a copy, or undefined for in-memory partitions. */
+  incoming(partition: string): string | undefined {
+    return this.#folder === undefined ? undefined : this.path(partition) + INCOMING
+  }
+
+  /** Returns the path at which a replaced file is kept. */
+  aside(partition: string): string {
+    return this.path(partition) + ASIDE
+  }
+
+  /** Returns a new path for a copy to send. */
+  outgoing(partition: string): string {
+    return `${this.path(partition)}.${++this.#copies}${OUTGOING}`
+  }
+
+  /** The free bytes beyond the reserve, as last measured. It is undefined for in-memory partitions. */
+  get room(): number | undefined {
+    return this.#room
+  }
+
+  /** Throws NoRoom if only the reserve is left. */
+  async checkRoom(purpose = 'the file of another replica'): Promise<void> {
+    await this.#measureRoom()
+    if (this.#room === 0) throw new NoRoom(`the disk has too little room for ${purpose}`)
+  }
+
+  /** Returns the last measured sizes of the partition's file and of a copy that is being received. */
+  sizes(partition: string): { bytes: number; received: number } {
+    return { bytes: this.#bytes.get(partition) ?? 0, received: this.received.get(partition) ?? 0 }
+  }
+
+  /** Updates `room` and `sizes`. A value that cannot be measured stays as it was. */
+  async measure(partitions: string[]): Promise<void> {
+    if (this.#folder === undefined) return
+    await this.#measureRoom().catch(() => {})
+    for (const partition of partitions) {
+      const bytes = await this.fileSystem.size(this.path(partition)).catch(() => undefined)
+      if (bytes !== undefined) this.#bytes.set(partition, bytes)
+    }
+  }
+
+  async #measureRoom(): Promise<void> {
+    const { size, free } = await this.fileSystem.space(this.#folder!)
+    this.#room = Math.max(0, free - Math.min(RESERVE_BYTES, size * RESERVE_SHARE))
+  }
+
+  /** Checks the format and owner of a closed file, and returns what it has applied. Errors: those of `Store`. */
+  inspect(path: string, partition: string): Promise<AppliedState> {
+    const read = () => {
+      const store = new Store(path, partition, 0, this.reads)
+      try {
+        return store.reader.state()
+      } finally {
+        store.close()
+      }
+    }
+    return this.#checkpointer.whileOpen(path, read, setupOf(partition, this.reads))
+  }
+
+  /** Deletes a closed file together with its WAL. */
+  async deleteStore(path: string): Promise<void> {
+    for (const file of storeFiles(path)) await this.fileSystem.remove(file)
+  }
+
+  /**
+   * Replaces the partition's closed file with the one at `path`, and deletes a file that was kept for inspection.
+   * SQLite syncs the folder when it creates the next WAL.
+   */
+  async replace(partition: string, path: string): Promise<void> {
+    for (const file of [path, this.path(partition)])
+      if (await this.fileSystem.exists(`${file}-wal`)) throw new Error(`${file} is still open in another program`)
+    await this.deleteStore(this.aside(partition))
+    await this.fileSystem.rename(path, this.path(partition))
+  }
+
+  /** Deletes the partition's closed files. */
+  async #remove(partition: string): Promise<void> {
+    if (this.#folder === undefined) return
+    for (const path of [this.path(partition), this.aside(partition)]) await this.deleteStore(path)
+    this.#bytes.delete(partition)
+  }
+
+  /** Whether the partition's file does not exist. This is false for in-memory partitions. */
+  async isAbsent(partition: string): Promise<boolean> {
+    return this.#folder !== undefined && !(await this.fileSystem.exists(this.path(partition)))
+  }
+
+  /** Whether the file was created on this node and has been lost. */
+  async isMissing(partition: string): Promise<boolean> {
+    return (await this.isAbsent(partition)) && (await this.#markOf(partition)) === FILE_MADE
+  }
+
+  /** Whether the file exists although the metadata has no mark for it. */
+  async isForgotten(partition: string): Promise<boolean> {
+    if (this.#folder === undefined || (await this.isAbsent(partition))) return false
+    return (await this.#markOf(partition)) === undefined
+  }
+
+  /** Returns the partitions that have a mark for this node. */
+  async made(): Promise<string[]> {
+    const marks = (await this.#metadata.list(MADE)).map(({ key }) => key.slice(MADE.length).split('/'))
+    return marks.flatMap(([partition, node]) => (node === this.#node ? partition! : []))
+  }
+
+  /** Marks a file before it is created, so that a crash cannot leave a file without a mark. */
+  async begin(partition: string): Promise<void> {
+    if ((await this.isAbsent(partition)) && !(await this.#markOf(partition))) await this.#mark(partition, FILE_BEGUN)
+  }
+
+  /** Marks the file as created and measures it. */
+  async mark(partition: string): Promise<void> {
+    if (this.#folder !== undefined && (await this.#markOf(partition)) !== FILE_MADE)
+      await this.#mark(partition, FILE_MADE)
+    await this.measure([partition])
+  }
+
+  /** A local log forgets its position when all entries are trimmed. This record then still reveals an old file. */
+  async savePosition(partition: string, position: number): Promise<void> {
+    if (position > (await this.savedPosition(partition)))
+      await this.#metadata.commit({ guards: [], puts: [{ key: POSITIONS + partition, value: String(position) }] })
+  }
+
+  async savedPosition(partition: string): Promise<number> {
+    return Number((await this.#metadata.get(POSITIONS + partition))?.value ?? 0)
+  }
+
+  async #mark(partition: string, value: string): Promise<void> {
+    await this.#metadata.commit({ guards: [], puts: [{ key: madeKey(partition, this.#node), value }] })
+  }
+
+  /** Deletes the partition's closed files and their marks. */
+  async unmark(partition: string): Promise<void> {
+    await this.#remove(partition)
+    await this.#metadata.commit({
+      guards: [],
+      deletes: [madeKey(partition), madeKey(partition, this.#node), POSITIONS + partition],
+    })
+  }
+
+  /**
+   * Deletes unfinished copies, and the files and marks of partitions that are not in `known`. Returns the partitions
+   * whose files were kept because they have no mark.
+   */
+  async removeOrphans(known: Set<string>): Promise<string[]> {
+    const orphans = new Set<string>()
+    for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder)) {
+      if (isCopy(file)) await this.fileSystem.remove(join(this.#folder!, file))
+      const partition = /^([0-9a-f-]{36})\.db(?:\.stopped)?$/.exec(file)?.[1]
+      if (partition && !known.has(partition)) orphans.add(partition)
+    }
+    const forgotten: string[] = []
+    for (const partition of orphans) {
+      if (await this.#markOf(partition)) await this.#remove(partition)
+      else forgotten.push(partition)
+    }
+    const marks = (await this.#metadata.list(MADE)).map(({ key }) => key).filter(key => this.#isOrphan(key, known))
+    const positions = (await this.#metadata.list(POSITIONS)).map(({ key }) => key)
+    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(POSITIONS.length)))]
+    if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
+    return forgotten
+  }
+
+  /** Deletes the unfinished copies that a crashed process has left of these partitions. */
+  async removeCopies(partitions: Set<string>): Promise<void> {
+    for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder))
+      if (isCopy(file) && partitions.has(file.split('.')[0]!)) await this.fileSystem.remove(join(this.#folder!, file))
+  }
+
+  async #markOf(partition: string): Promise<string | undefined> {
+    const own = await this.#metadata.get(madeKey(partition, this.#node))
+    return (own ?? (await this.#metadata.get(madeKey(partition))))?.value
+  }
+
+  #isOrphan(key: string, known: Set<string>): boolean {
+    const [partition, node = this.#node] = key.slice(MADE.length).split('/')
+    return node === this.#node && !known.has(partition!)
+  }
+}
+
+function isCopy(file: string): boolean {
+  return file.endsWith(INCOMING) || file.includes(OUTGOING)
+}

@@ -1,0 +1,101 @@
+/**
+ * The background task that brings this process's replicas to their tables' current data keys, one replica at a time.
+ * Its progress is stored in each file, so it continues after a restart. ports/encryption/README.md describes the phases.
+ */
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { Checkpointer } from '../../engine/store/checkpointer.ts'
+import type { EncryptionState } from '../../engine/store/encryption.ts'
+import { loadPageToReencrypt, reencryptPage } from '../../engine/store/reencrypt.ts'
+import type { LogStore } from '../../ports/log/log.ts'
+import { Abandoned, type Compactor } from './compactor.ts'
+import type { HostedPartition } from './hosted-partition.ts'
+
+const INTERVAL_MS = 500
+/** The delay after a failure. It is long because an attempt may copy a whole file. */
+const RETRY_MS = 15_000
+
+export type ReencryptionDeps = {
+  clock: Clock
+  logger: Logger
+  logs: LogStore
+  checkpointer: Checkpointer
+  compactor: Compactor
+  hosted(): Iterable<HostedPartition>
+  bytesPerSecond: number
+}
+
+export class Reencryption {
+  readonly #deps: ReencryptionDeps
+  readonly #periodic: Periodic
+  /** For each compacted file, a function that tells whether the log files from before then are deleted. */
+  readonly #erasures = new WeakMap<EncryptionState, () => boolean>()
+
+  constructor(deps: ReencryptionDeps) {
+    this.#deps = deps
+    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#round())
+  }
+
+  start(): void {
+    this.#periodic.start()
+  }
+
+  stop(): Promise<void> {
+    this.#periodic.stop()
+    return this.#deps.compactor.stop()
+  }
+
+  async #round(): Promise<void> {
+    await this.#forEach(async (replica, hosted) => {
+      await this.#rewriteRows(replica)
+      if (!this.#mayWorkOn(replica) || replica.encryption.state?.phase !== 'file') return
+      const { compactor, checkpointer } = this.#deps
+      await compactor.run(hosted, replica, { space: 1, write: (from, to) => checkpointer.compact(from, to) })
+    })
+    let erasure: Promise<() => boolean> | undefined
+    await this.#forEach(replica => this.#awaitLog(replica, () => (erasure ??= this.#deps.logs.startNewFile?.())))
+  }
+
+  async #forEach(work: (replica: Replica, hosted: HostedPartition) => Promise<void>): Promise<void> {
+    for (const hosted of [...this.#deps.hosted()]) {
+      const { id: partition, replica, isStopped } = hosted
+      if (!replica || isStopped || !this.#mayWorkOn(replica)) continue
+      await work(replica, hosted).catch(error => {
+        if (error instanceof Abandoned) return
+        this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
+        this.#periodic.runAfter(RETRY_MS)
+      })
+    }
+  }
+
+  #mayWorkOn(replica: Replica): boolean {
+    return this.#periodic.isStarted && !replica.closed && !replica.damage
+  }
+
+  async #rewriteRows(replica: Replica): Promise<void> {
+    const { clock, bytesPerSecond } = this.#deps
+    const { encryption } = replica
+    while (this.#mayWorkOn(replica) && (encryption.hasNewKey || encryption.state?.phase === 'rows')) {
+      const bytes = await replica.maintain(reencryptPage, loadPageToReencrypt)
+      if (bytes === undefined) return
+      await sleep(clock, (1000 * bytes) / bytesPerSecond)
+    }
+  }
+
+  async #awaitLog(replica: Replica, startNewFile: () => Promise<() => boolean> | undefined): Promise<void> {
+    const { state } = replica.encryption
+    // The controller waits for the leader of the latest epoch (INV-E7).
+    if (state) replica.checkNotFenced()
+    if (state?.phase !== 'log') return
+    if (!this.#erasures.has(state)) {
+      const isErased = (await startNewFile()) ?? (() => true)
+      if (!this.#mayWorkOn(replica)) return
+      await replica.checkpoint()
+      this.#erasures.set(state, isErased)
+    }
+    if (this.#mayWorkOn(replica) && replica.isTrimmed(state.position!) && this.#erasures.get(state)!())
+      await replica.maintain(({ encryption }) => encryption.advance(state, 'done'))
+  }
+}

@@ -1,0 +1,32 @@
+/** Builds the report about one replica for the controller. */
+import type { ReplicaReport } from '../state/replica-reports.ts'
+import type { HostedPartition } from './hosted-partition.ts'
+import type { PartitionFiles } from './partition-files.ts'
+
+/** The fields that come from outside the hosted partition. */
+export type Known = Pick<ReplicaReport, 'room' | 'doubt' | 'publishLagMs'>
+
+export function reportOf(
+  hosted: HostedPartition,
+  files: PartitionFiles,
+  { room, doubt, publishLagMs }: Known,
+): ReplicaReport {
+  const { id: partition, replica, failure } = hosted
+  const { applied } = replica?.progress ?? { applied: 0 }
+  const { bytes, received } = files.sizes(partition)
+  return {
+    ...{ partition, state: stateOf(hosted), applied, end: applied + (replica?.lag ?? 0), bytes },
+    ...(received > 0 && { received }),
+    ...(room !== undefined && { room }),
+    ...(publishLagMs !== undefined && { publishLagMs }),
+    ...(failure && { reason: failure.message }),
+    ...(doubt !== undefined && { doubt }),
+  }
+}
+
+function stateOf({ isStopped, replica }: HostedPartition): ReplicaReport['state'] {
+  if (isStopped) return 'stopped'
+  if (!replica || replica.closed) return 'opening'
+  if (replica.leader) return 'leading'
+  return replica.isStale ? 'stale' : 'following'
+}

@@ -1,0 +1,82 @@
+/**
+ * Rebuilds a stopped replica from the leader's file if that loses nothing: either the leader has applied this replica's
+ * last entry, whose hash covers all earlier ones, or the file is unreadable.
+ *
+ * A replica is left alone if the leader does not know its last entry, because it may hold the only copy of acknowledged
+ * writes. The same goes for a mismatch without a majority, and for a format that is too new.
+ */
+import { FatalError, NewerFormatError } from '../../../base/fatal-error.ts'
+import { InvariantViolation } from '../../../base/invariant.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { Differing } from '../../../engine/replica/digest.ts'
+import type { NodeClient } from '../../../engine/replica/node-client.ts'
+import type { AppliedEnd } from '../../../engine/replica/replica-progress.ts'
+import { isDamage } from '../../../engine/store/failure.ts'
+import type { CopyQueue } from '../copy-queue.ts'
+import type { PartitionFiles } from '../partition-files.ts'
+import { receiveSnapshot } from '../snapshot-transfer.ts'
+
+/** The state of a stopped replica's file. */
+type FileState = { kind: 'known'; applied: AppliedEnd } | { kind: 'damaged' } | { kind: 'unknown' }
+
+/** Examines the closed file of a replica that stopped with `failure`. */
+async function fileStateOf(partition: string, files: PartitionFiles, failure: Error): Promise<FileState> {
+  const path = files.path(partition)
+  if (!(await files.fileSystem.exists(path))) return { kind: 'unknown' }
+  try {
+    return { kind: 'known', applied: await files.inspect(path, partition) }
+  } catch (error) {
+    return { kind: isDamage(error) || isDamage(failure) ? 'damaged' : 'unknown' }
+  }
+}
+
+export type RepairDeps = { nodeClient: NodeClient; files: PartitionFiles; copies: CopyQueue; logger: Logger }
+
+/** Rebuilds a replica that stopped with `failure` if that is safe, and returns whether it did. */
+export async function repair(
+  partition: string,
+  leader: string,
+  failure: Error,
+  { nodeClient, files, copies, logger }: RepairDeps,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (isUndecided(failure) || failure instanceof NewerFormatError) return false
+  if (!(await hasAll(leader, partition, await fileStateOf(partition, files, failure), nodeClient))) return false
+  const copying = copies.turn(signal, () => rebuild(partition, copies.from(leader, partition, signal), files))
+  const aside = await copying.finally(() => copies.end(partition))
+  logger.error(
+    { partition, node: leader, aside },
+    "a stopped replica was rebuilt from the leader's file; its old file is kept for inspection",
+  )
+  return true
+}
+
+/** Whether `leader` has everything that is left here. It rejects if the leader is unreachable. */
+async function hasAll(leader: string, partition: string, state: FileState, nodeClient: NodeClient): Promise<boolean> {
+  if (state.kind === 'unknown') return false
+  if (state.kind === 'damaged') return (await nodeClient.standings(leader, [partition])).has(partition)
+  const { position, chain } = state.applied
+  return position === 0 || (await nodeClient.chain(leader, partition, position)) === chain
+}
+
+/** Whether the failure lies in the file or log, so that retrying cannot help. */
+export function isFinal(failure: Error): boolean {
+  return failure instanceof FatalError || failure instanceof InvariantViolation || isDamage(failure)
+}
+
+/** Whether replicas differ without a majority. */
+export function isUndecided(failure: Error): boolean {
+  return failure instanceof Differing && !failure.isDecided
+}
+
+/** Replaces the file with the received one, and returns the path at which the old one is kept. */
+async function rebuild(partition: string, chunks: AsyncIterable<Uint8Array>, files: PartitionFiles): Promise<string> {
+  const aside = files.aside(partition)
+  const { fileSystem } = files
+  await receiveSnapshot(partition, chunks, files, async path => {
+    await files.deleteStore(aside)
+    for (const suffix of ['-wal', '-shm', ''])
+      if (await fileSystem.exists(path + suffix)) await fileSystem.rename(path + suffix, aside + suffix)
+  })
+  return aside
+}

@@ -1,0 +1,179 @@
+/**
+ * The scrubber finds silent damage in rows that no request reads. It slowly compares the replicas of the partitions led
+ * here. A replica that differs from the majority stops and is rebuilt (rebuild.ts); a leader first transfers
+ * leadership. Without a majority the partition stops.
+ */
+
+import type { Logger } from '../../../base/logger.ts'
+import { Periodic } from '../../../base/periodic.ts'
+import { Differing, type Finding } from '../../../engine/replica/digest.ts'
+import { tableAt } from '../../../engine/store/digests.ts'
+import type { HostedPartition } from '../hosted-partition.ts'
+import { type ComparisonDeps, ReplicaComparison } from './compare.ts'
+import { findMajority, type Majority } from './majority.ts'
+
+export type ScrubSettings = {
+  /** The rate in bytes per second for all partitions led here. 0 disables the scrubber. */
+  rate: number
+  /** The pause after a partition was compared completely. */
+  restMs: number
+  /** The pause after a comparison failed. */
+  retryMs: number
+}
+
+/** The default rate in MB per second, which is 600 GB per week. */
+const RATE = 1
+
+/** The pause when there was nothing to compare. */
+const IDLE_MS = 1000
+
+/** `rate` is in MB per second. */
+export function scrubSettingsFor(rate = RATE): ScrubSettings {
+  return { rate: rate * 1_000_000, restMs: 6 * 3600_000, retryMs: 30_000 }
+}
+
+export const NO_SCRUBBING = scrubSettingsFor(0)
+
+export type ScrubberDeps = ComparisonDeps & {
+  logger: Logger
+  /** Returns all partitions of this node. */
+  hosted(): Iterable<HostedPartition>
+}
+
+type Progress = {
+  /** The monotonic time of the next comparison. */
+  due: number
+  /** The cursor of the next page. */
+  from?: string
+  /** Whether this page has differed once and must be compared again. */
+  needsRecheck?: boolean
+  /** The description of a mismatch that has no majority yet. */
+  doubt?: string
+}
+
+export class Scrubber {
+  readonly #deps: ScrubberDeps
+  readonly #settings: ScrubSettings
+  readonly #comparison: ReplicaComparison
+  /** The progress of each partition led here. */
+  readonly #progress = new Map<string, Progress>()
+  readonly #periodic: Periodic
+  /** The bytes compared, counted once for all replicas. */
+  bytes = 0
+  /** The number of complete comparisons of a partition. */
+  rounds = 0
+  /** The number of confirmed mismatches. */
+  differences = 0
+
+  constructor(deps: ScrubberDeps, scrubbing: ScrubSettings) {
+    this.#deps = deps
+    this.#settings = scrubbing
+    this.#comparison = new ReplicaComparison(deps)
+    this.#periodic = new Periodic(deps.clock, IDLE_MS, () => this.#run())
+  }
+
+  start(): void {
+    if (this.#settings.rate > 0) this.#periodic.start()
+  }
+
+  stop(): void {
+    this.#periodic.stop()
+  }
+
+  /** Describes a mismatch that cannot be settled while a replica is down. */
+  doubt(partition: string): string | undefined {
+    return this.#progress.get(partition)?.doubt
+  }
+
+  async #run(): Promise<void> {
+    const bytes = await this.#step()
+    if (bytes > 0) this.#periodic.runAfter((bytes / this.#settings.rate) * 1000)
+  }
+
+  /** Compares one page and returns its size. */
+  async #step(): Promise<number> {
+    const { clock, logger } = this.#deps
+    const hosted = this.#next()
+    if (!hosted) return 0
+    const progress = this.#progress.get(hosted.id)!
+    try {
+      return await this.#compare(hosted, progress)
+    } catch (error) {
+      logger.warn({ err: error, partition: hosted.id }, 'comparing replicas failed; retrying later')
+      progress.due = clock.monotonic() + this.#settings.retryMs
+      return 0
+    }
+  }
+
+  /** Returns the partition that has been due the longest. */
+  #next(): HostedPartition | undefined {
+    const now = this.#deps.clock.monotonic()
+    const led = [...this.#deps.hosted()].filter(({ leader, replicas }) => leader && replicas.length > 1)
+    const known = new Set(led.map(({ id }) => id))
+    for (const id of this.#progress.keys()) if (!known.has(id)) this.#progress.delete(id)
+    for (const id of known) if (!this.#progress.has(id)) this.#progress.set(id, { due: now })
+    const due = ({ id }: HostedPartition) => this.#progress.get(id)!.due
+    const [first] = led.toSorted((a, b) => due(a) - due(b))
+    return first && due(first) <= now ? first : undefined
+  }
+
+  async #compare(hosted: HostedPartition, progress: Progress): Promise<number> {
+    const { node, clock, logger } = this.#deps
+    const { replica, replicas, id } = hosted
+    const { position, rows } = await this.#comparison.compare(
+      id,
+      replicas,
+      () => replica!.progress.applied,
+      progress.from,
+    )
+    const own = rows.get(node)
+    const verdict = findMajority(
+      new Map([...rows].map(([name, { digest, next }]) => [name, `${digest} ${next}`])),
+      replicas,
+    )
+    if (!own || verdict.kind === 'alone') {
+      progress.due = clock.monotonic() + this.#settings.retryMs
+      return 0
+    }
+    if (verdict.kind === 'same') {
+      this.bytes += own.bytes
+      this.#progress.set(id, { due: own.next === undefined ? this.#ended() : progress.due, from: own.next })
+      return own.bytes
+    }
+    // A mismatch counts only if a second comparison confirms it.
+    progress.needsRecheck = !progress.needsRecheck
+    if (progress.needsRecheck) return own.bytes
+    this.differences += 1
+    progress.due = clock.monotonic() + this.#settings.retryMs
+    const about = { table: tableAt(progress.from), position }
+    logger.error({ partition: id, ...about, ...verdict }, 'the replicas of a partition are not the same')
+    progress.doubt = await this.#act(hosted, verdict, about)
+    return own.bytes
+  }
+
+  /** Counts a complete comparison and returns the time of the next one. */
+  #ended(): number {
+    this.rounds += 1
+    return this.#deps.clock.monotonic() + this.#settings.restMs
+  }
+
+  /** Stops the wrong replicas, or returns a description if the mismatch cannot be settled yet. */
+  async #act(
+    hosted: HostedPartition,
+    verdict: Extract<Majority, { kind: 'decided' | 'undecided' }>,
+    about: Pick<Finding, 'table' | 'position'>,
+  ): Promise<string | undefined> {
+    const isDecided = verdict.kind === 'decided'
+    const wrong = isDecided ? verdict.wrong : verdict.differing
+    const findingOf = (node: string): Finding => {
+      const others = isDecided ? verdict.right : wrong.filter(other => other !== node)
+      return { ...about, others, isDecided }
+    }
+    const { node: own, nodeClient } = this.#deps
+    if (!isDecided && !verdict.isWhole) return new Differing(findingOf(own)).message
+    for (const node of wrong) if (node !== own) await nodeClient.distrust(node, hosted.id, findingOf(node))
+    if (wrong.includes(own))
+      await hosted.distrust(new Differing(findingOf(own)), isDecided ? verdict.right[0] : undefined)
+    return undefined
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * The record of a table in the metadata store. Members that the API returns verbatim keep the API's spelling. Times are
+ * epoch milliseconds. The field names are stored and must not change.
+ */
+import type { ScalarType } from './item.ts'
+import type { IndexSchema, KeySchema, Projection, StreamViewType, TableSchema } from './schema.ts'
+
+export type TableStatus = 'CREATING' | 'UPDATING' | 'DELETING' | 'ACTIVE'
+/** The kind of change that keeps a table in status UPDATING. */
+export type UpdateCause = 'THROUGHPUT' | 'BILLING_MODE' | 'ON_DEMAND' | 'STREAM' | 'TABLE_CLASS' | 'INDEX'
+export type IndexStatus = 'CREATING' | 'UPDATING' | 'DELETING' | 'ACTIVE'
+
+export type AttributeDefinition = { AttributeName: string; AttributeType: ScalarType }
+export type KeySchemaElement = { AttributeName: string; KeyType: 'HASH' | 'RANGE' }
+export type ProjectionDefinition = { ProjectionType: 'ALL' | 'KEYS_ONLY' | 'INCLUDE'; NonKeyAttributes?: string[] }
+export type OnDemandThroughput = { MaxReadRequestUnits?: number; MaxWriteRequestUnits?: number }
+export type Tag = { Key: string; Value: string }
+
+/** A stream that was disabled at `endedAt`. */
+export type PastStream = { label: string; viewType: StreamViewType; endedAt: number }
+
+export type ProvisionedThroughput = {
+  read: number
+  write: number
+  lastIncrease?: number
+  lastDecrease?: number
+  /** Times of this UTC day's decreases. */
+  decreases?: number[]
+}
+
+/** A resource-based policy. A removed policy keeps a revision but has no `document`. */
+export type ResourcePolicy = { document?: string; revisionId: string }
+
+/** The settings for counting hot keys. `since` is the time at which counting started. */
+export type ContributorInsights = {
+  enabled: boolean
+  mode: 'ACCESSED_AND_THROTTLED_KEYS' | 'THROTTLED_KEYS'
+  since: number
+  changedAt: number
+}
+
+/** A requested Kinesis destination. Its status is always ENABLE_FAILED. */
+export type KinesisDestination = { streamArn: string; precision?: 'MILLISECOND' | 'MICROSECOND' }
+
+export type WarmThroughput = { read: number; write: number }
+
+/** A slice of the hash space, `from` inclusive, `to` exclusive, of 0 .. 2^32. */
+export type PartitionSlice = {
+  id: string
+  from: number
+  to: number
+  /** After a split or merge, the parents' log positions are below this offset and the partition's own are above it. */
+  base?: number
+  /**
+   * The origin of a table partition that came from a split or merge. It is empty if no stream was enabled then, and
+   * absent if the cluster still had processes that do not know it. See services/streams/shards.ts.
+   */
+  shard?: { label: string; createdAt: number } | { label?: undefined; createdAt?: undefined }
+  /**
+   * A new partition of a global index inherits these positions, by source, from its parents. They are kept until it has
+   * adopted them.
+   */
+  consumed?: Record<string, number>
+  /** The schema version that delivers `consumed`. */
+  told?: number
+}
+
+/** A split or merge in progress, in which the children replace the parents. */
+export type Resharding = {
+  id: string
+  /**
+   * The children are created (making), rows are copied (filling), then writes pause for the remaining rows (sealing).
+   */
+  phase: 'making' | 'filling' | 'sealing'
+  /** The id of the global index that is resharded. It is absent for the table's own partitions. */
+  index?: string
+  /** The parents cover the same hash range as the children. */
+  parents: string[]
+  children: PartitionSlice[]
+  since: number
+}
+
+/**
+ * A partition that its children (`heirs`) replaced at `since`. It is kept while its stream records, transaction
+ * decisions or history are needed. `archived` is set once the point-in-time archive contains all of it.
+ */
+export type RetiredPartition = PartitionSlice & { heirs: string[]; since: number; archived?: boolean }
+
+export type LocalIndexRecord = {
+  id: string
+  name: string
+  keySchema: KeySchemaElement[]
+  projection: ProjectionDefinition
+}
+
+export type GlobalIndexRecord = LocalIndexRecord & {
+  status: IndexStatus
+  /** Present only on indexes added to an existing table, while CREATING. */
+  backfilling?: boolean
+  throughput: ProvisionedThroughput
+  onDemandThroughput?: OnDemandThroughput
+  warmThroughput: WarmThroughput
+  contributorInsights?: ContributorInsights
+  partitions: PartitionSlice[]
+  /** The controller sets this while the index is DELETING, once it has told the partitions to be removed. */
+  dropped?: boolean
+}
+
+/**
+ * The source of a new table's items: a backup or import, identified by its metadata key, or a point-in-time archive.
+ */
+export type Filling =
+  | ({ kind: 'backup'; key: string; backupArn: string } & RestoredFrom)
+  | ({ kind: 'archive'; tableId: string; archive: string } & RestoredFrom)
+  | { kind: 'import'; key: string }
+
+type RestoredFrom = { tableArn: string; time: number }
+
+export type TableRecord = {
+  /** The UUID identifies the table. A new table with the same name inherits nothing. */
+  id: string
+  name: string
+  /** The account that owns the table. It is absent for the default account. */
+  account?: string
+  status: TableStatus
+  /** The reason for the status UPDATING. It has no meaning in other statuses. */
+  updating?: UpdateCause
+  createdAt: number
+  attributeDefinitions: AttributeDefinition[]
+  keySchema: KeySchemaElement[]
+  localIndexes: LocalIndexRecord[]
+  globalIndexes: GlobalIndexRecord[]
+  billingMode: 'PROVISIONED' | 'PAY_PER_REQUEST'
+  /** The last time the table became PAY_PER_REQUEST. Once it is set, descriptions contain BillingModeSummary. */
+  lastUpdateToPayPerRequest?: number
+  /** Times of the switches to PAY_PER_REQUEST of the last 24 hours. */
+  payPerRequestSwitches?: number[]
+  throughput: ProvisionedThroughput
+  onDemandThroughput?: OnDemandThroughput
+  warmThroughput: WarmThroughput
+  deletionProtection: boolean
+  /**
+   * The class is absent if it has always been STANDARD. `updates` holds the times of the changes in the last 30 days.
+   */
+  tableClass?: { class: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS'; lastUpdate?: number; updates: number[] }
+  /** The setting is absent for the default key. `keyId` is the KMSMasterKeyId, if a key provider has accepted it. */
+  sse?: { type: 'KMS'; keyArn: string; keyId?: string }
+  /** This is present if partition keys are stored as salted digests. It never changes. */
+  keySalt?: string
+  /** Times of the changes of encryption of the last 24 hours. */
+  sseChanges?: number[]
+  stream?: { viewType: StreamViewType }
+  latestStreamLabel?: string
+  /** Disabled streams, oldest first. Expired ones are removed when the next stream is disabled. */
+  pastStreams?: PastStream[]
+  tags: Tag[]
+  /** This is present while recovery is enabled. `id` identifies the archive, and `days` is the recovery period. */
+  pointInTimeRecovery?: { id: string; since: number; days: number }
+  /** The source of the items, until the restore or import is complete. */
+  filling?: Filling
+  /** Whether a restored table had exactly the items of its source. Earlier versions did not compare them. */
+  matchedSource?: boolean
+  /**
+   * Query refuses a start key on the inclusive end of its range, as DynamoDB does. Earlier versions returned such keys
+   * and clients may still hold them, so the tables of those versions lack this mark and answer with an empty page.
+   */
+  strictStartKeys?: true
+  /** The final backup of a DELETING table. It is taken before anything is removed. */
+  farewell?: { backup: string; time: number }
+  resourcePolicy?: ResourcePolicy
+  /** The policies of the table's streams, by label. */
+  streamPolicies?: { [label: string]: ResourcePolicy }
+  contributorInsights?: ContributorInsights
+  /** The requested destinations, newest first. */
+  kinesisDestinations?: KinesisDestination[]
+  /** The mode is stored as requested. It has no effect without replicas. */
+  replicationMode?: 'ENABLED' | 'DISABLED'
+  timeToLive?: { attribute: string; enabled: boolean; changedAt: number }
+  partitions: PartitionSlice[]
+  /** The controller sets this while it splits or merges partitions. */
+  resharding?: Resharding
+  /** The partitions that splits and merges have replaced, oldest first. */
+  retired?: RetiredPartition[]
+  /** The version increases when keys, indexes, stream or TTL change, so that partitions adopt the new schema. */
+  schemaVersion?: number
+  /**
+   * The version that every partition must adopt, if it differs from `schemaVersion`. See cluster/state/schema-versions.ts.
+   */
+  commonVersion?: number
+  /** The id of the last requested change. It shows whether a commit succeeded when its response was lost. */
+  changeId?: string
+  /** The time at which the status became DELETING. */
+  deletedAt?: number
+  /** The controller sets this while the table is DELETING, once it has told the partitions to be removed. */
+  dropped?: boolean
+}
+
+/** Extracts what partitions need from a record: keys, indexes, stream and TTL. */
+export function schemaOf(table: TableRecord): TableSchema {
+  const types = new Map(table.attributeDefinitions.map(d => [d.AttributeName, d.AttributeType]))
+  const indexes = [
+    ...table.localIndexes.map(index => indexSchema(index, 'LOCAL', types)),
+    ...table.globalIndexes
+      .filter(index => index.status !== 'DELETING')
+      .map(index => indexSchema(index, 'GLOBAL', types)),
+  ]
+  indexes.sort((a, b) => (a.name < b.name ? -1 : 1))
+  const schema: TableSchema = { tableId: table.id, key: keySchemaOf(table.keySchema, types), indexes }
+  if (table.keySalt !== undefined)
+    for (const attribute of [schema, ...indexes].flatMap(({ key }) => key.hash))
+      if (attribute.type !== 'N') attribute.salt = table.keySalt
+  if (table.stream) schema.stream = { label: table.latestStreamLabel!, viewType: table.stream.viewType }
+  if (table.timeToLive?.enabled) schema.timeToLive = table.timeToLive.attribute
+  return schema
+}
+
+function indexSchema(index: LocalIndexRecord, kind: 'LOCAL' | 'GLOBAL', types: Map<string, ScalarType>): IndexSchema {
+  return {
+    id: index.id,
+    name: index.name,
+    kind,
+    key: keySchemaOf(index.keySchema, types),
+    projection: projectionOf(index.projection),
+  }
+}
+
+function keySchemaOf(elements: KeySchemaElement[], types: Map<string, ScalarType>): KeySchema {
+  const typed = (keyType: 'HASH' | 'RANGE') =>
+    elements
+      .filter(element => element.KeyType === keyType)
+      .map(element => ({ name: element.AttributeName, type: types.get(element.AttributeName)! }))
+  return { hash: typed('HASH'), range: typed('RANGE') }
+}
+
+function projectionOf(definition: ProjectionDefinition): Projection {
+  if (definition.ProjectionType !== 'INCLUDE') return { type: definition.ProjectionType }
+  return { type: 'INCLUDE', attributes: definition.NonKeyAttributes ?? [] }
+}

@@ -1,0 +1,270 @@
+/**
+ * The entries of a partition's log. They contain effects that the leader has evaluated, never expressions, so every
+ * replica makes the same changes.
+ *
+ * INV-P1  Every entry contains the hash of its predecessor and is applied only if it matches (engine/replica/applier.ts).
+ * INV-P2  Applying depends only on the state and the entry: no clock, randomness, I/O or expression (apply.ts).
+ */
+
+import { hash } from 'node:crypto'
+// This import omits the native addon, which is slower to load and slower for item images.
+import { Packr } from 'msgpackr/pack'
+import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.ts'
+import { KeyUnavailable } from '../../ports/encryption/errors.ts'
+import { packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
+import { checkFormat, ENCRYPTED, FORMAT } from '../store/format.ts'
+import type { Expiry, Image } from '../store/rows.ts'
+import type { PartitionSchema } from './schema.ts'
+import { decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
+
+/** Removes, adds or replaces an index row. */
+export type IndexChange = {
+  /** A local index's number, or a global index's id. */
+  index: number | string
+  remove?: { key: Uint8Array; size: number }
+  /** Without `image`, the row is the whole item. `before` is the size of the replaced row, if any. */
+  put?: { key: Uint8Array; image?: Image; before?: number }
+}
+
+export type Effect = {
+  key: Uint8Array
+  /** The new row, or undefined for a deletion. */
+  image: Image | undefined
+  /** The size of the old row, or undefined if there was none. */
+  before: number | undefined
+  local: IndexChange[]
+  global: IndexChange[]
+  /** If set, the change gets a stream record. `service` marks a TTL deletion. */
+  recorded?: Recorded
+  /** The old image, if the stream needs it and the difference is small. */
+  old?: Difference
+  /** In a table with TTL, the item's expiry in epoch seconds, or null if it has none. */
+  expires?: number | null
+}
+
+/** Estimates the encoded size of an effect. */
+export function effectBytes({ image, old, local, global }: Effect): number {
+  let bytes = (image?.json.length ?? 0) + (old?.text.length ?? 0) + 100
+  for (const changes of [local, global]) for (const { put } of changes) bytes += (put?.image?.json.length ?? 0) + 100
+  return bytes
+}
+
+export type Recorded = 'request' | 'service'
+
+/**
+ * Describes an old image as the first `start` characters of the new image, then `text`, then the last `end` characters.
+ * For a deleted item, `text` is the whole image.
+ */
+export type Difference = { start: number; end: number; text: string }
+
+export type EntryBody =
+  /** Starts a leader's epoch and fences the previous leader. */
+  | { kind: 'epoch'; node: string }
+  /** `time` is the leader's wall clock in epoch milliseconds. Entries of early formats lack it. */
+  | { kind: 'schema'; schema: PartitionSchema; time?: number }
+  /** `time` is the leader's wall clock in epoch milliseconds. `steps` change the state of transactions. */
+  | { kind: 'write'; time: number; effects: Effect[]; steps?: TransactionStep[] }
+  /** One page of a global index backfill, ending at `cursor`. The last page has no cursor. */
+  | { kind: 'backfill'; index: string; rows: { key: Uint8Array; image: Image }[]; cursor: Uint8Array | undefined }
+  /** One page of the TTL index backfill, ending at `cursor`. The last page has no cursor. */
+  | { kind: 'expiries'; rows: Expiry[]; cursor: Uint8Array | undefined }
+  /** Deletes change records up to `upTo`, and the listed streams, which have no records left. */
+  | { kind: 'trim'; upTo: bigint; streams: string[] }
+  /** Raises the format of the log and the files; see engine/store/format.ts. */
+  | { kind: 'format'; format: number }
+  /** Carries the index rows produced by the entries of partition `source` up to `position`. */
+  | { kind: 'feed'; source: string; position: number; effects: Effect[] }
+
+export type Entry = EntryBody & { epoch: number; previous: string }
+
+/** Each entry is written in the oldest format that can express it. */
+const packer = new Packr({ useRecords: false, variableMapSize: true })
+
+/** In an encrypted entry, the body is a ciphertext, and the format number includes ENCRYPTED. */
+type PackedEntry = [version: number, epoch: number, previous: string, kind: Entry['kind'], body: unknown[] | Buffer]
+
+/** With the partition's `cipher`, the body is encrypted and bound to its place in the hash chain. */
+export function encodeEntry(entry: Entry, cipher?: Cipher): Buffer {
+  const { epoch, previous, ...body } = entry
+  if (!cipher) return packer.pack([versionOf(body), epoch, previous, body.kind, encodeBody(body)])
+  const head = [versionOf(body) + ENCRYPTED, epoch, previous, body.kind]
+  return packer.pack([...head, cipher.encrypt(packIfLarge(packer.pack(encodeBody(body))), head.join('/'))])
+}
+
+/** Errors: NewerFormatError if the entry's format is newer than `reads`; KeyUnavailable; NotAuthentic. */
+export function decodeEntry(bytes: Uint8Array, reads = FORMAT, cipher?: Cipher): Entry {
+  // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
+  const [version, epoch, previous, kind, body] = packer.unpack(asBuffer(bytes)) as PackedEntry
+  checkFormat('The log holds entries', version, reads)
+  if (version < ENCRYPTED) return { epoch, previous, ...decodeBody(kind, body as unknown[]) }
+  if (!cipher) throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
+  const plaintext = cipher.decrypt(body as Buffer, [version, epoch, previous, kind].join('/'))
+  return { epoch, previous, ...decodeBody(kind, packer.unpack(unpackIfPacked(plaintext))) }
+}
+
+/** Returns the id of the data key that encrypted an entry, or undefined if it is in clear text. */
+export function entryKeyId(bytes: Uint8Array): number | undefined {
+  const [version, , , , body] = packer.unpack(asBuffer(bytes)) as PackedEntry
+  return version < ENCRYPTED ? undefined : keyIdOf(body as Buffer)
+}
+
+function versionOf(body: EntryBody): number {
+  switch (body.kind) {
+    case 'write':
+      return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
+    case 'schema':
+      return schemaVersionOf(body.schema)
+    case 'expiries':
+    case 'trim':
+      return 3
+    case 'format':
+      return body.format
+    default:
+      return 1
+  }
+}
+
+function schemaVersionOf({ table, handing, filling, sealed, base, index }: PartitionSchema): number {
+  if (handing !== undefined || filling || sealed || base !== undefined || index) return 4
+  return table.stream || table.timeToLive !== undefined ? 3 : 1
+}
+
+/** Returns the hash that the next entry stores as `previous`. */
+export function chainHash(bytes: Uint8Array): string {
+  return hash('sha256', bytes, 'hex').slice(0, 32)
+}
+
+function encodeBody(body: EntryBody): unknown[] {
+  switch (body.kind) {
+    case 'epoch':
+      return [body.node]
+    case 'schema':
+      return body.time === undefined ? [JSON.stringify(body.schema)] : [JSON.stringify(body.schema), body.time]
+    case 'write':
+      return body.steps
+        ? [body.time, body.effects.map(encodeEffect), body.steps.map(encodeStep)]
+        : [body.time, body.effects.map(encodeEffect)]
+    case 'backfill':
+      return [body.index, body.rows.map(row => [row.key, row.image.json, row.image.size]), body.cursor ?? null]
+    case 'expiries':
+      return [body.rows.map(({ key, expires }) => [key, expires]), body.cursor ?? null]
+    case 'trim':
+      return [body.upTo, body.streams]
+    case 'format':
+      return [body.format]
+    case 'feed':
+      return [body.source, body.position, body.effects.map(encodeEffect)]
+  }
+}
+
+function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
+  switch (kind) {
+    case 'epoch':
+      return { kind, node: body[0] as string }
+    case 'schema': {
+      const schema = JSON.parse(body[0] as string) as PartitionSchema
+      return body.length > 1 ? { kind, schema, time: body[1] as number } : { kind, schema }
+    }
+    case 'write': {
+      const [time, effects, steps] = body as [number, PackedEffect[], PackedStep[]?]
+      const write = { kind, time, effects: effects.map(decodeEffect) }
+      return steps ? { ...write, steps: steps.map(decodeStep) } : write
+    }
+    case 'backfill': {
+      const rows = (body[1] as [Uint8Array, string, number][]).map(([key, json, size]) => ({
+        key,
+        image: { json, size },
+      }))
+      return { kind, index: body[0] as string, rows, cursor: (body[2] as Uint8Array | null) ?? undefined }
+    }
+    case 'expiries': {
+      const rows = (body[0] as [Uint8Array, number][]).map(([key, expires]) => ({ key, expires }))
+      return { kind, rows, cursor: (body[1] as Uint8Array | null) ?? undefined }
+    }
+    case 'trim':
+      return { kind, upTo: BigInt(body[0] as bigint | number), streams: body[1] as string[] }
+    case 'format':
+      return { kind, format: body[0] as number }
+    case 'feed': {
+      const [source, position, effects] = body as [string, number, PackedEffect[]]
+      return { kind, source, position, effects: effects.map(decodeEffect) }
+    }
+  }
+}
+
+/**
+ * The optional fields exist from format 3. `recorded` is 0 for no record. `expires` is null for an item without expiry
+ * and undefined in a table without TTL. The last three are a `Difference`; without it, the old image is read from the
+ * row.
+ */
+type PackedEffect = [
+  Uint8Array,
+  string | null,
+  number,
+  number,
+  PackedChange[],
+  PackedChange[],
+  recorded?: number,
+  expires?: number | null,
+  start?: number,
+  end?: number,
+  text?: string,
+]
+type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | null, string | null, number, number]
+
+/** Encodes an effect. The size -1 means absent. */
+function encodeEffect(effect: Effect): PackedEffect {
+  const { key, image, before, local, global } = effect
+  const [json, size] = [image?.json ?? null, image?.size ?? -1]
+  const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encodeChange), global.map(encodeChange)]
+  if (!isMarked(effect)) return packed
+  packed.push(effect.recorded === undefined ? 0 : RECORDED.indexOf(effect.recorded) + 1)
+  if (effect.expires !== undefined || effect.old) packed.push(effect.expires)
+  if (effect.old) packed.push(effect.old.start, effect.old.end, effect.old.text)
+  return packed
+}
+
+const RECORDED: Recorded[] = ['request', 'service']
+
+function isMarked({ recorded, expires }: Effect): boolean {
+  return recorded !== undefined || expires !== undefined
+}
+
+function decodeEffect(packed: PackedEffect): Effect {
+  const [key, json, size, before, local, global, recorded, expires, start, end, text] = packed
+  const effect: Effect = {
+    key,
+    image: json === null ? undefined : { json, size },
+    before: before < 0 ? undefined : before,
+    local: local.map(decodeChange),
+    global: global.map(decodeChange),
+  }
+  if (recorded) effect.recorded = RECORDED[recorded - 1]
+  if (text !== undefined) effect.old = { start: start!, end: end!, text }
+  if (expires !== undefined) effect.expires = expires
+  return effect
+}
+
+function encodeChange({ index, remove, put }: IndexChange): PackedChange {
+  const image = put?.image
+  return [
+    index,
+    remove?.key ?? null,
+    remove?.size ?? -1,
+    put?.key ?? null,
+    image?.json ?? null,
+    image?.size ?? -1,
+    put?.before ?? -1,
+  ]
+}
+
+function decodeChange([index, removed, removedSize, key, json, size, before]: PackedChange): IndexChange {
+  const change: IndexChange = { index }
+  if (removed) change.remove = { key: removed, size: removedSize }
+  if (key) {
+    change.put = { key }
+    if (json !== null) change.put.image = { json, size }
+    if (before >= 0) change.put.before = before
+  }
+  return change
+}

@@ -1,0 +1,174 @@
+/**
+ * Evaluates a write on the leader against the row as all earlier writes leave it, and produces the new item image.
+ * Evaluation is synchronous and has no side effects.
+ */
+
+import { writeUnits } from '../../data/capacity/units.ts'
+import { compileCondition } from '../../data/expression/condition.ts'
+import { applyUpdate, createsItem, updatedAttributes } from '../../data/expression/update.ts'
+import { refusals } from '../../data/model/error-texts.ts'
+import { dynamo } from '../../data/model/errors.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import { indexKeyProblem } from '../../data/model/key.ts'
+import type { TableSchema } from '../../data/model/schema.ts'
+import { itemSize } from '../../data/model/size.ts'
+import { checkItemSize } from '../../data/model/value.ts'
+import type { Image } from '../store/rows.ts'
+import { mark } from './changes.ts'
+import type { CheckCommand, ReturnValues, WriteCommand, WriteOutcome } from './command.ts'
+import type { Effect } from './entry.ts'
+import { indexEffects, type StoredItem } from './indexes.ts'
+
+/** Gives lazy access to the existing row, because many puts need only its size. */
+export interface CurrentRow {
+  /** Returns undefined if there is no item. */
+  size(): number | undefined
+  image(): Image | undefined
+}
+
+/** Without `effect` the write changes nothing. */
+export type Evaluation = { effect: Effect | undefined; outcome: WriteOutcome }
+
+type Put = Extract<WriteCommand, { kind: 'put' }>
+type Update = Extract<WriteCommand, { kind: 'update' }>
+type Delete = Extract<WriteCommand, { kind: 'delete' }>
+
+/** Errors: ConditionalCheckFailedException, and ValidationExceptions that depend on the stored item. */
+export function evaluate(table: TableSchema, command: WriteCommand | CheckCommand, current: CurrentRow): Evaluation {
+  switch (command.kind) {
+    case 'put':
+      return evaluatePut(table, command, current)
+    case 'update':
+      return evaluateUpdate(table, command, current)
+    case 'delete':
+      return evaluateDelete(table, command, current)
+    case 'check':
+      return evaluateCheck(command, current)
+  }
+}
+
+function evaluatePut(table: TableSchema, command: Put, current: CurrentRow): Evaluation {
+  if (!command.restored) checkIndexKeys(table, command.item, 'put')
+  const after: StoredItem = { json: JSON.stringify(command.item), size: command.size, item: command.item }
+  if (!command.condition && table.indexes.length === 0 && command.returnValues !== 'ALL_OLD') {
+    return blindPut(table, command.key, after, current)
+  }
+  const before = stored(current.image())
+  checkCondition(command, before)
+  return change(table, command, before, after)
+}
+
+/** Evaluates an unconditional put without parsing the old item. This is the hot path. */
+function blindPut(table: TableSchema, key: Buffer, after: StoredItem, current: CurrentRow): Evaluation {
+  // A stream record needs the old image, not only its size.
+  const old = table.stream && current.image()
+  const before = table.stream ? old?.size : current.size()
+  const effect: Effect = { key, image: { json: after.json, size: after.size }, before, local: [], global: [] }
+  if (table.stream || table.timeToLive !== undefined) mark(table, effect, old, after)
+  return { effect, outcome: { units: { table: writeUnits(before, after.size), indexes: {} } } }
+}
+
+function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow): Evaluation {
+  const before = stored(current.image())
+  checkCondition(command, before)
+  const { update } = command
+  if (!before && update && !createsItem(update)) return unchanged(command, before)
+  const item = update
+    ? applyUpdate(update, before?.item ?? command.keyItem, before !== undefined)
+    : (before?.item ?? command.keyItem)
+  const after: StoredItem = { json: JSON.stringify(item), size: itemSize(item), item }
+  checkItemSize(after.size, refusals.updateTooLarge)
+  checkIndexKeys(table, item, 'update', before?.item)
+  if (before && before.json === after.json) return unchanged(command, before)
+  return change(table, command, before, after)
+}
+
+function evaluateDelete(table: TableSchema, command: Delete, current: CurrentRow): Evaluation {
+  const before = stored(current.image())
+  checkCondition(command, before)
+  return before ? change(table, command, before, undefined) : unchanged(command, before)
+}
+
+function evaluateCheck(command: CheckCommand, current: CurrentRow): Evaluation {
+  const before = stored(current.image())
+  checkCondition(command, before)
+  return { effect: undefined, outcome: { units: { table: writeUnits(before?.size, before?.size), indexes: {} } } }
+}
+
+/** Returns the effect of replacing `before` with an already evaluated `image`. An undefined image deletes the row. */
+export function imageEffect(
+  table: TableSchema,
+  key: Uint8Array,
+  before: Image | undefined,
+  image: Image | undefined,
+): Effect {
+  const [old, now] = [stored(before), stored(image)]
+  const { local, global } = indexEffects(table, old, now)
+  return mark(table, { key, image, before: before?.size, local, global }, old, now)
+}
+
+function change(
+  table: TableSchema,
+  command: WriteCommand,
+  before: StoredItem | undefined,
+  after: StoredItem | undefined,
+): Evaluation {
+  const { local, global, units, localBytes } = indexEffects(table, before, after)
+  if (localBytes > 0) checkSizeWithRows(command, after!.size + localBytes)
+  const image = after && { json: after.json, size: after.size }
+  return {
+    effect: mark(table, { key: command.key, image, before: before?.size, local, global }, before, after),
+    outcome: {
+      attributes: returned(command, before, after),
+      units: { table: writeUnits(before?.size, after?.size), indexes: units },
+    },
+  }
+}
+
+function unchanged(command: WriteCommand, before: StoredItem | undefined): Evaluation {
+  const units = { table: writeUnits(before?.size, before?.size), indexes: {} }
+  return { effect: undefined, outcome: { attributes: returned(command, before, before), units } }
+}
+
+function stored(image: Image | undefined): StoredItem | undefined {
+  return image && { json: image.json, size: image.size, item: parseJson<Item>(image.json) }
+}
+
+function checkCondition(command: WriteCommand | CheckCommand, before: StoredItem | undefined): void {
+  if (!command.condition || compileCondition(command.condition)(before?.item)) return
+  const members = command.returnOnFailure && before ? { Item: before.item } : undefined
+  const refusal = dynamo('ConditionalCheckFailedException', 'The conditional request failed', members)
+  refusal.consumed = writeUnits(before?.size, undefined)
+  throw refusal
+}
+
+/** Validates index keys. An item whose key was already invalid when the index was created may still be updated. */
+function checkIndexKeys(table: TableSchema, item: Item, origin: 'put' | 'update', before?: Item): void {
+  for (const index of table.indexes) {
+    const problem = indexKeyProblem(index, item, origin)
+    if (problem && !(before && indexKeyProblem(index, before, origin))) throw problem
+  }
+}
+
+/** Limits the total size of an item and its local index rows. Restored items may predate this limit and are exempt. */
+function checkSizeWithRows(command: WriteCommand, size: number): void {
+  if (command.kind === 'put' && command.restored) return
+  checkItemSize(size, command.kind === 'update' ? refusals.updateTooLarge : refusals.indexedItemTooLarge)
+}
+
+/** Returns the attributes that `returnValues` selects, as JSON text. */
+function returned(
+  command: WriteCommand,
+  before: StoredItem | undefined,
+  after: StoredItem | undefined,
+): string | undefined {
+  const wanted: ReturnValues = command.returnValues ?? 'NONE'
+  if (wanted === 'NONE') return undefined
+  if (wanted === 'ALL_OLD') return before?.json
+  if (wanted === 'ALL_NEW') return after?.json
+  const side = wanted === 'UPDATED_OLD' ? before : after
+  if (command.kind !== 'update' || !command.update || !side) return undefined
+  const attributes = updatedAttributes(command.update, side.item)
+  return Object.keys(attributes).length > 0 ? JSON.stringify(attributes) : undefined
+}

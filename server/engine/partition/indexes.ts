@@ -1,0 +1,74 @@
+/** Derives index changes from an item change. */
+import { indexWriteUnits } from '../../data/capacity/units.ts'
+import { globalIndexKey, localIndexKey } from '../../data/codec/key.ts'
+import { type Item, setOwn } from '../../data/model/item.ts'
+import { isIndexed } from '../../data/model/key.ts'
+import { type IndexSchema, projectedNames, type TableSchema } from '../../data/model/schema.ts'
+import { itemSize } from '../../data/model/size.ts'
+import type { Image } from '../store/rows.ts'
+import type { IndexChange } from './entry.ts'
+import { localIndexNumber } from './schema.ts'
+
+/** An item, parsed and as stored. */
+export type StoredItem = Image & { item: Item }
+
+export type IndexEffects = {
+  local: IndexChange[]
+  global: IndexChange[]
+  units: Record<string, number>
+  localBytes: number
+}
+
+/** Returns the index changes and write units for replacing `before` with `after`. Undefined means no item. */
+export function indexEffects(
+  table: TableSchema,
+  before: StoredItem | undefined,
+  after: StoredItem | undefined,
+): IndexEffects {
+  const effects: IndexEffects = { local: [], global: [], units: {}, localBytes: 0 }
+  for (const index of table.indexes) {
+    const old = before && indexRow(table, index, before)
+    const now = after && indexRow(table, index, after)
+    const sameKey = old !== undefined && now !== undefined && old.key.equals(now.key)
+    const unchanged = sameKey && old.image.json === now.image.json
+    const units = indexWriteUnits(old?.image.size, now?.image.size, sameKey, unchanged)
+    if (units > 0) setOwn(effects.units, index.name, units)
+    if (index.kind === 'LOCAL') effects.localBytes += now?.image.size ?? 0
+    if (unchanged) continue
+    const change = indexChange(table, index, sameKey, old, now)
+    if (change) effects[index.kind === 'LOCAL' ? 'local' : 'global'].push(change)
+  }
+  return effects
+}
+
+export type IndexRow = { key: Buffer; image: Image; whole: boolean }
+
+/** Returns the item's index row, or undefined if it is not indexed. `whole` means that all attributes are projected. */
+export function indexRow(table: TableSchema, index: IndexSchema, stored: StoredItem): IndexRow | undefined {
+  if (!isIndexed(index, stored.item)) return undefined
+  const encode = index.kind === 'LOCAL' ? localIndexKey : globalIndexKey
+  const key = encode(table.key, index, stored.item)
+  const names = projectedNames(table.key, index)
+  if (!names) return { key, image: stored, whole: true }
+  const item: Item = {}
+  for (const name of Object.keys(stored.item)) if (names.has(name)) setOwn(item, name, stored.item[name]!)
+  return { key, image: { json: JSON.stringify(item), size: itemSize(item) }, whole: false }
+}
+
+function indexChange(
+  table: TableSchema,
+  index: IndexSchema,
+  sameKey: boolean,
+  old: IndexRow | undefined,
+  now: IndexRow | undefined,
+): IndexChange | undefined {
+  if (!old && !now) return undefined
+  const change: IndexChange = { index: index.kind === 'LOCAL' ? localIndexNumber(table, index.id) : index.id }
+  if (old && !sameKey) change.remove = { key: old.key, size: old.image.size }
+  if (now) {
+    change.put = { key: now.key }
+    if (!now.whole) change.put.image = { json: now.image.json, size: now.image.size }
+    if (sameKey) change.put.before = old!.image.size
+  }
+  return change
+}

@@ -1,0 +1,47 @@
+/** A partition's view of its table. Only log entries change it, so applying an entry needs no outside state. */
+import type { IndexSchema, TableSchema } from '../../data/model/schema.ts'
+import type { PartitionSlice } from '../../data/model/table.ts'
+
+export type PartitionSchema = {
+  /** The version increases with every change. */
+  version: number
+  table: TableSchema
+  /** The partitions that receive this partition's changes, by global index id. */
+  routes: Record<string, PartitionSlice[]>
+  /** The ids of global indexes that need a backfill from existing items. */
+  backfill: string[]
+  /** Log entries must be kept until they are archived. */
+  archived?: boolean
+  /** The table is being deleted. The partition serves no requests and starts no transactions. */
+  closing?: boolean
+  /** During a split or merge, this key of `routes` names the children that receive all rows. */
+  handing?: string
+  /** The partition is a child that is still receiving rows. It serves no requests yet. */
+  filling?: boolean
+  /** The children are taking over. The rows never change again, and no requests are served. */
+  sealed?: boolean
+  /** The children have taken over. The partition still answers for the client tokens of transactions it decided. */
+  retired?: boolean
+  /** This offset is added to log positions, so that sequence numbers continue after those of the parents. */
+  base?: number
+  /** The global index of a partition that takes part in a split or merge. `table` then has no indexes. */
+  index?: IndexSchema
+  /** A filling partition accepts rows only from these partitions. */
+  sources?: string[]
+  /** The log positions that the parents had received, by source partition. */
+  consumed?: Record<string, number>
+}
+
+/** Converts a log position to the position used in sequence numbers. */
+export function numbered(position: number, schema: PartitionSchema | undefined): number {
+  return (schema?.base ?? 0) + position
+}
+
+/** Returns the position among the local indexes. It is a stable id, because local indexes never change. */
+export function localIndexNumber(table: TableSchema, id: string): number {
+  return table.indexes.filter(index => index.kind === 'LOCAL').findIndex(index => index.id === id)
+}
+
+export function globalIndexes(table: TableSchema): IndexSchema[] {
+  return table.indexes.filter(index => index.kind === 'GLOBAL')
+}

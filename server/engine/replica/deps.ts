@@ -1,0 +1,44 @@
+/** The dependencies and options of a replica. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Tracer } from '../../base/tracer.ts'
+import type { Keyring } from '../../ports/encryption/keyring.ts'
+import type { WrappedKeys } from '../../ports/encryption/records.ts'
+import type { LogStore, Position } from '../../ports/log/log.ts'
+import type { Checkpointer } from '../store/checkpointer.ts'
+import type { OpenStore } from '../store/store.ts'
+import type { IndexPartitions } from './indexes/rows.ts'
+import type { Peers } from './transactions/peers.ts'
+
+export type ReplicaDeps = {
+  node: string
+  logs: LogStore
+  checkpointer: Checkpointer
+  /** Replaces `new Store`, for example in the simulation. */
+  openStore?: OpenStore
+  /** The newest file format that this node reads. */
+  reads?: number
+  indexes: IndexPartitions
+  peers: Peers
+  clock: Clock
+  tracer: Tracer
+  logger: Logger
+}
+
+export type ReplicaOptions = {
+  /** The bytes of recent entries to keep for repairing the log. It is 0 for a local log. */
+  tailBytes?: number
+  /** The format in which the file is created if it does not exist. By default, it is the newest one. */
+  creates?: number
+  /** Returns the position that is durable in all other replicas' files. */
+  followers?: () => Position
+  /** Records a position that is durable in the file, before the log is trimmed up to it. */
+  savePosition?: (position: Position) => Promise<void>
+  /** The last recorded position. Without it, an empty local log would continue from wherever an outdated file ends. */
+  savedPosition?: Position
+  /** Whether the partition has a known leader. */
+  isLed?: () => boolean
+  /** Returns the table's keyring, including the keys that the file names. Errors: KeyUnavailable. */
+  keyring?: (ofFile: WrappedKeys | undefined) => Promise<Keyring>
+}

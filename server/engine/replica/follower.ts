@@ -1,0 +1,115 @@
+/** A follower waits for the log to grow and applies new entries in small steps. An idle follower does not poll. */
+
+import { abortable } from '../../base/abortable.ts'
+import { type Clock, sleep } from '../../base/clock.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import { InvariantViolation } from '../../base/invariant.ts'
+import type { Logger } from '../../base/logger.ts'
+import { KeyUnavailable } from '../../ports/encryption/errors.ts'
+import type { LoggedEntry, PartitionLog } from '../../ports/log/log.ts'
+import { isDamage, isDiskFailure } from '../store/failure.ts'
+import type { Store } from '../store/store.ts'
+import type { Applier } from './applier.ts'
+import { checkStart } from './log-recovery.ts'
+
+/** The bytes applied in one turn of the event loop. */
+const STEP_BYTES = 256 * 1024
+/** The delay after a temporary failure. */
+const REST_MS = 500
+
+export type FollowerDeps = {
+  partition: string
+  store: Store
+  log: PartitionLog
+  applier: Applier
+  clock: Clock
+  logger: Logger
+}
+
+export class Follower {
+  readonly #deps: FollowerDeps
+  readonly #abort = new AbortController()
+  readonly #done: Promise<void>
+  #waiting: AbortController | undefined
+  #leaveRead = () => {}
+  #lacksKey = false
+
+  /** `broke` is called once if an entry does not continue the state, or the file fails. */
+  constructor(deps: FollowerDeps, broke: (error: Error) => void) {
+    this.#deps = deps
+    this.#done = this.#run(broke)
+  }
+
+  /** Whether the next entry is encrypted with a key that this process does not have yet. */
+  get lacksKey(): boolean {
+    return this.#lacksKey
+  }
+
+  /** Resolves when the follower has stopped applying entries. */
+  stop(): Promise<void> {
+    this.#abort.abort()
+    this.#waiting?.abort()
+    this.#leaveRead()
+    return this.#done
+  }
+
+  /** Wakes the follower after a rollback, so that it applies the lost entries again. */
+  rewind(error: Error): void {
+    this.#waiting?.abort(error)
+  }
+
+  async #run(broke: (error: Error) => void): Promise<void> {
+    const { partition, log, clock, logger } = this.#deps
+    const { signal } = this.#abort
+    while (!signal.aborted) {
+      try {
+        await this.#step(signal)
+        this.#lacksKey = false
+      } catch (error) {
+        if (signal.aborted) return
+        if (isFinal(error)) return broke(error as Error)
+        this.#lacksKey = error instanceof KeyUnavailable
+        logger.warn({ err: error, partition }, 'a follower cannot read or apply its log; retrying')
+        await pause(clock, signal)
+        // A fully trimmed log returns no entries, so only a refresh reveals its new start.
+        if (!signal.aborted) await log.refresh().catch(() => {})
+      }
+    }
+  }
+
+  async #step(signal: AbortSignal): Promise<void> {
+    const { store, log, applier, clock } = this.#deps
+    const waiting = new AbortController()
+    this.#waiting = waiting
+    await log.wait(applier.state.position, waiting.signal)
+    this.#waiting = undefined
+    const entries = await this.#read()
+    if (signal.aborted) return
+    const { position } = applier.state
+    const [first] = entries
+    if (!first) await log.refresh()
+    const start = first?.position ?? log.start()
+    checkStart(store, start, position)
+    if (first) await abortable(signal, applier.replayNext(entries, { isCancelled: () => signal.aborted }))
+    // Requests are served between steps.
+    await new Promise<void>(resolve => clock.soon(resolve))
+  }
+
+  /** Reads the next entries. `stop` does not wait for the read. */
+  #read(): Promise<LoggedEntry[]> {
+    const { log, applier } = this.#deps
+    return new Promise((resolve, reject) => {
+      this.#leaveRead = () => resolve([])
+      log.read(applier.state.position, STEP_BYTES).then(resolve, reject)
+    })
+  }
+}
+
+function isFinal(error: unknown): boolean {
+  return error instanceof InvariantViolation || error instanceof FatalError || isDiskFailure(error) || isDamage(error)
+}
+
+function pause(clock: Clock, signal: AbortSignal): Promise<unknown> {
+  const aborted = new Promise<void>(resolve => signal.addEventListener('abort', () => resolve(), { once: true }))
+  return Promise.race([sleep(clock, REST_MS), aborted])
+}

@@ -1,0 +1,109 @@
+/**
+ * Gives backups and the archive for point-in-time recovery access to a partition's rows and entries. Pages are read
+ * while writes continue. Entries hold whole rows, so replaying those logged during the reading yields one consistent
+ * state.
+ */
+
+import { type Clock, sleep } from '../../base/clock.ts'
+import { rowKey } from '../../data/codec/key.ts'
+import { hashRange } from '../../data/codec/range.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts'
+import type { Items } from '../store/items.ts'
+import type { Image } from '../store/rows.ts'
+import type { Applier } from './applier.ts'
+import { NotLeading } from './errors.ts'
+
+/** The archive's holder name. The log of an archived table is not trimmed until the archive has called `retain`. */
+export const ARCHIVE = 'archive'
+
+/** Other holds expire unless they are renewed within this time, so that a dead job cannot make the log grow forever. */
+export const HOLD_MS = 10 * 60_000
+/** The archive's hold expires after this time without progress, because writes need the space. */
+export const ARCHIVE_PATIENCE_MS = 6 * 3600_000
+
+const PAGE_BYTES = 256 * 1024
+const ALL = hashRange(0, 2 ** 32)
+
+export type HistoryPage = {
+  rows: Image[]
+  /** The cursor of the next page, or undefined after the last one. */
+  next: Buffer | undefined
+  /** The position at which the page was read. */
+  position: Position
+}
+
+export type HistoryDeps = {
+  items: Items
+  log: PartitionLog
+  applier: Applier
+  clock: Clock
+  /** Resolves once every write evaluated so far is applied, and every transaction prepared so far is resolved. */
+  drained(): Promise<void>
+}
+
+export class History {
+  readonly #deps: HistoryDeps
+  /** The holds by holder. `until` is a monotonic time. */
+  readonly #held = new Map<string, { position: Position; until: number }>()
+
+  constructor(deps: HistoryDeps) {
+    this.#deps = deps
+  }
+
+  async rows(after: Buffer | undefined): Promise<HistoryPage> {
+    const { items, applier } = this.#deps
+    const range = { ...ALL, after, maxBytes: PAGE_BYTES }
+    const { position } = applier.state
+    const read = await items.scan(range)
+    if (applier.state.position < position) throw new NotLeading('a failed commit rolled back applied entries')
+    const page = read()
+    const last = page.rows.at(-1)
+    const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined
+    return { rows: page.rows, next, position: applier.state.position }
+  }
+
+  entries(after: Position, maxBytes: number): Promise<LoggedEntry[]> {
+    return this.#deps.log.read(after, maxBytes)
+  }
+
+  /**
+   * Waits until all writes up to `time` are applied and all transactions prepared by then are resolved. Returns the
+   * applied position. Errors: NotLeading.
+   */
+  async settled(time: number): Promise<Position> {
+    const { clock, drained, applier } = this.#deps
+    while (clock.now() <= time) await sleep(clock, 1)
+    await drained()
+    return applier.state.position
+  }
+
+  /** Keeps the entries after `after` until the hold is moved, released or expires. Returns `after`. */
+  retain(holder: string, after: Position = this.#deps.applier.state.position): Position {
+    const now = this.#deps.clock.monotonic()
+    const until = holder === ARCHIVE ? this.#archiveUntil(after, now) : now + HOLD_MS
+    this.#held.set(holder, { position: after, until })
+    return after
+  }
+
+  #archiveUntil(after: Position, now: number): number {
+    const before = this.#held.get(ARCHIVE)
+    const isStuck = before?.position === after && after < this.#deps.applier.state.position
+    return isStuck ? Math.min(before.until, now + ARCHIVE_PATIENCE_MS) : Number.POSITIVE_INFINITY
+  }
+
+  release(holder: string): void {
+    this.#held.delete(holder)
+  }
+
+  /** Returns the position up to which no holder needs the log (INV-R6). */
+  released(): Position {
+    const { applier, clock } = this.#deps
+    const isArchived = applier.schema?.archived === true
+    if (isArchived && !this.#held.has(ARCHIVE)) return 0
+    const now = clock.monotonic()
+    const held = [...this.#held].filter(([holder, { until }]) => until > now && (holder !== ARCHIVE || isArchived))
+    return Math.min(Number.MAX_SAFE_INTEGER, ...held.map(([, { position }]) => position))
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * Fills a new global index, or the successors of a split or merge, from existing rows. Writes after the schema entry
+ * send their own rows. The backfill reads the older rows page by page and logs each page as an entry, in order with the
+ * writes. The entry includes the cursor, so a new leader continues from there.
+ */
+
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
+import { hashRange } from '../../../data/codec/range.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import type { IndexSchema, TableSchema } from '../../../data/model/schema.ts'
+import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
+import type { EntryBody } from '../../partition/entry.ts'
+import { indexRow } from '../../partition/indexes.ts'
+import type { Items } from '../../store/items.ts'
+import type { StoreReader } from '../../store/reader.ts'
+import type { Image, Page, RowRange } from '../../store/rows.ts'
+
+const PAGE_ROWS = 200
+const PAGE_BYTES = 1024 * 1024
+/** The pause between pages. */
+const REST_MS = 1
+const MAX_REST_MS = 50
+
+export type BackfillDeps = {
+  reader: StoreReader
+  items: Items
+  clock: Clock
+  /** Proposes the evaluated writes, so that a page never contains a row whose write could be lost without it. */
+  proposeWrites(): void
+  /** Returns a row's image as the next write would see it. */
+  latest(key: Buffer, applied: Image): Image | undefined
+  propose(body: EntryBody): Promise<void>
+  /** Resolves when the receivers have caught up enough for another page, or no longer exist. */
+  room(): Promise<void>
+  stopped(): boolean
+}
+
+/** The target of a backfill. `id` names its route, and `rowOf` returns an item's row there, if it has one. */
+export type Backfilled = {
+  id: string
+  /** Returns the item's key in this partition. */
+  keyOf(item: Item): Buffer
+  rowOf(key: Buffer, image: Image): { key: Buffer; image: Image } | undefined
+}
+
+export function indexBackfill(table: TableSchema, index: IndexSchema): Backfilled {
+  return {
+    id: index.id,
+    keyOf: item => rowKey(table.key, item),
+    rowOf: (_, image) => indexRow(table, index, { ...image, item: parseJson<Item>(image.json) }),
+  }
+}
+
+/** Copies all rows unchanged. `index` is set if this is a partition of a global index. */
+export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefined, id: string): Backfilled {
+  const keyOf = (item: Item) => (index ? globalIndexKey(key, index, item) : rowKey(key, item))
+  return { id, keyOf, rowOf: (row, image) => ({ key: row, image }) }
+}
+
+/** Resolves when the rows are all logged, or when stopped. */
+export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<void> {
+  while (!deps.stopped()) {
+    const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
+    if (state.done) return
+    const read = await deps.items.scan(pageAfter(state.cursor))
+    await deps.room()
+    if (deps.stopped()) return
+    deps.proposeWrites()
+    const page = rowsOf(made, deps, read())
+    await deps.propose({ kind: 'backfill', index: made.id, ...page })
+    await rest(deps.clock)
+  }
+}
+
+/** Returns the range of a backfill's next page. */
+export function pageAfter(cursor: string | undefined): RowRange {
+  const after = cursor === undefined ? undefined : Buffer.from(cursor, 'base64')
+  return { ...hashRange(0, 2 ** 32), after, limit: PAGE_ROWS, maxBytes: PAGE_BYTES }
+}
+
+/** Pauses longer the later the timer fires, so that a busy process serves requests first. */
+async function rest(clock: Clock): Promise<void> {
+  const begun = clock.monotonic()
+  await sleep(clock, REST_MS)
+  const late = clock.monotonic() - begun - REST_MS
+  if (late > REST_MS) await sleep(clock, Math.min(late, MAX_REST_MS))
+}
+
+/** There must be no await between proposing the writes and the page, or an old row could overwrite a newer write. */
+function rowsOf(made: Backfilled, deps: BackfillDeps, page: Page) {
+  const rows: { key: Buffer; image: Image }[] = []
+  let last: Buffer | undefined
+  for (const applied of page.rows) {
+    last = made.keyOf(parseJson<Item>(applied.json))
+    const image = deps.latest(last, applied)
+    const row = image && made.rowOf(last, image)
+    if (row) rows.push({ key: row.key, image: { json: row.image.json, size: row.image.size } })
+  }
+  return { rows, cursor: page.cut ? last : undefined }
+}

@@ -1,0 +1,186 @@
+/**
+ * Sends rows to one index partition in log order, exactly once. The receiver stores the position with the rows, and a
+ * new leader continues from there (INV-R4). If the receiver is slow or down, rows queue up and then writes wait.
+ */
+
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { PartitionSlice } from '../../../data/model/table.ts'
+import type { PartitionLog, Position } from '../../../ports/log/log.ts'
+import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
+import type { FileEncryption } from '../../store/encryption.ts'
+import { type FeedItem, type FeedRow, type IndexPartitions, isInSlice } from './rows.ts'
+
+/** One call carries about this many bytes. Entries are never split. */
+const FEED_BYTES = 512 * 1024
+/** The size counted for each row in addition to its image. */
+const ROW_BYTES = 100
+const CATCH_UP_BYTES = 1024 * 1024
+const RETRY_MS = 100
+
+export type IndexSenderDeps = {
+  log: PartitionLog
+  indexes: IndexPartitions
+  clock: Clock
+  logger: Logger
+  /** The newest entry format that this node reads. */
+  reads: number
+  encryption?: Pick<FileEncryption, 'cipher'>
+}
+
+/** The entries after `since` up to `start` are read from the log. Later ones are pushed. */
+export type Past = { since: Position; start: Position }
+
+type QueuedItem = FeedItem & { bytes: number }
+
+/** One index partition's queue and the loop that empties it. */
+export class IndexSender {
+  readonly #deps: IndexSenderDeps
+  readonly #source: string
+  readonly #slice: PartitionSlice
+  readonly #rowsOf: (entry: EntryBody) => FeedRow[]
+  readonly #since: Position
+  readonly #start: Position
+  #queue: QueuedItem[] = []
+  #queued = 0
+  #sent: Position = 0
+  #last: Position
+  #stopped = false
+  #wake: (() => void) | undefined
+  #waiting: { position: Position; resolve: () => void }[] = []
+
+  /** `rowsOf` returns an entry's rows for the whole index. */
+  constructor(
+    deps: IndexSenderDeps,
+    source: string,
+    slice: PartitionSlice,
+    rowsOf: (entry: EntryBody) => FeedRow[],
+    { since, start }: Past,
+  ) {
+    this.#deps = deps
+    this.#source = source
+    this.#rowsOf = rowsOf
+    this.#slice = slice
+    this.#since = since
+    this.#start = start
+    this.#last = start
+    void this.#run()
+  }
+
+  get partition(): string {
+    return this.#slice.id
+  }
+
+  overlaps({ from, to }: PartitionSlice): boolean {
+    return this.#slice.from < to && from < this.#slice.to
+  }
+
+  /** The size of the queued rows in bytes. */
+  get queued(): number {
+    return this.#queued
+  }
+
+  /** The position up to which all rows are durable in the index partition. */
+  get acknowledged(): Position {
+    return this.#queue.length === 0 && this.#sent >= this.#start ? this.#last : this.#sent
+  }
+
+  /** The number of entries after `acknowledged`. */
+  get lag(): number {
+    return this.#last - this.acknowledged
+  }
+
+  /** Queues those of an entry's index rows that belong to this partition. */
+  push(position: Position, rows: FeedRow[]): void {
+    const mine = rows.filter(row => isInSlice(row, this.#slice))
+    if (mine.length > 0) {
+      const bytes = mine.reduce((sum, { image }) => sum + (image?.json.length ?? 0) + ROW_BYTES, 0)
+      this.#queue.push({ position, rows: mine, bytes })
+      this.#queued += bytes
+      this.#wake?.()
+    }
+    this.#last = position
+  }
+
+  /** Resolves when `position` is acknowledged or the sender stops. Returns undefined if that is already so. */
+  reached(position: Position): Promise<void> | undefined {
+    if (this.#stopped || this.acknowledged >= position) return undefined
+    return new Promise(resolve => this.#waiting.push({ position, resolve }))
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#wake?.()
+    for (const { resolve } of this.#waiting.splice(0)) resolve()
+  }
+
+  async #run(): Promise<void> {
+    await this.#untilDone(() => this.#catchUp())
+    while (!this.#stopped) {
+      if (this.#queue.length === 0) await new Promise<void>(resolve => (this.#wake = resolve))
+      else await this.#untilDone(() => this.#sendQueue())
+    }
+  }
+
+  async #catchUp(): Promise<void> {
+    const { log, indexes, reads, encryption } = this.#deps
+    let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
+    while (after < this.#start) {
+      const entries = await log.read(after, CATCH_UP_BYTES)
+      const items = entries
+        .filter(({ position }) => position <= this.#start)
+        .map(({ position, bytes }) => ({ position, rows: this.#rowsOf(decodeEntry(bytes, reads, encryption?.cipher)) }))
+        .map(({ position, rows }) => ({ position, rows: rows.filter(row => isInSlice(row, this.#slice)) }))
+      await this.#send(items.filter(item => item.rows.length > 0))
+      after = entries.at(-1)?.position ?? this.#start
+    }
+    this.#sent = Math.max(this.#sent, this.#start)
+    this.#wakeWaiting()
+  }
+
+  async #sendQueue(): Promise<void> {
+    let bytes = 0
+    let count = 0
+    while (count < this.#queue.length && bytes < FEED_BYTES) bytes += this.#queue[count++]!.bytes
+    const items = this.#queue.slice(0, count)
+    await this.#send(items)
+    this.#queue.splice(0, count)
+    this.#queued -= bytes
+    this.#sent = items.at(-1)!.position
+    this.#wakeWaiting()
+  }
+
+  #wakeWaiting(): void {
+    const { acknowledged } = this
+    const reached = this.#waiting.filter(waiting => waiting.position <= acknowledged)
+    this.#waiting = this.#waiting.filter(waiting => waiting.position > acknowledged)
+    for (const { resolve } of reached) resolve()
+  }
+
+  async #send(items: FeedItem[]): Promise<void> {
+    if (items.length === 0) return
+    await this.#deps.indexes.feed(
+      this.#slice.id,
+      this.#source,
+      items.at(-1)!.position,
+      items.flatMap(item => item.rows),
+    )
+  }
+
+  /** Retries until `work` succeeds or the sender stops, because the receiver may be starting or moving. */
+  async #untilDone(work: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; !this.#stopped; attempt++) {
+      try {
+        return await work()
+      } catch (error) {
+        if (attempt % 50 === 0) {
+          this.#deps.logger.warn(
+            { err: error, index: this.#slice.id },
+            'a global index partition cannot be reached; its rows wait',
+          )
+        }
+        await sleep(this.#deps.clock, RETRY_MS)
+      }
+    }
+  }
+}

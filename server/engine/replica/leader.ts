@@ -1,0 +1,337 @@
+/** A partition's leader evaluates all of its writes and serves its strongly consistent reads. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Tracer } from '../../base/tracer.ts'
+import type { PartitionLog, Position } from '../../ports/log/log.ts'
+import type { Lease } from '../../ports/metadata/metadata.ts'
+import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
+import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/command.ts'
+import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
+import type { RowTable } from '../store/layout/keyed-rows.ts'
+import type { Image, Page } from '../store/rows.ts'
+import type { Store } from '../store/store.ts'
+import type { Applier } from './applier.ts'
+import { Batches } from './batches.ts'
+import { BulkPuts } from './bulk-puts.ts'
+import { NotLeading } from './errors.ts'
+import { History } from './history.ts'
+import { build, type IndexBuildDeps } from './indexes/index-build.ts'
+import { IndexReceiver } from './indexes/receiver.ts'
+import type { FeedRow, IndexPartitions } from './indexes/rows.ts'
+import { IndexSenders } from './indexes/senders.ts'
+import { LoadSampler } from './load-sample.ts'
+import { Pipeline } from './pipeline.ts'
+import { checkServing, LeaderLease } from './read-guard.ts'
+import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
+import { type PartitionStatistics, statisticsOf } from './statistics.ts'
+import { Changes } from './streams/changes.ts'
+import { Expiries } from './streams/ttl.ts'
+import { Locks } from './transactions/locks.ts'
+import type { Peers } from './transactions/peers.ts'
+import { Transactions } from './transactions/transactions.ts'
+import { Writes } from './writes.ts'
+
+export type LeaderDeps = {
+  store: Store
+  log: PartitionLog
+  applier: Applier
+  /** The lease to which the leader key is bound. */
+  lease: Pick<Lease, 'validUntil'>
+  indexes: IndexPartitions
+  peers: Peers
+  clock: Clock
+  tracer: Tracer
+  logger: Logger
+}
+
+/** The time for which a read waits for a transaction's lock. */
+const READ_WAIT_MS = 5000
+
+/** The time for which a backup waits for prepared transactions. */
+const SETTLE_WAIT_MS = 30_000
+
+export class Leader {
+  readonly partition: string
+  readonly epoch: number
+  readonly history: History
+  readonly transactions: Transactions
+  readonly changes: Changes
+  readonly expiries: Expiries
+  readonly #deps: LeaderDeps
+  readonly #pipeline: Pipeline
+  readonly #lease: LeaderLease
+  readonly #batches: Batches
+  readonly #locks: Locks
+  readonly #writes: Writes
+  readonly #bulkPuts: BulkPuts
+  readonly #senders: IndexSenders
+  readonly #receiver: IndexReceiver
+  readonly #load = new LoadSampler()
+  readonly #buildDeps: IndexBuildDeps
+  readonly #sealDeps: SealDeps
+  #stopped = false
+  #stopReason = ''
+
+  /** Fences the previous leader with an epoch entry and takes over. `broke` is called if this leader fails later. */
+  static async begin(
+    partition: string,
+    node: string,
+    deps: LeaderDeps,
+    broke: (error: Error) => void,
+  ): Promise<Leader> {
+    const leader = new Leader(partition, deps, broke)
+    await leader.#pipeline.propose({ kind: 'epoch', node })
+    leader.transactions.load()
+    if (deps.applier.schema) leader.#senders.follow(deps.applier.schema, deps.applier.state.position, false)
+    return leader
+  }
+
+  private constructor(partition: string, deps: LeaderDeps, broke: (error: Error) => void) {
+    const { store, log, applier, lease, indexes, peers, clock, tracer, logger } = deps
+    this.partition = partition
+    this.#deps = deps
+    this.#lease = new LeaderLease(lease, clock)
+    this.epoch = applier.state.epoch + 1
+    this.#pipeline = new Pipeline(log, applier, this.epoch, {
+      applied: (position, entry) => {
+        if (entry.kind === 'schema') this.#senders.follow(entry.schema, position, true)
+        this.#senders.push(position, entry)
+        this.transactions.applied(entry)
+        this.changes.applied(position, entry)
+        this.#batches.proposeWaiting()
+      },
+      broke: error => {
+        this.stop(error.message)
+        broke(error)
+      },
+    })
+    const { reads, encryption } = store
+    this.#senders = new IndexSenders({ log, indexes, clock, logger, reads, encryption }, partition)
+    const sealed = () => this.#batches.isSealed
+    this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, sealed })
+    this.#batches = new Batches(store.reader, this.#pipeline, clock, this.#lease, applier.schema)
+    this.#locks = new Locks(clock)
+    this.#writes = new Writes(this.#batches, this.#locks, tracer)
+    this.changes = new Changes(store, applier, this.#pipeline, this.#lease, clock, this.#batches.origins)
+    const { epoch } = this
+    const own = {
+      batches: this.#batches,
+      locks: this.#locks,
+      leaderLease: this.#lease,
+      room: () => this.#senders.room(),
+    }
+    const shared = { store, applier, clock, ...own }
+    this.transactions = new Transactions({
+      partition,
+      epoch,
+      peers,
+      logger,
+      heat: this.#load,
+      ...shared,
+    })
+    this.#bulkPuts = new BulkPuts({ ...shared, sweepTokens: () => this.transactions.sweepTokens() })
+    this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, stopped: () => this.#stopped })
+    const { expiries } = this
+    const [pipeline, senders, receiver] = [this.#pipeline, this.#senders, this.#receiver]
+    const stopped = () => this.#stopped
+    this.#buildDeps = {
+      ...shared,
+      reader: store.reader,
+      items: store.items,
+      pipeline,
+      senders,
+      receiver,
+      expiries,
+      stopped,
+    }
+    this.#sealDeps = { ...shared, reader: store.reader, senders }
+    this.history = new History({ items: store.items, log, applier, clock, drained: () => this.#drained() })
+  }
+
+  /** The table's UUID. It is undefined for an index partition and before the first schema. */
+  get table(): string | undefined {
+    const { table, index } = this.#deps.applier.schema ?? {}
+    return index ? undefined : table?.tableId
+  }
+
+  get schemaVersion(): number {
+    return this.#deps.applier.schema?.version ?? 0
+  }
+
+  /** The format of the log and the files (engine/store/format.ts). */
+  get format(): number {
+    return this.#deps.store.reader.format()
+  }
+
+  /** Raises the format, which all nodes must be able to read. Errors: NotLeading. */
+  async raiseFormat(format: number): Promise<void> {
+    await this.#pipeline.propose({ kind: 'format', format })
+  }
+
+  /** Appends an entry without effect, unless other entries are in flight. Errors: NotLeading. */
+  async repeatEpoch(node: string): Promise<void> {
+    if (this.#pipeline.flying === 0) await this.#pipeline.propose({ kind: 'epoch', node })
+  }
+
+  /** This is false after stepping down. */
+  get leads(): boolean {
+    return !this.#stopped
+  }
+
+  /** Reads an item, waiting for a transaction that has locked it. Errors: NotLeading (INV-R7). */
+  get(key: Buffer): Image | undefined | Promise<Image | undefined> {
+    const reading = this.#deps.tracer.current()?.child('read')
+    return this.#deps.store.items.get(key, image => {
+      reading?.end()
+      return this.#locks.size > 0 && this.#locks.holder(key) ? this.#getFree(key) : this.#served(key, image)
+    })
+  }
+
+  async #getFree(key: Buffer): Promise<Image | undefined> {
+    const isFree = await this.#locks.free(key, READ_WAIT_MS)
+    if (!isFree || this.#stopped) throw new NotLeading('a transaction holds the item, and its outcome is not known')
+    return this.#served(key, this.#deps.store.reader.get(key))
+  }
+
+  #served(key: Buffer, image: Image | undefined): Image | undefined {
+    this.#checkReadable()
+    this.#load.count(key, image?.size)
+    return image
+  }
+
+  #checkReadable(): void {
+    this.#lease.check()
+    checkServing(this.#deps.applier.schema)
+  }
+
+  /** Errors: NotLeading (INV-R7). */
+  range({ index, ...range }: RangeRequest): Page | Promise<Page> {
+    const reading = this.#deps.tracer.current()?.child('read')
+    return this.#deps.store.items.range(rowTableOf(this.#deps.applier.schema, index), range, page => {
+      reading?.end()
+      this.#checkReadable()
+      this.#load.count(range.after ?? range.from, page.bytes)
+      return page
+    })
+  }
+
+  /** Errors: DynamoError; NotLeading. */
+  write(command: WriteCommand): Promise<WriteOutcome> {
+    this.#load.count(command.key)
+    if (this.#stopped) return Promise.reject(new NotLeading(this.#stopReason))
+    return this.#deps.store.items.with([command.key], () =>
+      this.#senders.hasRoom() && !this.#stopped ? this.#writes.write(command) : this.#writeLater(command),
+    )
+  }
+
+  async #writeLater(command: WriteCommand): Promise<WriteOutcome> {
+    await this.#senders.room()
+    if (this.#stopped) throw new NotLeading(this.#stopReason)
+    return this.#writes.write(command)
+  }
+
+  /** Errors: LeaderError, ThrottlingException. */
+  bulkPut(request: BulkRequest): Promise<BulkAnswer> {
+    for (const { command } of request.puts) this.#load.count(command.key)
+    return this.#stopped ? Promise.reject(new NotLeading(this.#stopReason)) : this.#bulkPuts.call(request)
+  }
+
+  /**
+   * Receives rows (indexes/receiver.ts). During a split they are passed on, so they wait for the senders like writes.
+   */
+  async feed(source: string, position: Position, rows: FeedRow[]): Promise<void> {
+    const keys = rows.map(({ key }) => key)
+    for (const key of keys) this.#load.count(key)
+    const wait = this.#deps.store.items.with(keys, () => this.#senders.room())
+    if (wait) await wait
+    return this.#receiver.feed(source, position, rows)
+  }
+
+  consumed(source: string): Position {
+    return this.#receiver.consumed(source)
+  }
+
+  /** Resolves when the index has received all applied entries. Returns undefined if it already has. */
+  fed(index: string): Promise<unknown> | undefined {
+    return this.#senders.reached(index, this.#deps.applier.state.position)
+  }
+
+  /** The size of the writes that are evaluated but not applied. */
+  get waitingBytes(): number {
+    return this.#batches.waitingBytes
+  }
+
+  /** Returns the number of entries by which the index's slowest partition lags. */
+  feedLag(index: string): number {
+    return this.#senders.lag(index)
+  }
+
+  statistics(): PartitionStatistics {
+    const statistics = statisticsOf(this.#deps.applier, this.#deps.store, this.#load, this.leads)
+    return this.#senders.lags ? { ...statistics, indexesLag: true } : statistics
+  }
+
+  /** Adopts a newer schema and resolves when it is applied. Errors: NotLeading, also if sealing fails. */
+  async adopt(schema: PartitionSchema): Promise<void> {
+    if (schema.version <= this.schemaVersion) return
+    const isSealed = this.#deps.applier.schema?.sealed
+    await (schema.sealed && !isSealed ? seal(schema, this.#sealDeps) : this.#batches.adopt(schema))
+  }
+
+  /** Runs the schema's backfills and resolves with their IDs when all rows are delivered. */
+  build(): Promise<string[]> {
+    return build(this.#buildDeps)
+  }
+
+  /** Resolves when a sealed partition has delivered all of its rows. */
+  handedOver(): Promise<HandedOver> {
+    return handedOver(this.#sealDeps)
+  }
+
+  /** Returns the position up to which no index, backup or archive needs the log. */
+  acknowledged(): Position {
+    return Math.min(this.#senders.acknowledged(), this.history.released())
+  }
+
+  /** Steps down because the store has failed. The next leader replays the log. */
+  break(error: Error): void {
+    this.#pipeline.break(error)
+  }
+
+  /**
+   * Refuses new and unproposed writes, which the next leader will take, and resolves when the proposed ones are
+   * applied. Reads continue until `stop`. Errors: NotLeading.
+   */
+  async retire(): Promise<void> {
+    this.#batches.close()
+    await this.#batches.drained()
+    await this.#pipeline.retire()
+  }
+
+  stop(reason: string): void {
+    this.#stopped = true
+    this.#stopReason ||= reason
+    this.#lease.end()
+    this.#senders.stop()
+    this.#pipeline.stop(reason)
+    // This fails the queued batches, which would otherwise wait forever.
+    this.#batches.proposeAll()
+    this.transactions.stop()
+  }
+
+  /** Resolves when all evaluated writes and prepared transactions are finished. Errors: NotLeading. */
+  async #drained(): Promise<void> {
+    await this.#batches.drained()
+    if (this.#locks.size > 0 && !(await this.#locks.settled(SETTLE_WAIT_MS)))
+      throw new NotLeading('a transaction holds items, and its outcome is not known')
+    this.#lease.check()
+  }
+}
+
+/** Returns the rows to read: the items, or a local index. Errors: NotLeading before the first schema is applied. */
+export function rowTableOf(schema: PartitionSchema | undefined, index: string | undefined): RowTable {
+  if (index === undefined) return undefined
+  if (!schema) throw new NotLeading('the partition does not know its table yet')
+  return localIndexNumber(schema.table, index)
+}

@@ -1,0 +1,30 @@
+/** Counts a partition's requests and samples their key hashes, to decide when and where to split. */
+import { hashOfRow } from '../../data/codec/key.ts'
+
+/** `requests` counts from this leader's start. `middle` is the median of recent hashes, once there are enough. */
+export type LoadSample = { requests: number; middle?: number }
+
+/** Every nth request is sampled. */
+const EVERY = 16
+const SAMPLES = 128
+const HASH_SIZE = 4
+/** Reading this many bytes costs about as much as one more request. */
+const REQUEST_BYTES = 16 * 1024
+
+export class LoadSampler {
+  readonly #sample = new Uint32Array(SAMPLES)
+  #requests = 0
+
+  /** `key` is a row key or its prefix. A read of many `bytes` counts as several requests. */
+  count(key: Buffer, bytes = 0): void {
+    const next = Math.floor(this.#requests / EVERY) + 1
+    this.#requests += 1 + Math.floor(bytes / REQUEST_BYTES)
+    if (this.#requests < next * EVERY || key.length < HASH_SIZE) return
+    for (let place = next; place * EVERY <= this.#requests; place++) this.#sample[place % SAMPLES] = hashOfRow(key)
+  }
+
+  read(): LoadSample {
+    if (this.#requests < EVERY * SAMPLES) return { requests: this.#requests }
+    return { requests: this.#requests, middle: this.#sample.toSorted()[SAMPLES / 2] }
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Checks that a log is the one a replica has applied, replays it, and repairs it if it has lost entries.
+ *
+ * INV-R5  A log that ends before, or differs from, the applied entries is never followed.
+ * INV-R8  A log is repaired only if it is a prefix of the applied entries, and only by restoring those entries at their
+ * own positions. Any other mismatch is reported and left unchanged.
+ */
+
+import { FatalError } from '../../base/fatal-error.ts'
+import { InvariantViolation } from '../../base/invariant.ts'
+import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts'
+import { chainHash, decodeEntry } from '../partition/entry.ts'
+import type { Store } from '../store/store.ts'
+import type { Applier, WaitOptions } from './applier.ts'
+import type { AppliedEnd, TransferredEntry, TransferState } from './replica-progress.ts'
+
+const REPLAY_BYTES = 4 * 1024 * 1024
+
+/** The log no longer has this replica's next entry, so the replica needs a copy of another one's file. */
+export class Behind extends FatalError {}
+
+/** Call this after opening or refreshing the log. Errors: Behind; FatalError. */
+export async function checkLogMatches(store: Store, log: PartitionLog, { state }: Applier): Promise<void> {
+  const { path, tail } = store
+  checkStart(store, log.start(), state.position)
+  if (log.end() < state.position) {
+    if (!tail) throw disagreement(path, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
+    return checkBeginning(store, log)
+  }
+  const last = await entryAt(log, state.position)
+  if (last && chainHash(last.bytes) !== state.chain)
+    throw disagreement(path, `entry ${state.position} is not the one that was applied`)
+}
+
+/** Errors: Behind. */
+export function checkStart({ path }: Store, start: Position, applied: Position): void {
+  if (start <= applied + 1) return
+  throw new Behind(
+    `The partition file ${path} and its log disagree: the file has applied entry ${applied}, ` +
+      `the log begins at ${start}. The file is outdated and lacks acknowledged writes. If no other replica exists, ` +
+      'put the current file back, or restore the whole data folder from one backup; nothing was changed.',
+  )
+}
+
+/** Checks that a shortened log is a prefix of the applied entries, so that `repairLog` can restore the rest. */
+async function checkBeginning({ path, tail }: Store, log: PartitionLog): Promise<void> {
+  const end = log.end()
+  const last = await entryAt(log, end)
+  const [own] = last ? tail!.read(end - 1, 1) : []
+  if (last && own?.position !== end)
+    throw disagreement(path, `the log ends at ${end}, long before what the file has applied`)
+  if (last && own && !Buffer.from(own.bytes).equals(last.bytes))
+    throw disagreement(path, `the log ends at ${end}, and that entry is not the one that was applied`)
+}
+
+/**
+ * Restores applied entries that the log has lost, before this replica leads, and returns their number.
+ * Errors: FatalError if the log tail lacks one; PositionConflict; LogUnavailable.
+ */
+export async function repairLog({ path, tail }: Store, log: PartitionLog, { state }: Applier): Promise<number> {
+  const lost = state.position - log.end()
+  if (lost <= 0) return 0
+  if (!tail) throw disagreement(path, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
+  await tail.load(log.end(), state.position)
+  while (log.end() < state.position) {
+    const entries = tail.read(log.end(), REPLAY_BYTES)
+    if (entries[0]?.position !== log.end() + 1)
+      throw disagreement(path, `the log has lost entry ${log.end() + 1}, and the file does not keep it any more`)
+    for (const { position, bytes } of entries) await log.append(bytes, position - 1)
+  }
+  return lost
+}
+
+/** Applies the log to its end. Errors: Behind; FatalError if the log is damaged; those of the log and the disk. */
+export async function replay(store: Store, log: PartitionLog, applier: Applier, options?: WaitOptions): Promise<void> {
+  try {
+    while (applier.state.position < log.end()) {
+      const entries = await log.read(applier.state.position, REPLAY_BYTES)
+      checkStart(store, entries[0]?.position ?? log.start(), applier.state.position)
+      await applier.replayNext(entries, options)
+    }
+  } catch (error) {
+    if (!(error instanceof InvariantViolation)) throw error
+    throw new FatalError(`The log of the partition file ${store.path} is damaged: ${error.message}.`)
+  }
+}
+
+/** Replays a log that ends at another replica's position, and returns whether the hashes match. Errors: as `replay`. */
+export async function replaysTo(
+  { position, chain }: AppliedEnd,
+  store: Store,
+  log: PartitionLog,
+  applier: Applier,
+): Promise<boolean> {
+  if (log.end() !== position || applier.state.position > position || log.start() > applier.state.position + 1)
+    return false
+  await replay(store, log, applier)
+  return applier.state.chain === chain
+}
+
+/** A leadership transfer carries at most this many recent entries and bytes. */
+const TRANSFER_ENTRIES = 8
+const TRANSFER_BYTES = 1024 * 1024
+
+/** Returns the state and the recent entries that a former leader sends to its successor. */
+export function transferEntriesOf({ tail }: Store, { state }: Applier): Pick<TransferState, 'applied' | 'entries'> {
+  const { position, chain } = state
+  const last = tail?.read(position - TRANSFER_ENTRIES, TRANSFER_BYTES) ?? []
+  const bytes = last.reduce((sum, entry) => sum + entry.bytes.length, 0)
+  // The successor reads larger entries from the log.
+  const transferred = bytes > TRANSFER_BYTES ? [] : last
+  const entries = transferred.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes).toString('base64') }))
+  return { applied: { position, chain }, entries }
+}
+
+/**
+ * Applies the entries of a leadership transfer and resumes the log after them. Returns false if they do not suffice, so
+ * that the log must be read. Errors: those of the disk.
+ */
+export function applyTransfer(
+  { position, chain }: AppliedEnd,
+  transferred: TransferredEntry[],
+  log: PartitionLog,
+  applier: Applier,
+): boolean {
+  const lacking = transferred.filter(entry => entry.position > applier.state.position)
+  if (lacking.length > 0 && (applier.gate.mayWait || !applier.tryLock())) return false
+  try {
+    if (lacking.length > 0)
+      applier.replay(lacking.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes, 'base64') })))
+  } catch (error) {
+    if (error instanceof InvariantViolation) return false
+    throw error
+  }
+  const { state } = applier
+  return state.position === position && state.chain === chain && log.resume(position)
+}
+
+/** Returns the hash of an applied entry, or undefined if it is no longer known. */
+export function hashAt(position: Position, { tail, reads, encryption }: Store, { state }: Applier): string | undefined {
+  if (position >= state.position) return position === state.position ? state.chain : undefined
+  const [entry] = tail?.read(position - 1, 1) ?? []
+  if (entry?.position === position) return chainHash(entry.bytes)
+  // The following entry names the hash too.
+  return entry?.position === position + 1 ? decodeEntry(entry.bytes, reads, encryption.cipher).previous : undefined
+}
+
+/** Returns undefined if the entry is trimmed or does not exist. */
+async function entryAt(log: PartitionLog, position: Position): Promise<LoggedEntry | undefined> {
+  const [entry] = position >= log.start() && position <= log.end() ? await log.read(position - 1, 1) : []
+  // The leader may have trimmed the entry since the last refresh.
+  return entry?.position === position ? entry : undefined
+}
+
+function disagreement(path: string, what: string): FatalError {
+  return new FatalError(
+    `The partition file ${path} and its log disagree: ${what}. Restore the data folder from a backup; nothing was changed.`,
+  )
+}

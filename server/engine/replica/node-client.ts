@@ -1,0 +1,42 @@
+/** The calls between storage nodes. Every call may fail while the other node is unreachable. */
+import type { Position } from '../../ports/log/log.ts'
+import type { DigestAnswer, DigestQuestion, Finding } from './digest.ts'
+import type { ReplicaProgress, TransferState } from './replica-progress.ts'
+
+export interface NodeClient {
+  /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */
+  standings(node: string, partitions: string[]): Promise<Map<string, ReplicaProgress>>
+  /** Streams a consistent copy of the node's partition file, followed by its SHA-256. */
+  snapshot(node: string, partition: string): AsyncIterable<Uint8Array>
+  /** Returns the hash of an entry that the node has applied, if it still knows it. */
+  chain(node: string, partition: string, position: Position): Promise<string | undefined>
+  /** Returns a digest of a range of the node's rows. */
+  digest(node: string, partition: string, question: DigestQuestion): Promise<DigestAnswer>
+  /** Stops the node's replica because it differs from the others. */
+  distrust(node: string, partition: string, finding: Finding): Promise<void>
+  /** Announces a leadership transfer, so that requests wait at the node. It rejects if the node cannot lead. */
+  expect(node: string, partition: string): Promise<void>
+  /** Completes a leadership transfer and resolves when the node leads. */
+  succeed(node: string, partition: string, transfer: TransferState): Promise<void>
+}
+
+/** The client of a process that is its whole cluster. */
+export const noOtherNodes: NodeClient = {
+  standings: async () => new Map(),
+  snapshot: node => {
+    throw new Error(`there is no node ${node}`)
+  },
+  chain: async () => undefined,
+  digest: async node => {
+    throw new Error(`there is no node ${node}`)
+  },
+  distrust: async node => {
+    throw new Error(`there is no node ${node}`)
+  },
+  expect: async node => {
+    throw new Error(`there is no node ${node}`)
+  },
+  succeed: async node => {
+    throw new Error(`there is no node ${node}`)
+  },
+}

@@ -1,0 +1,442 @@
+import type { EncryptionProgress } from '../../ports/encryption/records.ts'
+import type { PartitionLog, Position } from '../../ports/log/log.ts'
+import type { Lease } from '../../ports/metadata/metadata.ts'
+import type { RangeRequest } from '../partition/command.ts'
+import type { FileEncryption } from '../store/encryption.ts'
+import type { Image, Page } from '../store/rows.ts'
+import { openStore, type Store, setupOf, unreadableFile } from '../store/store.ts'
+import { Applier } from './applier.ts'
+import { ReplicaCheckpoint } from './checkpoint.ts'
+import { CompactedCopy } from './compaction.ts'
+import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
+import { type DigestAnswer, type DigestQuestion, digestAt } from './digest.ts'
+import { NotLeading } from './errors.ts'
+import { Follower } from './follower.ts'
+import { Leader, rowTableOf } from './leader.ts'
+import {
+  applyTransfer,
+  checkLogMatches,
+  hashAt,
+  repairLog,
+  replay,
+  replaysTo,
+  transferEntriesOf,
+} from './log-recovery.ts'
+import { checkServing } from './read-guard.ts'
+import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
+
+export class Replica {
+  readonly partition: string
+  readonly checkpoints: ReplicaCheckpoint
+  /** Is called once if the file turns out to be damaged. The replica serves nothing from then on. */
+  onDamage: (error: Error) => void = () => {}
+  readonly #store: Store
+  readonly #log: PartitionLog
+  readonly #applier: Applier
+  readonly #deps: ReplicaDeps
+  readonly #options: ReplicaOptions
+  #leader: Leader | undefined
+  #follower: Follower | undefined
+  /** Whether `prepare` has applied the log to its end. */
+  #isPrepared = false
+  #checkpointing: Promise<void> | undefined
+  #closing: Promise<void> | undefined
+  #damage: Error | undefined
+  /** The number of failed commits, each of which rolled back applied entries. */
+  #losses = 0
+  /** The furthest entry that a reader may have seen. */
+  #seen: Position = 0
+  /** While a compacted copy catches up, the log is kept from this position. */
+  #heldAt: Position | undefined
+  #runningCopies = 0
+
+  /** Opens the file and replays the log. Errors: Behind; FatalError if either is damaged; LogUnavailable. */
+  static async open(
+    partition: string,
+    path: string,
+    deps: ReplicaDeps,
+    options: ReplicaOptions = {},
+  ): Promise<Replica> {
+    const store = await openFile(partition, path, deps, options)
+    try {
+      const applier = new Applier(store, deps.clock, deps.checkpointer)
+      const log = await deps.logs.open(partition, Math.max(applier.state.position, options.savedPosition ?? 0))
+      await checkLogMatches(store, log, applier)
+      await replay(store, log, applier, { isPatient: true })
+      return new Replica(partition, store, log, applier, deps, options)
+    } catch (error) {
+      await closeStore(store, deps)
+      throw error
+    }
+  }
+
+  private constructor(
+    partition: string,
+    store: Store,
+    log: PartitionLog,
+    applier: Applier,
+    deps: ReplicaDeps,
+    options: ReplicaOptions,
+  ) {
+    this.partition = partition
+    this.checkpoints = new ReplicaCheckpoint(store, applier, deps.checkpointer, deps.clock, log.start() - 1)
+    this.#store = store
+    this.#log = log
+    this.#applier = applier
+    this.#deps = deps
+    this.#options = options
+    store.loader.onStall = error => this.#leader?.break(error)
+    // A failed commit is reported through the leader or the follower.
+    applier.onFull = () => void this.#commitWhenWritable().catch(() => {})
+    store.connection.onDamage = error => this.#damaged(error)
+  }
+
+  /** The error that stopped this replica, if its file is damaged. */
+  get damage(): Error | undefined {
+    return this.#damage
+  }
+
+  /** Returns NotLeading for the request that found the damage, so that it is repeated on another replica. */
+  #damaged(cause: Error): Error {
+    const damage = unreadableFile(this.#store.path, cause)
+    this.#damage = damage
+    // The failing statement's caller unwinds first. The connection refuses all reads in the meantime.
+    queueMicrotask(() => {
+      this.onDamage(damage)
+      this.#leader?.break(damage)
+    })
+    return Object.assign(new NotLeading(damage.message), { cause })
+  }
+
+  /** Whether the file is closed or being closed. */
+  get closed(): boolean {
+    return this.#closing !== undefined
+  }
+
+  get leader(): Leader | undefined {
+    return this.#leader
+  }
+
+  get progress(): ReplicaProgress {
+    return { applied: this.#applier.state.position, durable: this.#heldAt ?? this.checkpoints.durable }
+  }
+
+  /** Returns the state for the next leader. Call it after stepping down. */
+  transferState(): Pick<TransferState, 'applied' | 'entries'> {
+    return transferEntriesOf(this.#store, this.#applier)
+  }
+
+  /** Returns the hash of an applied entry, or undefined if it is no longer known. */
+  chainAt(position: Position): string | undefined {
+    return hashAt(position, this.#store, this.#applier)
+  }
+
+  digest(question: DigestQuestion): Promise<DigestAnswer> {
+    return digestAt(question, this.#store, this.#applier, this.#deps.clock)
+  }
+
+  /** The number of known log entries that are not yet applied. */
+  get lag(): number {
+    return Math.max(0, this.#log.end() - this.#applier.state.position)
+  }
+
+  /** Whether this follower may be far behind, because its log is silent, its file is locked or it lacks a key. */
+  get isStale(): boolean {
+    return !this.#leader && (this.#log.isSilent || this.#applier.isStalled || this.#follower?.lacksKey === true)
+  }
+
+  /** Whether a checkpoint would let the log be trimmed. Otherwise a follower, index or archive is holding it. */
+  get holdsLog(): boolean {
+    return this.#log.start() >= this.checkpoints.durable
+  }
+
+  /**
+   * Steps down if necessary and follows the log. If that fails, `broke` is called with Behind, InvariantViolation,
+   * FatalError or a disk error.
+   */
+  follow(reason: string, broke: (error: Error) => void): void {
+    this.stepDown(reason)
+    this.#isPrepared = false
+    if (this.#follower) return
+    const { clock, logger } = this.#deps
+    const own = { partition: this.partition, store: this.#store, log: this.#log, applier: this.#applier }
+    this.#follower = new Follower({ ...own, clock, logger }, error => {
+      this.#follower = undefined
+      broke(error)
+    })
+  }
+
+  /** Stops leading without starting to follow. */
+  stepDown(reason: string): void {
+    this.#leader?.stop(reason)
+    this.#leader = undefined
+  }
+
+  /**
+   * Applies the log to its current end and restores entries that it has lost (INV-R8). In a leadership transfer, the
+   * former leader's state and entries make reading the log unnecessary.
+   * Errors: Behind; FatalError if the log does not match; LogUnavailable; PositionConflict.
+   */
+  async prepare(known?: AppliedEnd, transferred: TransferredEntry[] = []): Promise<void> {
+    await this.#store.items.beforeLeading().catch(() => {})
+    await this.#follower?.stop()
+    this.#follower = undefined
+    if (!known || !applyTransfer(known, transferred, this.#log, this.#applier)) {
+      await this.#log.refresh()
+      if (!known || !(await replaysTo(known, this.#store, this.#log, this.#applier))) await this.#catchUp()
+    }
+    this.#isPrepared = true
+  }
+
+  async #catchUp(): Promise<void> {
+    await checkLogMatches(this.#store, this.#log, this.#applier)
+    const restored = await repairLog(this.#store, this.#log, this.#applier)
+    if (restored > 0)
+      this.#deps.logger.error(
+        { partition: this.partition, entries: restored },
+        'the log had lost entries; they were put back',
+      )
+    await replay(this.#store, this.#log, this.#applier)
+  }
+
+  /**
+   * Starts leading, calling `prepare` if necessary. The caller must hold the leader key under `lease` by the time
+   * `held` resolves. Errors: those of `prepare` and `held`; NotLeading if another leader intervened.
+   */
+  async lead(
+    lease: Pick<Lease, 'validUntil'>,
+    broke: (error: Error) => void,
+    held: Promise<void> = Promise.resolve(),
+  ): Promise<Leader> {
+    if (!this.#isPrepared) await this.prepare()
+    this.#isPrepared = false
+    const { node, indexes, peers, clock, tracer, logger } = this.#deps
+    const own = { store: this.#store, log: this.#log, applier: this.#applier }
+    const deps = { ...own, lease, indexes, peers, clock, tracer, logger }
+    const losses = this.#losses
+    let broken: Error | undefined
+    const beginning = Leader.begin(this.partition, node, deps, error => {
+      broken = error
+      if (this.#leader === undefined) return
+      this.#leader = undefined
+      broke(error)
+    })
+    const leader = await beginning.catch(error => {
+      throw this.#losses > losses ? new NotLeading('a failed commit rolled back applied entries') : (broken ?? error)
+    })
+    await held.catch(error => {
+      leader.stop('the partition is not held')
+      throw error
+    })
+    if (this.#losses > losses) leader.break(new NotLeading('a failed commit rolled back applied entries'))
+    if (broken) throw new NotLeading('the leader failed while starting')
+    this.#leader = leader
+    return leader
+  }
+
+  /**
+   * Reads an item with eventual consistency. Errors: NotLeading if the answer could be older than an earlier one, or
+   * far behind the leader.
+   */
+  get(key: Buffer): Image | undefined | Promise<Image | undefined> {
+    return this.#store.items.get(key, this.#served)
+  }
+
+  /** Reads a page of rows with the same guarantees as `get`. */
+  range({ index, ...range }: RangeRequest): Page | Promise<Page> {
+    return this.#store.items.range(rowTableOf(this.#applier.schema, index), range, this.#served)
+  }
+
+  readonly #served = <T>(rows: T): T => {
+    this.#checkReadable()
+    return rows
+  }
+
+  /** Checks that reads may be served. After a rollback they are refused until the lost entries are applied again. */
+  #checkReadable(): void {
+    const { position } = this.#applier.state
+    if (this.closed) throw new NotLeading('the replica is closed')
+    if (position < this.#seen) throw new NotLeading('the replica is catching up')
+    const isStill = this.isStale || !(this.#leader || this.#follower)
+    if (isStill && this.#options.isLed?.()) throw new NotLeading('the replica is not following its log')
+    this.#seen = position
+    checkServing(this.#applier.schema)
+  }
+
+  /** Whether the store has an open transaction. */
+  get hasUncommitted(): boolean {
+    return this.#store.writer.isOpen
+  }
+
+  /** Commits the store without syncing. Errors: those of the disk, after which the leader has stepped down. */
+  commit(): void {
+    this.#changing(() => this.#applier.commit())
+  }
+
+  /** Resolves when a commit is unlikely to wait for the disk. The replica may be closed by then. */
+  writable(): Promise<void> | undefined {
+    return this.#applier.gate.writable()
+  }
+
+  /** Commits when the disk takes writes, unless closing has done so by then. Errors: as `commit`. */
+  async #commitWhenWritable(): Promise<void> {
+    await this.writable()
+    if (!this.closed) this.commit()
+  }
+
+  /** Runs a change of the store. A failure rolls back uncommitted entries, which are then replayed from the log. */
+  #changing<T>(work: () => T): T {
+    try {
+      return work()
+    } catch (error) {
+      // A leader that is still starting checks this counter.
+      this.#losses += 1
+      this.#leader?.break(error as Error)
+      this.#follower?.rewind(error as Error)
+      throw error
+    }
+  }
+
+  /** Makes the file durable and trims the log. Writes pause for the last, short part; reads continue. */
+  checkpoint(): Promise<void> {
+    this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined))
+    return this.#checkpointing
+  }
+
+  async #checkpoint(): Promise<void> {
+    try {
+      if (await this.checkpoints.checkpoint(() => this.commit(), this.#options.savePosition)) await this.trim()
+    } catch (error) {
+      throw this.#store.connection.failed(error)
+    }
+  }
+
+  /** Commits, and syncs the WAL if it has grown enough. */
+  async flush(): Promise<void> {
+    await this.writable()
+    if (this.closed) return
+    this.commit()
+    await this.checkpoints.flush()
+  }
+
+  /**
+   * INV-R6  An entry is trimmed only when it is durable in the files of all replicas, including joining ones, received
+   * by every index partition, and released by backups and the archive.
+   */
+  async trim(): Promise<void> {
+    const { followers = () => Number.POSITIVE_INFINITY } = this.#options
+    if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
+    const upTo = Math.min(this.#log.start() - 1, this.checkpoints.durable)
+    if (this.#store.tail?.needsTrim(upTo)) await this.#store.tail.load(0, upTo)
+    if (!this.closed) this.#changing(() => this.#applier.forget(upTo))
+  }
+
+  /** Writes a consistent copy of the file to `path`. Errors: those of the disk. */
+  async copy(path: string): Promise<void> {
+    await this.writable()
+    if (this.closed) throw new NotLeading('the replica is closed')
+    this.commit()
+    this.#runningCopies += 1
+    await this.#deps.checkpointer.copy(this.#store.path, path).finally(() => (this.#runningCopies -= 1))
+  }
+
+  /** Whether the file has the layout of format 4. */
+  get isOutdated(): boolean {
+    return this.#store.isOutdated
+  }
+
+  get isBeingCopied(): boolean {
+    return this.#runningCopies > 0
+  }
+
+  /** Whether the log has deleted all entries up to `position`. A trim that is still under way is lost in a crash. */
+  isTrimmed(position: Position): boolean {
+    return this.#log.start() > position && !this.#log.isTrimming
+  }
+
+  get encryption(): Pick<FileEncryption, 'state' | 'hasNewKey'> {
+    return this.#store.encryption
+  }
+
+  get encryptionProgress(): EncryptionProgress | undefined {
+    if (!this.encryption.state) return undefined
+    const { keys, phase, cursor } = this.encryption.state
+    const share = phase === 'rows' ? Math.min(1, (cursor?.rows ?? 0) / (this.#applier.state.items || 1)) : 1
+    return { keyId: keys.keyId, phase, share, epoch: this.#applier.state.epoch }
+  }
+
+  /**
+   * A failed takeover can leave an epoch entry in the log, which an idle leader does not notice. If its followers are
+   * ahead, it appends an entry without effect. The conflict makes it step down and apply what it lacks.
+   */
+  checkNotFenced(): void {
+    const followers = this.#options.followers?.() ?? 0
+    if (Number.isFinite(followers) && followers > this.#applier.state.position)
+      this.#leader?.repeatEpoch(this.#deps.node).catch(() => {})
+  }
+
+  /** Awaits `load`, changes how rows are stored, and commits; see `Applier.maintain`. Errors: as `commit`. */
+  async maintain<T>(work: (store: Store) => T, load?: (store: Store) => Promise<void>): Promise<T | undefined> {
+    await load?.(this.#store)
+    if (this.closed) return undefined
+    const result = this.#changing(() => this.#applier.maintain(work))
+    await this.#commitWhenWritable()
+    return result
+  }
+
+  /** Lets `write` copy the file to `path`, and keeps the log for that copy until `use` has ended. */
+  async withCompactedCopy(
+    path: string,
+    write: (from: string) => Promise<void>,
+    use: (copy: CompactedCopy) => Promise<void>,
+  ): Promise<void> {
+    this.#heldAt = this.checkpoints.durable
+    try {
+      await this.#commitWhenWritable()
+      await write(this.#store.path)
+      const store = await openFile(this.partition, path, this.#deps, this.#options)
+      const copy = new CompactedCopy(store, { ...this.#deps, log: this.#log, original: this.#applier })
+      await use(copy).finally(() => copy.close())
+    } finally {
+      this.#heldAt = undefined
+    }
+  }
+
+  /** Resolves when the file is closed. Only the first call reports an error. */
+  async close(reason: string): Promise<void> {
+    this.stepDown(reason)
+    this.#store.loader.close()
+    await this.#follower?.stop()
+    await this.#checkpointing?.catch(() => {})
+    if (this.#closing) return this.#closing.catch(() => {})
+    this.#closing = closeStore(this.#store, this.#deps)
+    await this.#closing
+  }
+
+  /** Closes the file before its deletion. With `log`, it also deletes the log. */
+  async drop(log: boolean): Promise<void> {
+    await this.close('the partition is gone')
+    if (log) await this.#deps.logs.drop(this.partition)
+  }
+}
+
+async function openFile(
+  partition: string,
+  path: string,
+  deps: ReplicaDeps,
+  { tailBytes = 0, creates, keyring }: ReplicaOptions,
+): Promise<Store> {
+  const open = () => (deps.openStore ?? openStore)(path, partition, tailBytes, creates)
+  const store = await deps.checkpointer.whileOpen(path, open, setupOf(partition, deps.reads, creates))
+  try {
+    if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
+    return store
+  } catch (error) {
+    await closeStore(store, deps)
+    throw error
+  }
+}
+
+function closeStore(store: Store, { checkpointer }: ReplicaDeps): Promise<void> {
+  return checkpointer.whileOpen(store.path, () => store.close())
+}

@@ -1,0 +1,36 @@
+/** Collects a partition's size and load. */
+import { hashOfRow } from '../../data/codec/key.ts'
+import { setOwn } from '../../data/model/item.ts'
+import { localIndexNumber } from '../partition/schema.ts'
+import type { RowStatistics } from '../store/rows.ts'
+import type { Store } from '../store/store.ts'
+import type { Applier } from './applier.ts'
+import type { LoadSample, LoadSampler } from './load-sample.ts'
+
+/** `local` has the size of each local index, by name. */
+export type PartitionStatistics = RowStatistics & {
+  local: Record<string, RowStatistics>
+  heat: LoadSample
+  /** The lowest and highest key hash, if there are items. */
+  hashes?: { least: number; greatest: number }
+  /** A leader sets this while it has rows that its global indexes have not received yet. */
+  indexesLag?: true
+}
+
+/** Unless the replica `leads`, its file may be closed. */
+export function statisticsOf(
+  { schema, state }: Applier,
+  { reader }: Store,
+  heat: LoadSampler,
+  leads: boolean,
+): PartitionStatistics {
+  const { items, bytes } = state
+  const local: Record<string, RowStatistics> = {}
+  for (const index of schema?.table.indexes ?? []) {
+    if (index.kind !== 'LOCAL') continue
+    setOwn(local, index.name, reader.localStatistics(localIndexNumber(schema!.table, index.id)))
+  }
+  const ends = leads ? reader.ends() : undefined
+  const hashes = ends && { least: hashOfRow(ends.first), greatest: hashOfRow(ends.last) }
+  return { items, bytes, local, heat: heat.read(), ...(hashes && { hashes }) }
+}

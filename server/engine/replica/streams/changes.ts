@@ -1,0 +1,136 @@
+/** Reads and trims the stream records of a partition on its leader. */
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Position } from '../../../ports/log/log.ts'
+import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/command.ts'
+import type { Entry } from '../../partition/entry.ts'
+import { numbered } from '../../partition/schema.ts'
+import { changesFrom, pageOf, toldBy } from '../../partition/stream-records.ts'
+import { sequenceOf } from '../../store/changes.ts'
+import type { StreamRow } from '../../store/rows.ts'
+import type { Store } from '../../store/store.ts'
+import type { Applier } from '../applier.ts'
+import type { Pipeline } from '../pipeline.ts'
+import type { LeaderLease } from '../read-guard.ts'
+import type { TraceParents } from '../trace-parents.ts'
+import { RecentChanges } from './recent-changes.ts'
+
+/** One log entry trims so few records that requests are not delayed. */
+const TRIM_ROWS = 200
+const TRIM_BYTES = 1024 * 1024
+const TRIM_PAUSE_MS = 10
+const LAST_SEQUENCE = 2n ** 63n - 1n
+
+export class Changes {
+  readonly #store: Store
+  readonly #applier: Applier
+  readonly #pipeline: Pipeline
+  readonly #lease: LeaderLease
+  readonly #clock: Clock
+  readonly #traceParents: TraceParents
+  readonly #waiting = new Set<() => void>()
+  readonly #recent = new RecentChanges()
+
+  constructor(
+    store: Store,
+    applier: Applier,
+    pipeline: Pipeline,
+    lease: LeaderLease,
+    clock: Clock,
+    traceParents: TraceParents,
+  ) {
+    this.#store = store
+    this.#applier = applier
+    this.#pipeline = pipeline
+    this.#lease = lease
+    this.#clock = clock
+    this.#traceParents = traceParents
+  }
+
+  /** Returns undefined if the partition does not have the stream. @throws NotLeading (INV-R7) */
+  shard(label: string): ShardState | undefined {
+    this.#lease.check()
+    const stream = this.#store.changes.stream(label)
+    if (!stream) return undefined
+    const last = stream.until === undefined ? undefined : this.#store.changes.last(stream.since, stream.until)
+    return { ...this.#stateOf(stream), ...(last !== undefined && { last }) }
+  }
+
+  /** Reads changes from a sequence number on, if the partition has the stream. @throws NotLeading (INV-R7) */
+  async read(request: ChangesRequest): Promise<ChangesPage | undefined> {
+    const { label, from, limit, maxBytes } = request
+    this.#lease.check()
+    const stream = this.#store.changes.stream(label)
+    if (!stream) return undefined
+    const first = later(from, stream.since)
+    // A reader that has caught up needs nothing from the file.
+    if (stream.until === undefined && this.#recent.from(first)) return this.#read(request)
+    return this.#store.changes.withPage(first, limit, maxBytes, () => this.#read(request))
+  }
+
+  #read({ label, from, limit, maxBytes }: ChangesRequest): ChangesPage | undefined {
+    this.#lease.check()
+    const stream = this.#store.changes.stream(label)
+    if (!stream) return undefined
+    const state = this.#stateOf(stream)
+    const first = later(from, stream.since)
+    const until = stream.until ?? LAST_SEQUENCE
+    const recent = stream.until === undefined ? this.#recent.from(first) : undefined
+    const { changes, encryption } = this.#store
+    const page = pageOf(recent ?? changesFrom(changes, first, until, encryption.cipher), limit, maxBytes)
+    const { size } = this.#traceParents
+    if (size > 0) for (const row of page.rows) row.trace = this.#traceParents.of(row.sequence)
+    const last = page.rows.at(-1)
+    if (page.cut && last) return { ...state, rows: page.rows, resume: last.sequence + 1n }
+    if (stream.until !== undefined) return { ...state, rows: page.rows, resume: undefined }
+    this.#recent.follow(state.next)
+    return { ...state, rows: page.rows, resume: later(first, state.next) }
+  }
+
+  /** Resolves when an entry was applied, or after `ms`. */
+  grown(ms: number): Promise<void> {
+    return new Promise(resolve => {
+      const done = () => {
+        cancel()
+        this.#waiting.delete(done)
+        resolve()
+      }
+      const cancel = this.#clock.after(ms, done)
+      this.#waiting.add(done)
+    })
+  }
+
+  /** Caches the changes of an applied entry and wakes waiting readers. */
+  applied(position: Position, entry: Entry): void {
+    if (this.#recent.isFollowed) this.#recent.add(toldBy(entry, position, this.#applier.schema))
+    if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done()
+  }
+
+  /**
+   * Removes the changes and ended streams older than `time` in small steps. Changes from `until` on are kept.
+   * @throws NotLeading
+   */
+  async trim(time: number, until: bigint = LAST_SEQUENCE): Promise<void> {
+    while (true) {
+      const upTo = await this.#store.changes.lastBefore(time, TRIM_ROWS, TRIM_BYTES, until)
+      const over = this.#store.changes.streams().filter(stream => isOver(stream, time, until))
+      if (upTo === undefined && over.length === 0) return
+      const streams = upTo === undefined ? over.map(({ label }) => label) : []
+      await this.#pipeline.propose({ kind: 'trim', upTo: upTo ?? this.#store.changes.trimmed(), streams })
+      await sleep(this.#clock, TRIM_PAUSE_MS)
+    }
+  }
+
+  #stateOf({ since, until }: StreamRow): ShardState {
+    const { state, schema } = this.#applier
+    const next = sequenceOf(numbered(state.position + 1, schema))
+    return { since, until, trimmed: this.#store.changes.trimmed(), next }
+  }
+}
+
+function isOver({ endedAt, until: end }: StreamRow, time: number, until: bigint): boolean {
+  return endedAt !== undefined && endedAt < time && end !== undefined && end <= until
+}
+
+function later(a: bigint, b: bigint): bigint {
+  return a > b ? a : b
+}

@@ -1,0 +1,32 @@
+/**
+ * Partition files and log entries share one format number, so a file is never older than an entry it has applied. A log
+ * entry raises the format once every live node can read it (cluster/storage-node/format-upgrade.ts). Until then, nodes of
+ * different versions can exchange files.
+ */
+import { NewerFormatError } from '../../base/fatal-error.ts'
+
+/**
+ * The newest format that this version reads. Format 2 added transactions, 3 added streams and TTL, 4 added stream
+ * records stored as entries, splits and merges, and 5 added clustered rows and checksums (layout/).
+ */
+export const FORMAT = 5
+
+/** New files of this format or a later one have the clustered layout. */
+export const CLUSTERED_FORMAT = 5
+
+/** Files of older formats are upgraded to this one on opening, because they predate format entries. */
+export const FIRST_FORMAT = 4
+
+/**
+ * Encrypted files and entries add this to their format number. Versions without encryption therefore refuse them as
+ * too new, and can still read everything else.
+ */
+export const ENCRYPTED = 1000
+
+/** Throws NewerFormatError if `format` is newer than `reads`. */
+export function checkFormat(what: string, format: number, reads: number): void {
+  if (format % ENCRYPTED > reads)
+    throw new NewerFormatError(
+      `${what} of a newer Tavola (format ${format}, this one reads up to ${reads}). Start the newer one.`,
+    )
+}

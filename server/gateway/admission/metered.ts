@@ -1,0 +1,169 @@
+/**
+ * Enforces capacity around items and transactions. A request pays its least possible cost when it is admitted, so that
+ * simultaneous requests cannot all use the same credit, and pays the rest when its cost is known.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type {
+  Items,
+  RangePage,
+  RangeTarget,
+  TransactAction,
+  Transactions,
+  TransactToken,
+} from '../../cluster/state/database.ts'
+import type { Gate } from '../../data/capacity/gate.ts'
+import { readUnits } from '../../data/capacity/units.ts'
+import { HASH_SIZE } from '../../data/codec/key.ts'
+import { DynamoError } from '../../data/model/errors.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import { limitExceeded } from '../../data/model/throttling.ts'
+import type { Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
+import type { Enforcer } from './enforcer.ts'
+import { leastUnits, rangeOfKey } from './table-gates.ts'
+
+export type MeteredDeps = { enforcer: Pick<Enforcer, 'gatesOf'>; clock: Clock }
+
+/** A transaction doubles the units of tables, but not those of indexes. */
+const TRANSACTION_FACTOR = 2
+
+/** The units that a request has paid in advance. */
+class Deposit {
+  readonly #gate: Gate
+  readonly #range: number | undefined
+  readonly #units: number
+
+  constructor(gate: Gate, range: number | undefined, units: number) {
+    this.#gate = gate
+    this.#range = range
+    this.#units = units
+    gate.charge(range, units)
+  }
+
+  settle(cost: number): void {
+    this.#gate.charge(this.#range, cost - this.#units)
+  }
+
+  /** Failed conditions and cancelled transactions cost units. Other failures are free. */
+  settleFailure(error: unknown): void {
+    if (!(error instanceof DynamoError)) this.settle(0)
+    else if (error.code !== 'TransactionCanceledException') this.settle(error.consumed ?? 0)
+  }
+
+  settleAfter<T>(work: Promise<T>, costOf: (result: T) => number): Promise<T> {
+    return work.then(
+      result => {
+        this.settle(costOf(result))
+        return result
+      },
+      error => {
+        this.settleFailure(error)
+        throw error
+      },
+    )
+  }
+}
+
+export class MeteredItems implements Items {
+  readonly #deps: MeteredDeps
+  readonly #items: Items
+
+  constructor(deps: MeteredDeps, items: Items) {
+    this.#deps = deps
+    this.#items = items
+  }
+
+  get(table: TableRecord, key: Buffer, consistent: boolean, continues?: boolean): Promise<Image | undefined> {
+    const gate = this.#deps.enforcer.gatesOf(table).read
+    const range = rangeOfKey(key)
+    const least = readUnits(0, consistent)
+    const cause = !continues && gate.check(this.#deps.clock.monotonic(), range, least)
+    if (cause) return Promise.reject(limitExceeded(cause, 'read', table))
+    const reading = this.#items.get(table, key, consistent)
+    return new Deposit(gate, range, least).settleAfter(reading, image => readUnits(image?.size ?? 0, consistent))
+  }
+
+  write(table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
+    const gates = this.#deps.enforcer.gatesOf(table)
+    const least = leastUnits(command)
+    const refusal = gates.writeRefusal(this.#deps.clock.monotonic(), command, least)
+    if (refusal) return Promise.reject(refusal)
+    const writing = this.#items.write(table, command)
+    return new Deposit(gates.write, rangeOfKey(command.key), least).settleAfter(writing, ({ units }) => {
+      gates.chargeIndexes(command, units)
+      return units.table
+    })
+  }
+
+  range(
+    table: TableRecord,
+    target: RangeTarget,
+    request: RangePage,
+    consistent: boolean,
+    continues?: boolean,
+  ): Promise<Page> {
+    const gates = this.#deps.enforcer.gatesOf(table)
+    const index = target && 'globalIndex' in target ? target.globalIndex : undefined
+    const gate = ((index && gates.indexes.get(index.name)) ?? gates).read
+    // The range of a Query begins with a whole partition key. A Scan moves through many key ranges.
+    const range = request.from.length > HASH_SIZE ? rangeOfKey(request.from) : undefined
+    const least = readUnits(0, consistent)
+    const cause = !continues && gate.check(this.#deps.clock.monotonic(), range, least)
+    if (cause) return Promise.reject(limitExceeded(cause, 'read', table, index?.id))
+    const reading = this.#items.range(table, target, request, consistent)
+    return new Deposit(gate, range, least).settleAfter(reading, page => readUnits(page.bytes, consistent))
+  }
+}
+
+/** All parts are checked before any is charged, so a transaction is admitted or refused as a whole. */
+export class MeteredTransactions implements Transactions {
+  readonly #deps: MeteredDeps
+  readonly #transactions: Transactions
+
+  constructor(deps: MeteredDeps, transactions: Transactions) {
+    this.#deps = deps
+    this.#transactions = transactions
+  }
+
+  async write(actions: TransactAction[], token?: TransactToken): ReturnType<Transactions['write']> {
+    const { enforcer, clock } = this.#deps
+    const parts = actions.map(({ table, command }) => {
+      const gates = enforcer.gatesOf(table)
+      const least = leastUnits(command) * TRANSACTION_FACTOR
+      const refusal = gates.writeRefusal(clock.monotonic(), command, least)
+      if (refusal) throw refusal
+      return { gates, command, least, range: rangeOfKey(command.key) }
+    })
+    const deposits = parts.map(({ gates, range, least }) => new Deposit(gates.write, range, least))
+    const result = await settlingFailure(deposits, this.#transactions.write(actions, token))
+    for (const [i, { gates, command, range }] of parts.entries()) {
+      const { units } = result.outcomes[i]!
+      const cost = units.table * TRANSACTION_FACTOR
+      deposits[i]!.settle(result.replayed ? 0 : cost)
+      if (result.replayed) gates.read.charge(range, cost)
+      else gates.chargeIndexes(command, units)
+    }
+    return result
+  }
+
+  async read(gets: { table: TableRecord; key: Buffer }[]): Promise<(Image | undefined)[]> {
+    const { enforcer, clock } = this.#deps
+    const parts = gets.map(({ table, key }) => {
+      const part = { gate: enforcer.gatesOf(table).read, range: rangeOfKey(key) }
+      const cause = part.gate.check(clock.monotonic(), part.range, TRANSACTION_FACTOR)
+      if (cause) throw limitExceeded(cause, 'read', table)
+      return part
+    })
+    const deposits = parts.map(({ gate, range }) => new Deposit(gate, range, TRANSACTION_FACTOR))
+    const images = await settlingFailure(deposits, this.#transactions.read(gets))
+    for (const [i, image] of images.entries())
+      deposits[i]!.settle(readUnits(image?.size ?? 0, true) * TRANSACTION_FACTOR)
+    return images
+  }
+}
+
+function settlingFailure<T>(deposits: Deposit[], work: Promise<T>): Promise<T> {
+  return work.catch(error => {
+    for (const deposit of deposits) deposit.settleFailure(error)
+    throw error
+  })
+}

@@ -1,0 +1,102 @@
+/** Lists the files that the console's URLs stand for, and the import map that leads a browser to them. */
+import { readdir, readFile } from 'node:fs/promises'
+import { findPackageJSON } from 'node:module'
+import { dirname, extname, join, relative, sep } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+/**
+ * What the console may import from npm. A library must ship ES modules; its dependencies are added automatically. A
+ * browser fetches a library only when a module imports it. Its files are at `vendor/PACKAGE/FILE`.
+ */
+export const LIBRARIES = [
+  '@codemirror/autocomplete',
+  '@codemirror/commands',
+  '@codemirror/lang-json',
+  '@codemirror/lang-sql',
+  '@codemirror/language',
+  '@codemirror/lint',
+  '@codemirror/state',
+  '@codemirror/view',
+  '@lezer/highlight',
+  '@noble/hashes/hmac.js',
+  '@noble/hashes/sha2.js',
+  '@noble/hashes/utils.js',
+  '@tanstack/virtual-core',
+  'preact',
+  'preact/hooks',
+  'preact/jsx-runtime',
+  'uplot',
+]
+
+/** The files and folders of `server/` that the console may import. They use nothing that a browser lacks. */
+export const SHARED = [
+  ...['bound', 'cache', 'paths', 'syntax'].map(name => `data/expression/${name}.ts`),
+  'data/item-files/',
+  ...['error-texts', 'errors', 'item', 'json', 'number', 'size', 'value'].map(name => `data/model/${name}.ts`),
+  ...['conditions', 'cursor', 'keywords', 'lexer', 'literals', 'parser', 'paths', 'syntax', 'updates'].map(
+    name => `data/partiql/${name}.ts`,
+  ),
+]
+
+type Exports = string | undefined | { [subpathOrCondition: string]: Exports }
+type Manifest = { exports?: Exports; module?: string; main?: string; dependencies?: Record<string, string> }
+
+/** `paths` has the path of each file by its name below `/console/`. */
+export type Sources = { paths: Map<string, string>; imports: Record<string, string> }
+
+const SERVER = fileURLToPath(new URL('../..', import.meta.url))
+/** The npm package contains the server as JavaScript. */
+const SERVER_EXTENSION = extname(import.meta.url)
+
+export async function findSources(): Promise<Sources> {
+  const sources: Sources = { paths: new Map(), imports: {} }
+  await addFolder(sources, join(dirname(findPackageJSON(import.meta.url)!), 'console'), '')
+  await addShared(sources)
+  await addLibraries(sources)
+  return sources
+}
+
+/** A relative import of `server/` leaves `/console/`, so the import map leads it back. */
+async function addShared({ paths, imports }: Sources): Promise<void> {
+  for (const entry of SHARED) {
+    const files = entry.endsWith('/')
+      ? (await filesIn(join(SERVER, entry))).map(file => entry + file)
+      : [entry.replace(/\.ts$/, SERVER_EXTENSION)]
+    for (const file of files.filter(name => name.endsWith(SERVER_EXTENSION))) {
+      paths.set(`server/${file}`, join(SERVER, file))
+      imports[`../server/${file.replace(/\.js$/, '.ts')}`] = `./server/${file}`
+    }
+  }
+}
+
+/** An import map has one version of each package, which is the one that is found first. */
+async function addLibraries(sources: Sources): Promise<void> {
+  const importers = new Map(LIBRARIES.map(specifier => [specifier, fileURLToPath(import.meta.url)]))
+  for (const [specifier, importer] of importers) {
+    const name = /^(@[^/]+\/)?[^/]+/.exec(specifier)![0]
+    const path = findPackageJSON(name, importer)!
+    const manifest: Manifest = JSON.parse(await readFile(path, 'utf8'))
+    const prefix = `vendor/${name}/`
+    if (!sources.paths.has(`${prefix}package.json`)) await addFolder(sources, dirname(path), prefix)
+    sources.imports[specifier] = `./${prefix}${moduleOf(manifest, `.${specifier.slice(name.length)}`)}`
+    for (const dependency of Object.keys(manifest.dependencies ?? {}))
+      if (!importers.has(dependency)) importers.set(dependency, path)
+  }
+}
+
+/** Returns the file of a package that `import` loads. */
+function moduleOf({ exports, module, main }: Manifest, subpath: string): string {
+  let target = typeof exports === 'object' ? (exports[subpath] ?? exports) : exports
+  while (typeof target === 'object') target = target.import ?? target.default
+  return (target ?? module ?? main ?? 'index.js').replace(/^\.\//, '')
+}
+
+async function addFolder({ paths }: Sources, folder: string, prefix: string): Promise<void> {
+  for (const file of await filesIn(folder)) paths.set(prefix + file, join(folder, file))
+}
+
+async function filesIn(folder: string): Promise<string[]> {
+  return (await readdir(folder, { recursive: true, withFileTypes: true }))
+    .filter(entry => entry.isFile())
+    .map(entry => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, '/'))
+}

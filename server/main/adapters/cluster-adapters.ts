@@ -1,0 +1,164 @@
+/** The adapters of a cluster: metadata in etcd, the partitions' logs in NATS JetStream or in etcd. */
+
+import { isDeepStrictEqual } from 'node:util'
+import { systemClock } from '../../base/clock.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { readPem } from '../../base/text-file.ts'
+import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
+import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
+import { FILE_MADE, MADE } from '../../cluster/state/records.ts'
+import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
+import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
+import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
+import { type LogStore, LogUnavailable } from '../../ports/log/log.ts'
+import { EtcdMetadata } from '../../ports/metadata/etcd/etcd.ts'
+import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
+import type { StorageBackend } from '../storage/storage-host.ts'
+import { partitionsFolder } from './data-folder.ts'
+import { natsTls } from './nats.ts'
+import { tlsFailure } from './tls-failure.ts'
+
+/** Paths of PEM files. */
+export type TlsFiles = { ca: string; certificate: string; key: string }
+
+export type ClusterOptions = {
+  etcd: string[]
+  /** The prefix of the cluster's keys in etcd and subjects in NATS. */
+  prefix: string
+  leaseSeconds: number
+  tls: TlsFiles | undefined
+}
+
+export type LogOptions = {
+  log: 'jetstream' | 'etcd'
+  nats?: string[]
+  /** The members of a separate etcd for logs. */
+  logEtcd?: string[]
+  /** The number of replicas of each JetStream stream. */
+  logReplicas: number
+  dataDir: string
+}
+
+/** Certificate files are read again at this interval. */
+const RENEWAL_MS = 30_000
+
+/** Reads the certificates, and updates the returned object when the files are renewed. Errors: FatalError. */
+export async function readTls(
+  files: TlsFiles | undefined,
+  logger: Logger,
+  intervalMs = RENEWAL_MS,
+): Promise<Tls | undefined> {
+  if (!files) return undefined
+  const tls = await readFiles(files)
+  const renew = async () => {
+    const renewed = await readFiles(files)
+    if (!isDeepStrictEqual(renewed, tls)) Object.assign(tls, renewed)
+  }
+  const failed = (error: Error) =>
+    logger.warn({ err: error }, 'cannot load the renewed certificates; keeping the old ones')
+  new Periodic(systemClock, intervalMs, renew, failed).start()
+  return tls
+}
+
+/** Errors: FatalError. */
+async function readFiles(files: TlsFiles): Promise<Tls> {
+  const read = (path: string) =>
+    readPem(path).catch((error: Error) => {
+      throw new FatalError(`The file ${path} cannot be read: ${error.message}.`)
+    })
+  const tls = { ca: await read(files.ca), certificate: await read(files.certificate), key: await read(files.key) }
+  const { createSecureContext } = await import('node:tls')
+  try {
+    createSecureContext(tlsOptions(tls))
+    return tls
+  } catch (error) {
+    const { ca, certificate, key } = files
+    throw new FatalError(
+      `The certificates can't be used (${(error as Error).message}): see that ${certificate} and ${key} make a pair, and that these and ${ca} are PEM.`,
+    )
+  }
+}
+
+/** Errors: FatalError, if no member of etcd answers. */
+export async function openMetadata(options: ClusterOptions, tls: Tls | undefined): Promise<Metadata> {
+  const { etcd: endpoints, prefix, leaseSeconds } = options
+  const metadata = new EtcdMetadata({
+    ...etcdOptions(options, tls),
+    prefix: `${prefix}/`,
+    leaseSeconds,
+    clock: systemClock,
+  })
+  try {
+    await metadata.get('version')
+    return metadata
+  } catch (error) {
+    await metadata.close()
+    if (!(error instanceof MetadataUnavailable)) throw error
+    const reason = (await refused(endpoints, 'https:', tls)) ?? error.message
+    throw new FatalError(
+      `etcd cannot be reached at ${endpoints.join(', ')} (${reason}). See that it runs, that most of its members do, and that --etcd says where.`,
+    )
+  }
+}
+
+/** Errors: FatalError, if the log can't be reached, or the data folder not be used. */
+export async function openStorageBackend(
+  options: ClusterOptions & LogOptions,
+  metadata: Metadata,
+  tls: Tls | undefined,
+): Promise<StorageBackend> {
+  const folder = await partitionsFolder(options.dataDir)
+  const logs = await openLogs(options, metadata, tls)
+  return { logs, checkpointer: new ThreadCheckpointer(), folder, seen: { folder: options.dataDir } }
+}
+
+async function openLogs(
+  options: ClusterOptions & LogOptions,
+  metadata: Metadata,
+  tls: Tls | undefined,
+): Promise<LogStore> {
+  const { log, prefix, nats = [], logReplicas: replicas, tls: files, logEtcd: etcd = options.etcd } = options
+  const made = async (partition: string) =>
+    (await metadata.list(MADE + partition)).some(({ value }) => value === FILE_MADE)
+  try {
+    if (log === 'etcd')
+      return await EtcdLogStore.open({
+        ...etcdOptions({ etcd }, tls),
+        prefix: `${prefix}-log/`,
+        made,
+        onFull: fullLogReporter(metadata, systemClock),
+      })
+    return await JetStreamLogStore.open({
+      servers: nats,
+      ...natsTls(nats, files),
+      prefix,
+      replicas,
+      clock: systemClock,
+      made,
+    })
+  } catch (error) {
+    if (!(error instanceof LogUnavailable)) throw error
+    const [name, places] = log === 'etcd' ? ['etcd', etcd] : ['NATS', nats]
+    // NATS connections start in plain text, so a direct TLS handshake cannot diagnose them.
+    const reason = (log === 'etcd' && (await refused(places, 'https:', tls))) || error.message
+    throw new FatalError(
+      `The log in ${name} cannot be reached at ${places.join(', ')} (${reason}). See that it runs${log === 'etcd' ? '' : ' with JetStream'}, and that --${log === 'etcd' ? 'log-etcd, or --etcd,' : 'nats'} says where.`,
+    )
+  }
+}
+
+/** TLS is used only with https URLs. */
+function etcdOptions({ etcd: endpoints }: Pick<ClusterOptions, 'etcd'>, tls: Tls | undefined) {
+  return { endpoints, ...(endpoints.some(url => url.startsWith('https:')) && { tls }) }
+}
+
+/** Returns the first TLS handshake failure among the URLs with this protocol. */
+async function refused(urls: string[], protocol: string, tls: Tls | undefined): Promise<string | undefined> {
+  for (const url of urls.filter(url => url.startsWith(protocol))) {
+    const reason = await tlsFailure(url, tls)
+    if (reason) return reason
+  }
+  return undefined
+}

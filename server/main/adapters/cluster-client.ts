@@ -1,0 +1,23 @@
+/** Opens the RPC client and the directory with which a process finds and calls storage nodes. */
+
+import type { Shutdown } from '../../base/shutdown.ts'
+import { RpcClient } from '../../cluster/rpc/client.ts'
+import { Directory, type DirectoryDeps } from '../../cluster/rpc/directory.ts'
+import type { Tls } from '../../cluster/rpc/tls.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Common } from '../common.ts'
+
+export type ClusterClient = { client: RpcClient; directory: Directory }
+
+/** `here` finds the partitions of this process, which need no RPC. */
+export function openClusterClient(
+  base: Common & { metadata: Metadata },
+  { zone, tls, here }: { zone: string; tls: Tls | undefined; here: DirectoryDeps['here'] },
+  shutdown: Shutdown,
+): ClusterClient {
+  const client = new RpcClient({ ...base, tls })
+  shutdown.add(() => client.close())
+  const directory = new Directory({ metadata: base.metadata, client, zone, here })
+  shutdown.add(() => directory.stop())
+  return { client, directory }
+}

@@ -1,0 +1,77 @@
+/** Chooses the adapters for the backup store and for the buckets of exports and imports. */
+
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { systemRandom } from '../../base/random.ts'
+import { EncryptedObjects } from '../../ports/encryption/objects.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import { FolderBuckets, FolderObjectStore } from '../../ports/objects/folder.ts'
+import { MemoryBuckets, MemoryObjectStore } from '../../ports/objects/memory.ts'
+import { type Buckets, NO_STORE, type ObjectStore } from '../../ports/objects/objects.ts'
+import { S3Buckets, S3Connection, S3ObjectStore } from '../../ports/objects/s3/s3.ts'
+
+export type ObjectOptions = {
+  /** Undefined keeps everything in memory. */
+  dataDir: string | undefined
+  /** True for a clustered server whose data folder nobody chose. It may be temporary, and is not shared. */
+  isDataDirImplicit?: boolean
+  region: string
+  /** The store is `file:///folder` or `s3://bucket/prefix`. It defaults to a folder in `dataDir`. */
+  backupStore?: string
+  /** Registers the backups in the store that the metadata lacks. */
+  adoptBackups?: boolean
+  /** The buckets are in `file:///folder` or `s3:`. They default to folders in `dataDir`. */
+  buckets?: string
+  /** The endpoint defaults to AWS. */
+  s3Endpoint?: string
+  /** The S3 region defaults to `region`. */
+  s3Region?: string
+}
+
+export type OpenedObjects = {
+  objects: ObjectStore
+  /** The store named by `backupStore`, with few retries so that a probe reports the cause quickly. */
+  probedStore: ObjectStore | undefined
+  buckets: Buckets
+  connection: { close(): Promise<void> }
+}
+
+const PROBE_ATTEMPTS = 2
+
+/** No connection is made before its first use. */
+export function openObjects(options: ObjectOptions, keys?: TableKeys): OpenedObjects {
+  const { backupStore, s3Endpoint: endpoint, s3Region: region = options.region } = options
+  const connection = new S3Connection({ endpoint, region })
+  const probeConnection = new S3Connection({ endpoint, region, attempts: PROBE_ATTEMPTS })
+  const close = async () => {
+    await Promise.all([connection.close(), probeConnection.close()])
+  }
+  const store = backupStore === undefined ? defaultStore(options) : storeAt(backupStore, connection)
+  return {
+    objects: keys && store !== NO_STORE ? new EncryptedObjects(store, keys) : store,
+    probedStore: backupStore === undefined ? undefined : storeAt(backupStore, probeConnection),
+    buckets: openBuckets(options, connection),
+    connection: { close },
+  }
+}
+
+function storeAt(url: string, connection: S3Connection): ObjectStore {
+  if (url.startsWith('file:')) return new FolderObjectStore(fileURLToPath(url), systemRandom)
+  const { hostname, pathname } = new URL(url)
+  const path = pathname.replace(/^\/|\/$/g, '')
+  return new S3ObjectStore(connection, hostname, path && `${path}/`)
+}
+
+function defaultStore({ dataDir, isDataDirImplicit }: ObjectOptions): ObjectStore {
+  if (!dataDir) return new MemoryObjectStore()
+  const folder = join(dataDir, 'backups')
+  // Backups that are already in the folder must stay restorable.
+  return isDataDirImplicit && !existsSync(folder) ? NO_STORE : new FolderObjectStore(folder, systemRandom)
+}
+
+function openBuckets({ buckets, dataDir }: ObjectOptions, connection: S3Connection): Buckets {
+  if (buckets?.startsWith('file:')) return new FolderBuckets(fileURLToPath(buckets), systemRandom)
+  if (buckets !== undefined) return new S3Buckets(connection)
+  return dataDir ? new FolderBuckets(join(dataDir, 'buckets'), systemRandom) : new MemoryBuckets()
+}

@@ -1,0 +1,63 @@
+/** Assembles the publishing of changes to NATS on a storage node. */
+
+import type { Shutdown } from '../../base/shutdown.ts'
+import { NatsLink } from '../../ports/nats/link.ts'
+import { ChannelCleanup } from '../../services/streams/publish/channel-cleanup.ts'
+import { NatsBus } from '../../services/streams/publish/nats/bus.ts'
+import type { PublishedLeader } from '../../services/streams/publish/publisher.ts'
+import { Publishers } from '../../services/streams/publish/publishers.ts'
+import { StreamCache } from '../../services/streams/publish/stream-cache.ts'
+import type { Common } from '../common.ts'
+import type { PublishOptions } from './nats.ts'
+
+export type StartedPublishing = { publishing: Publishers; limitMs: number; start(): Promise<void> }
+
+/** `leader` finds the partitions that this node leads. */
+export type PreparePublishing = (
+  leader: (partition: string) => PublishedLeader | undefined,
+  shutdown: Shutdown,
+) => StartedPublishing
+
+const HOUR_MS = 3_600_000
+const MB = 1_000_000
+
+/** Publishing starts even if NATS is unreachable. */
+export function publisherTo(base: Common, options: PublishOptions): PreparePublishing {
+  return (leader, shutdown) => prepare(base, options, leader, shutdown)
+}
+
+function prepare(
+  { metadata, realm, clock, logger, encryption }: Common,
+  options: PublishOptions,
+  leader: (partition: string) => PublishedLeader | undefined,
+  shutdown: Shutdown,
+): StartedPublishing {
+  const { servers, tls, prefix, replicas, retentionHours, retentionMb = Number.POSITIVE_INFINITY, limitHours } = options
+  const retentionMs = retentionHours * HOUR_MS
+  const bus = new NatsBus(new NatsLink({ servers, ...(tls && { tls }) }, clock), { replicas, retentionMs })
+  shutdown.add(() => bus.close())
+  const streams = new StreamCache(metadata, realm, clock)
+  const cipher = encryption?.settings.outputKeys?.[0]
+  const publishing = new Publishers({
+    metadata,
+    bus,
+    cipher,
+    streams,
+    leader,
+    realm,
+    prefix,
+    retentionMs,
+    clock,
+    logger,
+  })
+  const cleanup = new ChannelCleanup({ bus, streams, prefix, maxBytes: retentionMb * MB, clock, logger })
+  const start = async () => {
+    shutdown.add(() => streams.stop())
+    await streams.start()
+    shutdown.add(() => publishing.stop())
+    await publishing.start()
+    shutdown.add(() => cleanup.stop())
+    cleanup.start()
+  }
+  return { publishing, limitMs: limitHours * HOUR_MS, start }
+}

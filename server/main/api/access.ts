@@ -1,0 +1,85 @@
+/** Starts access control if any of its features is on. Otherwise its code stays unloaded until STS is called. */
+
+import type { Shutdown } from '../../base/shutdown.ts'
+import type { AuthMode } from '../../gateway/access/access-control.ts'
+import type { AuditLevel } from '../../gateway/access/audit/audit-log.ts'
+import type { Gate, Gates } from '../../gateway/http/access/gate.ts'
+import type { GuardCatalog } from '../../gateway/permissions/guard.ts'
+import type { TriggerOptions } from '../../services/triggers/service.ts'
+import type { Definition } from '../../telemetry/definition.ts'
+import type { HttpsOptions } from '../adapters/http-listener.ts'
+import type { Common } from '../common.ts'
+
+/** main/cli/options/access.ts describes these settings. */
+export type AccessSettings = HttpsOptions &
+  Pick<TriggerOptions, 'triggerNats'> & {
+    auth?: AuthMode
+    credentials?: string
+    oidcUrl?: string
+    oidcCa?: string
+    oidcTokenFile?: string
+    oidcAudience?: string
+    metricsTokenFile?: string
+    trustedProxies?: string[]
+    bucketOwners?: [bucket: string, account: string][]
+    auditLog?: string
+    auditNats?: boolean
+    auditEvents?: AuditLevel
+  }
+
+export type AccessServices = Pick<GuardCatalog, 'findTable' | 'refreshTable'> & {
+  /** Writes to the standard output of the main process. */
+  writeOutput(text: string): Promise<void>
+}
+
+/** Errors: FatalError. */
+export async function startAccess(
+  base: Common,
+  settings: AccessSettings,
+  services: AccessServices,
+  shutdown: Shutdown,
+): Promise<Gates> {
+  const auth = authMode(settings)
+  let loading: Promise<Gate> | undefined
+  const load = () =>
+    (loading ??= import('./gate.ts').then(({ openGate }) => openGate(base, { ...settings, auth }, services, shutdown)))
+  const isOn = auth !== 'open' || settings.auditLog || settings.auditNats || settings.httpsClientCa
+  return { active: isOn ? await load() : undefined, load }
+}
+
+export function authMode({ auth, credentials }: AccessSettings): AuthMode {
+  return auth ?? (credentials === undefined ? 'open' : 'required')
+}
+
+export function warnIfOpen({ logger }: Common, settings: AccessSettings & { host: string }): void {
+  const auth = authMode(settings)
+  if (auth === 'required' || /^(127\.|::1$|localhost$)/.test(settings.host)) return
+  logger.warn(
+    { auth },
+    'Authentication is not required: anyone who can reach this port can read and change tables. ' +
+      'Use --credentials or --auth required.',
+  )
+}
+
+export function writeOutput(text: string): Promise<void> {
+  return new Promise((resolve, reject) => process.stdout.write(text, error => (error ? reject(error) : resolve())))
+}
+
+export function accessMetrics({ active }: Pick<Gates, 'active'>): Definition[] {
+  const audit = active?.deps.access.audit
+  return [
+    {
+      name: 'tavola_access_requests_total',
+      help: 'Access decisions: allowed, denied, unauthenticated, or unverified (served without a known key).',
+      kind: 'counter',
+      labels: ['result'],
+      read: () => Object.entries(audit?.counts ?? {}).map(([result, value]) => ({ labels: { result }, value })),
+    },
+    {
+      name: 'tavola_audit_dropped_total',
+      help: 'Audit entries that were dropped because their destination failed or was too slow.',
+      kind: 'counter',
+      read: () => (audit ? [{ labels: {}, value: audit.sinks.reduce((sum, sink) => sum + sink.dropped, 0) }] : []),
+    },
+  ]
+}

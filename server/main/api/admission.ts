@@ -1,0 +1,112 @@
+/** Puts quotas, capacity enforcement and the fair queue in front of the routers. Parts that are off are not loaded. */
+
+import { systemRandom } from '../../base/random.ts'
+import type { Shutdown } from '../../base/shutdown.ts'
+import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
+import {
+  countThrottle,
+  InsightsItems,
+  insightsTransactions,
+  tableInsightsTarget,
+} from '../../cluster/router/insights-items.ts'
+import type { Items, Tables } from '../../cluster/state/database.ts'
+import { accountOf } from '../../data/model/account.ts'
+import type { AdmissionOptions } from '../../gateway/admission/options.ts'
+import { QuotaTables } from '../../gateway/admission/quota-tables.ts'
+import { AccountQuotas } from '../../gateway/admission/quotas.ts'
+import type { ReportPublisher } from '../../gateway/admission/report-keys.ts'
+import { canGrow, type DataPlane, screened } from '../../gateway/admission/screened.ts'
+import type { Operation } from '../../gateway/operation.ts'
+import type { AdmitBulk } from '../../services/backup/bulk/writer.ts'
+import type { Common } from '../common.ts'
+
+export type AdmissionDeps = Common &
+  DataPlane & { insights: InsightsRecorder; publish: ReportPublisher; tablesOf(account: string): Tables }
+
+export type Admission = DataPlane & {
+  tablesOf(account: string): Tables
+  /** Restores and imports use no capacity, and yield to requests. */
+  bulkItems: Items
+  /** Bulk operations do the same, and end when their account is full. */
+  admitBulk: AdmitBulk
+  queued(operation: Operation): Operation
+}
+
+type Queueing = Pick<Admission, 'queued'> & { inBackground<T>(work: () => Promise<T>, items?: number): Promise<T> }
+
+const NO_QUEUE: Queueing = { queued: operation => operation, inBackground: work => work() }
+
+/** A restored or imported item must also be read and parsed. */
+const BULK_WRITE_COST = 2
+
+export async function startAdmission(
+  given: AdmissionDeps,
+  options: AdmissionOptions,
+  shutdown: Shutdown,
+): Promise<Admission> {
+  const { enforceCapacity, fairQueue = enforceCapacity } = options
+  const quotas = await shutdown.start(new AccountQuotas(given, options))
+  const deps = { ...given, quotas, enforceCapacity, random: systemRandom }
+  let plane: DataPlane = deps
+  if (enforceCapacity) {
+    const { Enforcer } = await import('../../gateway/admission/enforcer.ts')
+    const { MeteredItems, MeteredTransactions } = await import('../../gateway/admission/metered.ts')
+    const metering = { clock: deps.clock, enforcer: await shutdown.start(new Enforcer(deps, options.burstSeconds)) }
+    plane = {
+      items: new MeteredItems(metering, deps.items),
+      transactions: new MeteredTransactions(metering, deps.transactions),
+    }
+  }
+  if (options.simulateThrottling) {
+    const { simulatedThrottling } = await import('../../gateway/admission/simulated.ts')
+    plane = screened(plane, simulatedThrottling())
+  }
+  plane = screened(plane, (table, action) => (canGrow(action) ? quotas.bytesRefusal(accountOf(table)) : undefined))
+  const queueing = fairQueue ? await fairQueueing(deps) : NO_QUEUE
+  return {
+    items: new InsightsItems(plane.items, deps.insights),
+    transactions: insightsTransactions(plane.transactions, deps.insights),
+    tablesOf: account => new QuotaTables(deps, account, deps.tablesOf(account)),
+    bulkItems: bulkItems(deps.items, quotas, queueing),
+    admitBulk(table, items, write) {
+      const refusal = quotas.bytesRefusal(accountOf(table))
+      return refusal ? Promise.reject(refusal) : queueing.inBackground(write, items)
+    },
+    queued: queueing.queued,
+  }
+}
+
+async function fairQueueing({ clock, insights, requests }: AdmissionDeps): Promise<Queueing> {
+  const { FairQueue, Lane } = await import('../../gateway/admission/fair-queue.ts')
+  const { QueuedOperations } = await import('../../gateway/admission/queued-operations.ts')
+  const queue = new FairQueue({ clock, utilization: utilizationMeter(), isTraced: requests !== undefined })
+  const background = new Lane('background')
+  const operations = new QueuedOperations(queue, (table, error) =>
+    countThrottle(insights, tableInsightsTarget(table), error),
+  )
+  return {
+    inBackground: (work, items = 1) => queue.run(background, items * BULK_WRITE_COST, work),
+    queued: operation => operations.wrap(operation),
+  }
+}
+
+function utilizationMeter(): () => number {
+  let last = performance.eventLoopUtilization()
+  return () => {
+    const previous = last
+    last = performance.eventLoopUtilization()
+    return performance.eventLoopUtilization(last, previous).utilization
+  }
+}
+
+/** An import stops adding items when its account is full. A restore is completed, because it must not lose any. */
+function bulkItems(items: Items, quotas: AccountQuotas, { inBackground }: Queueing): Items {
+  return {
+    get: (...parameters) => items.get(...parameters),
+    range: (...parameters) => items.range(...parameters),
+    write(table, command) {
+      const refusal = table.filling?.kind === 'import' && quotas.bytesRefusal(accountOf(table))
+      return refusal ? Promise.reject(refusal) : inBackground(() => items.write(table, command))
+    },
+  }
+}

@@ -1,0 +1,133 @@
+/** The main process of an API server: it listens, competes to be the controller, and runs the request processes. */
+
+import type { Socket } from 'node:net'
+import type { Shutdown } from '../../base/shutdown.ts'
+import { CONTROLLER_ELECTION_KEY, LeaderElection } from '../../cluster/controller/leader-election.ts'
+import { ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
+import { readClusterStatus } from '../../cluster/controller/read-status.ts'
+import { Insights } from '../../cluster/router/contributor-insights.ts'
+import { reportPublisher } from '../../gateway/admission/report-keys.ts'
+import type { App } from '../../gateway/http/message.ts'
+import { getWhole, type ObjectEntry } from '../../ports/objects/objects.ts'
+import { ActivityReporter } from '../../telemetry/activity.ts'
+import { ClusterHistory } from '../../telemetry/history/cluster-history.ts'
+import { RequestHistory } from '../../telemetry/history/request-history.ts'
+import { MergedMetrics } from '../../telemetry/merged-metrics.ts'
+import { groupMetrics } from '../../telemetry/node-metrics.ts'
+import { problemMetrics } from '../../telemetry/problem-metrics.ts'
+import { scraper } from '../../telemetry/scrape.ts'
+import { etcdMetrics, installationMetrics } from '../../telemetry/service-metrics.ts'
+import { endpointOf, type ListenOptions, listen, prepareServer } from '../adapters/http-listener.ts'
+import type { Common } from '../common.ts'
+import { LoadReporter } from '../load-reporter.ts'
+import type { Child } from '../workers/child.ts'
+import { loadMeter, type ProcessCount, processLimit } from '../workers/load.ts'
+import { RequestPool } from '../workers/request-pool.ts'
+import { SharedMetadata } from '../workers/shared-metadata.ts'
+import { warnIfOpen, writeOutput } from './access.ts'
+import { buildRequestPath, type GroupServices, type RequestPath, type RequestPathOptions } from './assemble.ts'
+import { type ControllerDeps, type ControllerOptions, controllerTasks } from './controller-tasks.ts'
+
+export type ApiServerOptions = RequestPathOptions &
+  ListenOptions &
+  ControllerOptions & {
+    /** The number of processes that handle requests, including this one. The default is 1. */
+    processes?: ProcessCount
+  }
+
+export type ApiServerDeps = ControllerDeps & {
+  /** Answers a request process's calls to partitions. It is given if the partitions are in this process. */
+  servePartitions?(pipe: Socket): void
+  /** It runs when tables can be created, but no client can connect yet. */
+  prepare?(path: RequestPath): Promise<void>
+  /** It takes the application to a port that outlives this server, which then opens none and has no endpoint. */
+  mount?(app: App): void
+}
+
+/** Resolves with the endpoint once it serves. Errors: FatalError. */
+export async function serveApi(
+  base: Common,
+  options: ApiServerOptions,
+  deps: ApiServerDeps,
+  shutdown: Shutdown,
+): Promise<string> {
+  const { routing, reporters, servePartitions, prepare, mount } = deps
+  const limit = processLimit(options.processes ?? 1)
+  const metadata = new SharedMetadata(base.metadata)
+  const insights = new Insights(base.clock)
+  const history = new RequestHistory(base.clock)
+  const clusterHistory = await shutdown.start(new ClusterHistory(base, history))
+  const group: GroupServices = {
+    isMain: true,
+    writeOutput,
+    synchronize: () => metadata.synchronize(),
+    reportCapacity: reportPublisher(base),
+    insights,
+    insightsWindows: target => pool.flushInsights().then(() => insights.windows(target)),
+    recordHistory: step => history.record(step),
+    readHistory: clusterHistory.read,
+    metricsText: async () => scraper(await metrics.definitions())(),
+    clusterStatus: async () => JSON.stringify(await readClusterStatus({ ...base, reporters })),
+  }
+  let isClosing = false
+  const connections = async (): Promise<number> => server.connections()
+  const pathDeps = { routing, group, connections, isReady: () => !isClosing }
+  const path = await buildRequestPath({ ...base, metadata }, options, pathDeps, shutdown)
+  const problems = new ProblemMonitor({ ...base, reporters })
+  const tasks = await controllerTasks(base, options, { ...deps, path, problems })
+  await shutdown.start(new LeaderElection(base, CONTROLLER_ELECTION_KEY, tasks))
+
+  const metrics = new MergedMetrics(
+    [
+      ...path.metrics,
+      ...etcdMetrics('metadata', base.metadata),
+      ...installationMetrics(base.metadata),
+      ...groupMetrics(),
+      ...problemMetrics(problems),
+    ],
+    path.tables,
+  )
+  await shutdown.start(new ActivityReporter(base, () => metrics.definitions()))
+  if (!servePartitions) await shutdown.start(new LoadReporter(base, metrics))
+  await prepare?.(path)
+  const server = mount ? await prepareServer(path.app, {}) : await listen(path.app, options)
+  const childOptions = { ...options, logger: base.logger, isEmbedded: servePartitions !== undefined }
+  const load = loadMeter(() => path.telemetry.served, connections)
+  const attach = (child: Child) => {
+    metadata.offerTo(child)
+    child.channel.offer({ reportCapacity: reportPublisher(base, child.ended) })
+    offerServices(child, group, path)
+    servePartitions?.(child.pipe)
+  }
+  const pool = new RequestPool({ options: childOptions, limit, server, metrics, load, attach })
+  shutdown.add(() => {
+    isClosing = true
+    return Promise.all([server.close(), pool.stop()])
+  })
+  if (limit > 1) await pool.start()
+  warnIfOpen(base, options)
+  mount?.(path.app)
+  return mount ? '' : endpointOf(server)
+}
+
+function offerServices({ channel }: Child, group: GroupServices, { backup }: RequestPath): void {
+  const { objects } = backup
+  channel.offer({
+    recordHistory: group.recordHistory,
+    readHistory: group.readHistory,
+    metricsText: group.metricsText,
+    clusterStatus: group.clusterStatus,
+    writeOutput,
+    insightsWindows: group.insightsWindows,
+    recordInsights(events) {
+      for (const [kind, target, key, units] of events) group.insights[kind](target, key, units)
+    },
+    archive: backup.archive,
+    getObject: name => getWhole(objects, name),
+    async listObjects(prefix) {
+      const entries: ObjectEntry[] = []
+      for await (const entry of objects.list(prefix)) entries.push(entry)
+      return entries
+    },
+  })
+}

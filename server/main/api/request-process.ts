@@ -1,0 +1,107 @@
+/** A request process: it answers the connections that the main process hands over. It holds no data and no lease. */
+import type { Socket } from 'node:net'
+import { Periodic } from '../../base/periodic.ts'
+import { InsightsBuffer } from '../../cluster/router/contributor-insights.ts'
+import type { RpcCaller } from '../../cluster/rpc/client.ts'
+import { Connection } from '../../cluster/rpc/connection.ts'
+import { remoteLeader } from '../../cluster/rpc/leader.ts'
+import { PARTITIONS } from '../../cluster/state/records.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { snapshotOf } from '../../telemetry/merged-metrics.ts'
+import { groupMetrics } from '../../telemetry/node-metrics.ts'
+import { prepareServer } from '../adapters/http-listener.ts'
+import { type Common, createCommon } from '../common.ts'
+import type { ServerOptions } from '../server.ts'
+import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
+import { loadMeter } from '../workers/load.ts'
+import type { ChannelToMain } from '../workers/protocol.ts'
+import { metadataOfMain } from '../workers/shared-metadata.ts'
+import { buildRequestPath, type GroupServices } from './assemble.ts'
+import { clusterRouting, type EmbeddedRoutingOptions, embeddedRouting, type Routing } from './routing.ts'
+
+const INSIGHTS_FLUSH_MS = 1000
+const LOST_CHECK_MS = 1000
+
+export async function startRequestProcess(main: MainProcess): Promise<void> {
+  const { channel, shutdown } = main
+  const options = main.options as ServerOptions & { isEmbedded: boolean }
+  let isLost = await channel.call('isLost')
+  const base = await createCommon(options, { ...metadataOfMain(channel), isLost: () => isLost }, shutdown)
+  const askIfLost = async () => (isLost = await channel.call('isLost').catch(() => isLost))
+  if (!options.isEmbedded) await shutdown.start(new Periodic(base.clock, LOST_CHECK_MS, askIfLost))
+  const routing = options.isEmbedded
+    ? await routingToMain(base, main.pipe, options)
+    : (await clusterRouting(base, options, shutdown)).routing
+
+  const insights = new InsightsBuffer(events => channel.notify('recordInsights', events))
+  shutdown.add(() => insights.flush())
+  await shutdown.start(new Periodic(base.clock, INSIGHTS_FLUSH_MS, () => insights.flush()))
+  const hasBackupsInMemory = options.dataDir === undefined && options.backupStore === undefined
+  const group: GroupServices = {
+    isMain: false,
+    synchronize: () => channel.call('synchronize'),
+    reportCapacity: (member, report) => channel.call('reportCapacity', member, report),
+    insights,
+    insightsWindows: ({ id, key, insights }) => channel.call('insightsWindows', { id, key, insights }),
+    recordHistory: step => channel.notify('recordHistory', step),
+    readHistory: (...question) => channel.call('readHistory', ...question),
+    metricsText: () => channel.call('metricsText'),
+    clusterStatus: () => channel.call('clusterStatus'),
+    writeOutput: text => channel.call('writeOutput', text),
+    backup: {
+      archive: tableId => channel.notify('archive', tableId),
+      ...(hasBackupsInMemory && { objects: objectsOfMain(channel) }),
+    },
+  }
+  let isClosing = false
+  const connections = async (): Promise<number> => server.connections()
+  const path = await buildRequestPath(
+    base,
+    options,
+    { routing, group, connections, isReady: () => !isClosing },
+    shutdown,
+  )
+  const server = await prepareServer(path.app, options)
+  shutdown.add(() => {
+    isClosing = true
+    return server.close()
+  })
+  channel.offer({
+    accept: socket => void server.accept(socket),
+    shed: count => server.shed(count),
+    load: loadMeter(() => path.telemetry.served, connections),
+    metrics: () => snapshotOf([...path.metrics, ...groupMetrics()], path.tables),
+    flushInsights: () => insights.flush(),
+    renewTls: tls => void Object.assign(options.tls!, tls),
+  })
+}
+
+/** Reaches the partitions in the main process with the frames that API servers send to storage nodes. */
+async function routingToMain(base: Common, pipe: Socket, options: EmbeddedRoutingOptions): Promise<Routing> {
+  const address = 'the main process'
+  const connection = new Connection({ ...base, limits: PIPE_LIMITS }, address)
+  connection.open(pipe, Buffer.alloc(0))
+  const client: RpcCaller = {
+    ask: (_, method, partition, request) => connection.ask(method, partition, request),
+    isSlow: () => false,
+  }
+  const leaders = new WatchedMap(PARTITIONS, ({ key }) => remoteLeader(client, address, key.slice(PARTITIONS.length)))
+  await leaders.start(base.metadata)
+  return embeddedRouting(base, partition => leaders.get(partition), options)
+}
+
+/** Requests only read backups. The jobs that write them run in the main process. */
+function objectsOfMain(channel: ChannelToMain): ObjectStore {
+  const refuse = () => Promise.reject(new Error('a request process cannot change backups'))
+  return {
+    async *get(name) {
+      yield await channel.call('getObject', name)
+    },
+    async *list(prefix) {
+      yield* await channel.call('listObjects', prefix)
+    },
+    put: refuse,
+    delete: refuse,
+  }
+}

@@ -1,0 +1,82 @@
+/** The two ways in which an API server reaches partitions: on its own machine, or on the storage nodes of a cluster. */
+
+import type { Shutdown } from '../../base/shutdown.ts'
+import type { AllTables } from '../../cluster/router/all-tables.ts'
+import type { RpcClient } from '../../cluster/rpc/client.ts'
+import type { Tls } from '../../cluster/rpc/tls.ts'
+import { type Leaders, peers } from '../../cluster/state/leaders.ts'
+import { onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
+import { partitionKey } from '../../cluster/state/records.ts'
+import type { Peers } from '../../engine/replica/transactions/peers.ts'
+import type { Definition } from '../../telemetry/definition.ts'
+import { rpcClientMetrics } from '../../telemetry/node-metrics.ts'
+import type { Common } from '../common.ts'
+import type { FindLeader } from '../storage/storage-host.ts'
+
+/** The name and zone of the storage node in embedded mode. */
+export const LOCAL_NODE = 'local'
+const EMBEDDED_INDEX_WAIT_MS = 1000
+
+/** How a process reaches the partitions. */
+export type Routing = {
+  leaders: Leaders
+  peers: Peers
+  placement: Placement
+  /** How long a read of a global index waits for earlier writes to reach the index. */
+  indexWaitMs: number
+  metrics(tables: AllTables): Definition[]
+}
+
+export type ClusterRoutingOptions = {
+  zone: string
+  /** The number of partitions of a new table and of each of its global indexes. */
+  partitions: number
+  /** The number of replicas of each partition, if there are enough storage nodes. */
+  replicas: number
+  tls?: Tls
+  indexWaitMs?: number
+}
+
+export type EmbeddedRoutingOptions = {
+  /** The number of partitions of a new table and of each of its global indexes. */
+  partitions: number
+  /** If it is given, writes reach global indexes this much later, and reads do not wait for them. */
+  indexLagMs?: number
+}
+
+export function embeddedRouting(
+  base: Common,
+  find: FindLeader,
+  { partitions, indexLagMs }: EmbeddedRoutingOptions,
+): Routing {
+  return {
+    leaders: { find },
+    peers: peersOf(base, find),
+    placement: onOneNode(LOCAL_NODE, partitions),
+    indexWaitMs: indexLagMs === undefined ? EMBEDDED_INDEX_WAIT_MS : 0,
+    metrics: () => [],
+  }
+}
+
+export async function clusterRouting(
+  base: Common,
+  { zone, tls, replicas, partitions, indexWaitMs = 0 }: ClusterRoutingOptions,
+  shutdown: Shutdown,
+): Promise<{ routing: Routing; client: RpcClient }> {
+  const { openClusterClient } = await import('../adapters/cluster-client.ts')
+  const here = { leader: () => undefined, replica: () => undefined }
+  const { client, directory } = openClusterClient(base, { zone, tls, here }, shutdown)
+  await directory.start()
+  const routing = {
+    leaders: directory,
+    peers: peersOf(base, partition => directory.find(partition)),
+    placement: overNodes(base.metadata, replicas, partitions),
+    indexWaitMs,
+    metrics: () => rpcClientMetrics(client),
+  }
+  return { routing, client }
+}
+
+export function peersOf({ metadata }: Common, find: FindLeader): Peers {
+  return peers(find, async partition => (await metadata.get(partitionKey(partition))) !== undefined)
+}

@@ -1,0 +1,78 @@
+/** Runs the administrative commands. They connect to etcd if it is given, and otherwise to an API server. */
+
+import { sleep, systemClock } from '../../base/clock.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import type { Logger } from '../../base/logger.ts'
+import { untraced } from '../../base/tracer.ts'
+import type { ClusterStatus } from '../../cluster/controller/cluster-status.ts'
+import { readClusterStatus } from '../../cluster/controller/read-status.ts'
+import { statusText } from '../../cluster/controller/status-text.ts'
+import { RpcClient } from '../../cluster/rpc/client.ts'
+import { remoteReporters } from '../../cluster/rpc/node-client.ts'
+import { DRAINS, drainKey } from '../../cluster/state/records.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { openMetadata, readTls } from '../adapters/cluster-adapters.ts'
+import type { AdminConfig } from './config.ts'
+import { runTool } from './tools/run.ts'
+import { apiSource, etcdSource, type Source } from './tools/source.ts'
+
+const POLL_MS = 1000
+
+/** Resolves with the text to print. Errors: FatalError; MetadataUnavailable. */
+export async function administer(config: AdminConfig, logger: Logger): Promise<string> {
+  const { etcd } = config
+  if (!etcd) return inspect(config, apiSource(config, config.credentials))
+  const tls = await readTls(config.tls, logger)
+  const metadata = await openMetadata({ ...config, etcd }, tls)
+  const client = new RpcClient({ clock: systemClock, tracer: untraced, logger, tls })
+  try {
+    const readStatus = () => statusOf(metadata, client)
+    if (config.role === 'undrain') return await undrain(metadata, config.target)
+    if (config.role === 'drain') return await drain(metadata, config, readStatus)
+    return await inspect(config, etcdSource(config, metadata, readStatus))
+  } finally {
+    client.close()
+    await metadata.close()
+  }
+}
+
+function statusOf(metadata: Metadata, client: RpcClient): Promise<ClusterStatus> {
+  return readClusterStatus({ metadata, reporters: remoteReporters(client), clock: systemClock })
+}
+
+async function inspect({ tool, json, partitions }: AdminConfig, source: Source): Promise<string> {
+  if (tool) return runTool(tool, source)
+  const status = await source.readStatus()
+  return json ? `${JSON.stringify(status, undefined, 2)}\n` : statusText(status, partitions)
+}
+
+/** Errors: FatalError, if there is no such node. */
+async function drain(
+  metadata: Metadata,
+  { target: node, wait }: AdminConfig,
+  readStatus: () => Promise<ClusterStatus>,
+): Promise<string> {
+  const { nodes } = await readStatus()
+  if (!nodes.some(({ name }) => name === node))
+    throw new FatalError(`There is no storage node ${node}; there are ${nodes.map(({ name }) => name).join(', ')}.`)
+  const value = JSON.stringify({ since: systemClock.now() })
+  await metadata.commit({ guards: [{ key: drainKey(node), version: 0 }], puts: [{ key: drainKey(node), value }] })
+  if (!wait)
+    return `${node} is being drained: tavola status shows the progress, and tavola undrain ${node} cancels it.\n`
+  for (let lastLine = ''; ; await sleep(systemClock, POLL_MS)) {
+    const { nodes, problems } = await readStatus()
+    const there = nodes.find(({ name }) => name === node)
+    if (!there || there.empty) return `${node} is drained and holds nothing: it can be stopped.\n`
+    const about = problems.find(({ what }) => what.startsWith(`${node} is being drained`))
+    const line = about ? `${about.what}; ${about.doing}` : `${node} holds ${there.replicas} replicas`
+    if (line !== lastLine) console.log(line)
+    lastLine = line
+  }
+}
+
+async function undrain(metadata: Metadata, node: string): Promise<string> {
+  const drains = await metadata.list(DRAINS)
+  if (!drains.some(({ key }) => key === drainKey(node))) return `${node} was not being drained.\n`
+  await metadata.commit({ guards: [], deletes: [drainKey(node)] })
+  return `${node} can hold replicas again.\n`
+}

@@ -1,0 +1,51 @@
+/** The two places from which the commands learn about an installation: etcd, or an API server. */
+
+import { FatalError } from '../../../base/fatal-error.ts'
+import type { ClusterStatus } from '../../../cluster/controller/cluster-status.ts'
+import { type Inventory, readInventory } from '../../../cluster/state/inventory.ts'
+import type { NamespaceRecord } from '../../../gateway/access/accounts.ts'
+import { NAMESPACES } from '../../../gateway/access/records.ts'
+import type { Credentials } from '../../../gateway/signing/sign.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { type ApiClient, type ApiOptions, apiClient } from './api-client.ts'
+
+/** Errors: FatalError; MetadataUnavailable. */
+export type Source = {
+  api: ApiClient
+  readStatus(): Promise<ClusterStatus>
+  readInventory(): Promise<Inventory>
+  accountOf(namespace: string): Promise<string | undefined>
+}
+
+/** It works while no API server runs, and calls the API with the administrator key in the metadata. */
+export function etcdSource(options: ApiOptions, metadata: Metadata, readStatus: Source['readStatus']): Source {
+  return {
+    api: apiClient(options, metadata),
+    readStatus,
+    readInventory: () => readInventory(metadata, options.region),
+    async accountOf(namespace) {
+      const entry = await metadata.get(NAMESPACES + namespace)
+      return entry && (JSON.parse(entry.value) as NamespaceRecord).account
+    },
+  }
+}
+
+/** It can do what the key is allowed to do. */
+export function apiSource(options: ApiOptions, credentials: Credentials): Source {
+  const api = apiClient(options, credentials)
+  const page = async (path: string) => {
+    const text = await api.get(undefined, path)
+    try {
+      return JSON.parse(text)
+    } catch {
+      throw new FatalError(`The server at ${options.api} does not answer like Tavola. Check --api.`)
+    }
+  }
+  return {
+    api,
+    readStatus: () => page('/admin/cluster'),
+    readInventory: () => page('/admin/inventory'),
+    accountOf: async namespace =>
+      new Map<string, string>(Object.entries((await page('/admin/access')).namespaces)).get(namespace),
+  }
+}

@@ -1,0 +1,22 @@
+/** `tavola support` collects diagnostics for a bug report. They contain no items, keys, policies or tags. */
+import { FORMAT } from '../../../engine/store/format.ts'
+import type { Source } from './source.ts'
+
+/** A part that cannot be read is replaced by its error, because a report is needed most when something is down. */
+export async function supportReport({ api, readStatus, readInventory }: Source, version: string): Promise<object> {
+  const inventory = readInventory()
+  const parts = {
+    status: readStatus(),
+    etcd: inventory.then(({ etcd }) => etcd),
+    records: inventory.then(({ records }) => records),
+    tables: inventory.then(({ tables }) => tables),
+    metrics: api.get(undefined, '/metrics').then(text => text.split('\n').filter(line => /^\w/.test(line))),
+  }
+  const results = Object.entries(parts).map(async ([name, part]) => [
+    name,
+    await part.catch((error: Error) => ({ error: error.message })),
+  ])
+  const { node, sqlite } = process.versions
+  const versions = { tavola: version, format: FORMAT, node, sqlite, platform: `${process.platform}/${process.arch}` }
+  return { versions, ...Object.fromEntries(await Promise.all(results)) }
+}

@@ -1,0 +1,49 @@
+/** `tavola top` lists the largest tables and the hottest partition keys of all accounts. */
+
+import type { ClusterStatus } from '../../../cluster/controller/cluster-status.ts'
+import { section } from '../../../cluster/controller/status-text.ts'
+import type { TableSummary } from '../../../cluster/state/inventory.ts'
+import type { ApiClient } from './api-client.ts'
+
+const ROWS = 20
+const NO_KEYS = 'No keys were counted. Enable counting per table with `aws dynamodb update-contributor-insights`.\n'
+
+type Insights = { Windows: { MostAccessedPartitionKeys: { Keys: unknown; ConsumedThroughputUnits: number }[] }[] }
+
+export async function topText(tables: TableSummary[], status: ClusterStatus, api: ApiClient): Promise<string> {
+  if (tables.length === 0) return 'There are no tables.\n'
+  return `${largestTables(tables, status)}\n${(await hottestKeys(tables, api)) || NO_KEYS}`
+}
+
+/** A table's size is that of one replica of each of its partitions, including indexes. */
+function largestTables(tables: TableSummary[], { partitions }: ClusterStatus): string {
+  const sizes = new Map(partitions.map(({ id, replicas }) => [id, Math.max(0, ...replicas.map(({ bytes }) => bytes))]))
+  const rows = tables
+    .map(table => ({ ...table, bytes: table.partitionIds.reduce((sum, id) => sum + (sizes.get(id) ?? 0), 0) }))
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, ROWS)
+    .map(({ account, name, partitions, bytes }) => [account, name, `${partitions}`, (bytes / 1e6).toFixed(1)])
+  return section('Largest tables', ['account', 'table', 'partitions', 'MB per replica'], rows)
+}
+
+async function hottestKeys(tables: TableSummary[], api: ApiClient): Promise<string> {
+  const keys: { cells: string[]; units: number }[] = []
+  for (const { account, name, status, contributorInsights } of tables) {
+    if (!contributorInsights || status === 'DELETING') continue
+    const { Windows } = JSON.parse(await api.get(account, `/contributor-insights?table=${name}`)) as Insights
+    const counts = Windows.flatMap(window => window.MostAccessedPartitionKeys)
+    for (const [key, same] of Map.groupBy(counts, ({ Keys }) => JSON.stringify(Keys))) {
+      const units = same.reduce((sum, count) => sum + count.ConsumedThroughputUnits, 0)
+      keys.push({ cells: [account, name, `${units}`, key], units })
+    }
+  }
+  const rows = keys
+    .sort((a, b) => b.units - a.units)
+    .slice(0, ROWS)
+    .map(({ cells }) => cells)
+  return section(
+    'Hottest keys of the last 5 to 10 minutes, as counted by one server',
+    ['account', 'table', 'units', 'partition key'],
+    rows,
+  )
+}

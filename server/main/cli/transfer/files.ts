@@ -1,0 +1,120 @@
+/** Defines the commands `dump` and `load`. */
+import { InvalidArgumentError, Option } from 'commander'
+import { COLUMN_TYPES, type ColumnType, type DecimalMark } from '../../../data/item-files/options.ts'
+import type { ScalarType } from '../../../data/model/item.ts'
+import type { AttributeDefinition } from '../../../data/model/table.ts'
+import type { CapacityLimit } from '../../transfer/capacity-limit.ts'
+import type { Endpoint } from '../../transfer/endpoint.ts'
+import type { LoadOptions } from '../../transfer/files/load.ts'
+import type { Progress } from '../../transfer/progress.ts'
+import { integer } from '../options/options.ts'
+import { type EndpointFlags, endpointOf, endpointOptions, type Invocation, type TransferCommand } from './definition.ts'
+
+type DumpFlags = EndpointFlags & { segments?: number; readCapacity?: number }
+type LoadFlags = EndpointFlags & Omit<LoadOptions, 'types'> & { type?: Map<string, ColumnType>; writeCapacity?: number }
+
+const DECIMAL_MARKS = new Map<string, DecimalMark>([
+  ['point', '.'],
+  ['.', '.'],
+  ['comma', ','],
+  [',', ','],
+])
+const MAX_UNITS = 100_000_000
+
+export const dumpCommand: TransferCommand<DumpFlags> = {
+  name: 'dump',
+  define(command) {
+    endpointOptions(command)
+      .description("Writes a table's items and definition to a folder, in the layout of DynamoDB's exports.")
+      .argument('<table>', 'name of the table')
+      .argument('<folder>', 'folder for the dump, which may hold dumps of other tables')
+      .option('--segments <n>', 'number of segments that are scanned at once', integer(1, 64), 4)
+      .option('--read-capacity <n>', 'most read capacity units per second', integer(1, MAX_UNITS))
+  },
+  run: invocation =>
+    connected(invocation, invocation.options.readCapacity, async (endpoint, shared) => {
+      const { dumpTable } = await import('../../transfer/files/dump.ts')
+      const [table, folder] = invocation.args as [string, string]
+      await dumpTable(endpoint, table, folder, { ...shared, segments: invocation.options.segments })
+      return 0
+    }),
+}
+
+export const loadCommand: TransferCommand<LoadFlags> = {
+  name: 'load',
+  define(command) {
+    endpointOptions(command)
+      .description(
+        'Loads items from CSV, JSON, exports, dumps and other files, and creates the tables that they define.',
+      )
+      .argument('<path...>', 'files or folders, or - for the standard input')
+      .option('--table <name>', "table that gets the items, instead of the one in the source or the file's name")
+      .option('--only <name>', 'load only this table of the source; can be repeated', (name, all?: string[]) => [
+        ...(all ?? []),
+        name,
+      ])
+      .option('--key <name:type,...>', 'create a missing table with this key, such as pk:S,sk:N', key)
+      .option('--on-demand', 'create tables without provisioned capacity')
+      .option('--dry-run', 'check all files and show the types of their columns, but write nothing')
+      .option('--type <column=type>', `type of a column: ${COLUMN_TYPES.join(', ')}; can be repeated`, types)
+      .option('--decimal <mark>', 'decimal mark in CSV: point or comma', decimalMark)
+      .option('--delimiter <character>', 'delimiter in CSV, or tab', text => (/^(tab|\\t)$/.test(text) ? '\t' : text))
+      .option('--header <name,...>', 'column names for CSV that has no header', text =>
+        text.split(',').map(name => name.trim()),
+      )
+      .option('--encoding <name>', 'encoding of files that are not in UTF-8 or UTF-16, such as windows-1252')
+      .option('--list <name>', 'member of a JSON object that holds the items')
+      .addOption(
+        new Option('--format <format>', 'format of the files, if it is not recognized').choices(['csv', 'json']),
+      )
+      .option('--concurrency <n>', 'number of requests in flight', integer(1, 256), 16)
+      .option('--write-capacity <n>', 'most write capacity units per second', integer(1, MAX_UNITS))
+  },
+  run: invocation =>
+    connected(invocation, invocation.options.writeCapacity, async (endpoint, shared) => {
+      const { loadPaths } = await import('../../transfer/files/load.ts')
+      const { args, options } = invocation
+      const loaded = await loadPaths(endpoint, args[0] as string[], { ...options, ...shared, types: options.type })
+      return loaded.some(({ problems }) => problems.length > 0) ? 1 : 0
+    }),
+}
+
+async function connected(
+  invocation: Invocation<EndpointFlags>,
+  unitsPerSecond: number | undefined,
+  work: (endpoint: Endpoint, shared: { progress: Progress; limit?: CapacityLimit }) => Promise<number>,
+): Promise<number> {
+  const { connect } = await import('../../transfer/endpoint.ts')
+  const { Progress } = await import('../../transfer/progress.ts')
+  const { CapacityLimit } = await import('../../transfer/capacity-limit.ts')
+  const { keepHeapSmall } = await import('./small-heap.ts')
+  keepHeapSmall()
+  const progress = new Progress(process.stdout)
+  const limit = unitsPerSecond === undefined ? undefined : new CapacityLimit(unitsPerSecond)
+  try {
+    return await work(connect({ ...endpointOf(invocation), onRetry: progress.onRetry }), { progress, limit })
+  } finally {
+    progress.close()
+  }
+}
+
+function key(text: string): AttributeDefinition[] {
+  const parts = text.split(',').map(part => /^\s*(.+):([SNB])\s*$/i.exec(part))
+  if (parts.length > 2 || parts.includes(null))
+    throw new InvalidArgumentError('It must be one or two names with the type S, N or B, such as pk:S,sk:N.')
+  return parts.map(part => ({ AttributeName: part![1]!, AttributeType: part![2]!.toUpperCase() as ScalarType }))
+}
+
+function types(text: string, earlier?: Map<string, ColumnType>): Map<string, ColumnType> {
+  const at = text.lastIndexOf('=')
+  const type = COLUMN_TYPES.find(each => each === text.slice(at + 1).toUpperCase())
+  if (at < 1 || !type)
+    throw new InvalidArgumentError(`It must be like zip=S, with one of the types ${COLUMN_TYPES.join(', ')}.`)
+  return new Map(earlier).set(text.slice(0, at), type)
+}
+
+function decimalMark(text: string): DecimalMark {
+  const mark = DECIMAL_MARKS.get(text)
+  if (!mark) throw new InvalidArgumentError('It must be point or comma.')
+  return mark
+}

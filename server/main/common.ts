@@ -1,0 +1,67 @@
+/** The parts that every process has, whatever its role. */
+
+import { type Clock, systemClock } from '../base/clock.ts'
+import { FatalError } from '../base/fatal-error.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Shutdown } from '../base/shutdown.ts'
+import { type Tracer, untraced } from '../base/tracer.ts'
+import { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
+import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
+import type { TableKeys } from '../ports/encryption/table-keys.ts'
+import { type Metadata, MetadataUnavailable } from '../ports/metadata/metadata.ts'
+import { type RequestTracer, startTracing } from '../telemetry/tracing.ts'
+import { type EncryptionOptions, openTableKeys } from './adapters/encryption.ts'
+
+export type CommonOptions = EncryptionOptions & {
+  region: string
+  /** Whether traces are sent to the destination in the OTEL_* variables. */
+  traces?: boolean
+  logger: Logger
+}
+
+export type RunningNode = {
+  /** The HTTP address, for example `http://127.0.0.1:8000`. */
+  endpoint: string
+  /** Finishes the requests in progress, makes all files durable and releases the data folder. */
+  close(): Promise<void>
+}
+
+export type Common = {
+  metadata: Metadata
+  leaseKeeper: LeaseKeeper
+  encryption?: TableKeys
+  /** The server's region and the default account. */
+  realm: { account: string; region: string }
+  clock: Clock
+  tracer: Tracer
+  /** The tracer for requests, if tracing is on. */
+  requests: RequestTracer | undefined
+  logger: Logger
+}
+
+/** `shutdown` closes the metadata, too. Errors: FatalError, if it can't be reached. */
+export async function openCommon(options: CommonOptions, metadata: Metadata, shutdown: Shutdown): Promise<Common> {
+  const common = await createCommon(options, metadata, shutdown)
+  await shutdown.start(common.leaseKeeper).catch(explainUnreachable)
+  return common
+}
+
+/** Works like `openCommon`, but takes no lease. */
+export async function createCommon(options: CommonOptions, metadata: Metadata, shutdown: Shutdown): Promise<Common> {
+  const { region, logger } = options
+  const clock = systemClock
+  const requests = options.traces ? await startTracing(logger) : undefined
+  shutdown.add(() => requests?.close())
+  shutdown.add(() => metadata.close())
+  const leaseKeeper = new LeaseKeeper(metadata, clock, logger)
+  const realm = { account: DEFAULT_ACCOUNT, region }
+  const encryption = await openTableKeys({ metadata, clock, logger }, options)
+  await shutdown.start(encryption).catch(explainUnreachable)
+  return { metadata, leaseKeeper, encryption, realm, clock, tracer: requests ?? untraced, requests, logger }
+}
+
+export function explainUnreachable(error: Error): never {
+  throw error instanceof MetadataUnavailable
+    ? new FatalError(`The metadata cannot be reached: ${error.message}.`)
+    : error
+}

@@ -1,0 +1,76 @@
+/** Embedded mode: an API server and one storage node in one process, on local files. */
+
+import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { DEFAULT_POOL } from '../cluster/state/records.ts'
+import { noOtherNodes } from '../engine/replica/node-client.ts'
+import { FORMAT } from '../engine/store/format.ts'
+import type { LogStore } from '../ports/log/log.ts'
+import { partitionMetrics } from '../telemetry/node-metrics.ts'
+import { inMemoryData, openDataFolder } from './adapters/data-folder.ts'
+import { type PublishOptions, toNats } from './adapters/nats.ts'
+import { type ApiServerDeps, type ApiServerOptions, serveApi } from './api/api-server.ts'
+import { type EmbeddedRoutingOptions, embeddedRouting, LOCAL_NODE } from './api/routing.ts'
+import { type Seed, seedOnce } from './api/seeding.ts'
+import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { createStorageHost } from './storage/storage-host.ts'
+import { PIPE_LIMITS } from './workers/child.ts'
+
+export type NodeOptions = CommonOptions &
+  ApiServerOptions &
+  EmbeddedRoutingOptions &
+  Pick<ApiServerDeps, 'mount'> & {
+    /** It fills a new database before the port opens. */
+    seed?: Seed
+    /** The interval at which expired items are deleted. */
+    sweepMs?: number
+    publish?: PublishOptions
+    /** Wraps the log store, so that a test can end the process at a chosen entry. */
+    aroundLogs?: (logs: LogStore) => LogStore
+  }
+
+/** Errors: FatalError. */
+export async function startNode(options: NodeOptions): Promise<RunningNode> {
+  const { dataDir, logger, sweepMs, indexLagMs, publish, aroundLogs, seed, mount } = options
+  const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
+  if (aroundLogs) backend.logs = aroundLogs(backend.logs)
+  const shutdown = new Shutdown()
+  return shutdownOnError(shutdown, async () => {
+    const base = await openCommon(options, metadata, shutdown)
+    const find = (partition: string) => host.leader(partition)
+    const formats = () => new Map([[LOCAL_NODE, FORMAT]])
+    const storage = createStorageHost(
+      base,
+      backend,
+      {
+        node: LOCAL_NODE,
+        find,
+        nodeClient: noOtherNodes,
+        formats,
+        sweepMs,
+        indexLagMs,
+        publish: await toNats(base, publish),
+      },
+      shutdown,
+    )
+    const { host, sources } = storage
+    await storage.start({ node: LOCAL_NODE, zone: LOCAL_NODE, pool: DEFAULT_POOL, role: 'storage' })
+    const deps: ApiServerDeps = {
+      routing: {
+        ...embeddedRouting(base, find, options),
+        metrics: tables => partitionMetrics({ ...sources, tables }),
+      },
+      controller: {
+        placement: { pool: DEFAULT_POOL, replicas: 1, partitions: options.partitions },
+        repairAfterMs: Number.MAX_SAFE_INTEGER,
+      },
+      reporters: { report: async () => host.report() },
+      prepare: seed && (path => seedOnce(base, path, seed)),
+      mount,
+      async servePartitions(pipe) {
+        const { servePipe } = await import('../cluster/rpc/server-connection.ts')
+        servePipe({ ...base, node: host, limits: PIPE_LIMITS }, pipe)
+      },
+    }
+    return { endpoint: await serveApi(base, options, deps, shutdown), close: () => shutdown.run() }
+  })
+}

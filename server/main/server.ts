@@ -1,0 +1,39 @@
+/** An API server of a cluster. It holds no data and sends every read and write to storage nodes. */
+
+import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { remoteReporters } from '../cluster/rpc/node-client.ts'
+import { DEFAULT_POOL } from '../cluster/state/records.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
+import { authMode } from './api/access.ts'
+import { type ApiServerOptions, serveApi } from './api/api-server.ts'
+import { type ClusterRoutingOptions, clusterRouting } from './api/routing.ts'
+import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { type InstallationOptions, joinInstallation, serverMember } from './installation.ts'
+
+const REPAIR_AFTER_SECONDS = 600
+
+export type ServerOptions = CommonOptions &
+  ApiServerOptions &
+  InstallationOptions &
+  ClusterRoutingOptions & {
+    /** How long a storage node may be down before its replicas are rebuilt on other nodes. */
+    repairAfterSeconds?: number
+  }
+
+/** Closing the server also closes the metadata. Errors: FatalError. */
+export async function startServer(options: ServerOptions, etcd: Metadata): Promise<RunningNode> {
+  const metadata = await joinInstallation(etcd, serverMember(etcd, options), options)
+  const { replicas, partitions, repairAfterSeconds = REPAIR_AFTER_SECONDS } = options
+  const shutdown = new Shutdown()
+  return shutdownOnError(shutdown, async () => {
+    const base = await openCommon(options, metadata, shutdown)
+    const { routing, client } = await clusterRouting(base, options, shutdown)
+    const controller = {
+      placement: { pool: DEFAULT_POOL, replicas, partitions },
+      repairAfterMs: repairAfterSeconds * 1000,
+      authentication: authMode(options),
+    }
+    const deps = { routing, controller, reporters: remoteReporters(client) }
+    return { endpoint: await serveApi(base, options, deps, shutdown), close: () => shutdown.run() }
+  })
+}

@@ -1,0 +1,163 @@
+/** A storage node: it holds partitions and answers the calls of the cluster's other processes. */
+
+import { isIPv6 } from 'node:net'
+import { FatalError } from '../base/fatal-error.ts'
+import { systemRandom } from '../base/random.ts'
+import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { AllTables } from '../cluster/router/all-tables.ts'
+import { remoteNodeClient } from '../cluster/rpc/node-client.ts'
+import { startRpcServer } from '../cluster/rpc/server.ts'
+import type { Tls } from '../cluster/rpc/tls.ts'
+import { onOneNode } from '../cluster/state/placement.ts'
+import { DEFAULT_POOL } from '../cluster/state/records.ts'
+import type { PartitionHost } from '../cluster/storage-node/host.ts'
+import { scrubSettingsFor } from '../cluster/storage-node/scrub/scrubber.ts'
+import { FORMAT } from '../engine/store/format.ts'
+import { createStatusApp } from '../gateway/http/status.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
+import type { Definition } from '../telemetry/definition.ts'
+import { MergedMetrics } from '../telemetry/merged-metrics.ts'
+import { groupMetrics, partitionMetrics, rpcClientMetrics, rpcServerMetrics } from '../telemetry/node-metrics.ts'
+import { scraper } from '../telemetry/scrape.ts'
+import { etcdMetrics, installationMetrics } from '../telemetry/service-metrics.ts'
+import { openClusterClient } from './adapters/cluster-client.ts'
+import { endpointOf, type ListenOptions, listen } from './adapters/http-listener.ts'
+import { type PublishOptions, toNats } from './adapters/nats.ts'
+import { type Common, type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { LoadReporter } from './load-reporter.ts'
+import { createStorageHost, type StorageBackend, type StorageHostOptions } from './storage/storage-host.ts'
+import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
+
+export type StorageOptions = CommonOptions &
+  StoragePoolOptions &
+  /** `host` and `port` are the address of `GET /healthz`, `/readyz` and `/metrics`. */
+  ListenOptions & {
+    /** The unique and stable name under which the metadata knows this node's files. */
+    node: string
+    zone: string
+    pool?: string
+    /** The limit for copying replicas to this node, in MB per second. */
+    copyRate?: number
+    /** The limit for comparing replicas, in MB per second. 0 disables the comparison. */
+    scrubRate?: number
+    rpcHost: string
+    rpcPort: number
+    /** With `plain`, the certificates are used only for outgoing connections. */
+    rpcTransport?: 'auto' | 'plain'
+    metricsTokenFile?: string
+    /** The `host` or `host:port` under which other processes reach the RPC port. */
+    advertise?: string
+    tls?: Tls
+    /** The interval at which expired items are deleted. */
+    sweepMs?: number
+    publish?: PublishOptions
+    /** The additional processes of a node are numbered from 1. */
+    childNumber?: number
+  }
+
+/** `address` is the advertised RPC address. */
+export type RunningStorage = RunningNode & { address: string }
+
+/** Closing the node also closes the backend and the metadata. Errors: FatalError. */
+export async function startStorage(
+  options: StorageOptions,
+  { metadata, ...backend }: StorageBackend & { metadata: Metadata },
+): Promise<RunningStorage> {
+  const { node, zone, rpcHost, rpcPort, logger } = options
+  const shutdown = new Shutdown()
+  return shutdownOnError(shutdown, async () => {
+    const base = await openCommon(options, metadata, shutdown)
+    const storage = await buildStorage(base, options, backend, shutdown)
+    const pool = new StoragePool(base, storage.host, options)
+    const tls = options.rpcTransport === 'plain' ? undefined : options.tls
+    const listening = { host: rpcHost, port: rpcPort, tls, divert: pool.divert }
+    const rpc = await startRpcServer({ ...base, ...listening, node: storage.host, router: pool })
+    shutdown.add(() => rpc.close())
+    const address = advertised({ ...options, tls }, rpc.address)
+    const merged = new MergedMetrics(
+      [
+        ...storage.metrics,
+        ...rpcServerMetrics(rpc),
+        ...etcdMetrics('log', backend.logs),
+        ...installationMetrics(metadata),
+      ],
+      storage.tables,
+    )
+    const metrics = async () => scraper(await merged.definitions())()
+    let isClosing = false
+    const ready = () => storage.host.isWhole && !isClosing && !metadata.isLost?.()
+    // The health endpoint comes first, so that a liveness probe does not mistake a long start for a failure.
+    const server = await listen(
+      createStatusApp({ ready, metrics, metricsTokenFile: options.metricsTokenFile }),
+      options,
+    )
+    shutdown.add(() => server.close(0))
+    await storage.start(address)
+    shutdown.add(() => pool.stop())
+    await pool.start(merged)
+    await shutdown.start(new LoadReporter(base, merged, { node, folder: backend.folder, calls: () => pool.calls }))
+    logger.info({ node, zone, address }, 'this storage node serves')
+    const close = () => {
+      isClosing = true
+      return shutdown.run()
+    }
+    return { endpoint: endpointOf(server), address, close }
+  })
+}
+
+export type Storage = {
+  host: PartitionHost
+  /** The catalog gives the metrics their table names. */
+  tables: AllTables
+  metrics: Definition[]
+  /** Opens the partitions. The main process also registers the node with its address. Errors: FatalError. */
+  start(address?: string): Promise<void>
+}
+
+/** Builds what every process of a storage node has. */
+export async function buildStorage(
+  base: Common,
+  options: StorageOptions,
+  backend: StorageBackend,
+  shutdown: Shutdown,
+): Promise<Storage> {
+  const { node, zone, pool = DEFAULT_POOL, copyRate, scrubRate, tls, sweepMs, publish, childNumber } = options
+  const here = {
+    leader: (partition: string) => host.leader(partition),
+    replica: (partition: string) => host.replica(partition),
+  }
+  const { client, directory } = openClusterClient(base, { zone, tls, here }, shutdown)
+  const hostOptions: StorageHostOptions = {
+    node,
+    find: partition => directory.find(partition),
+    nodeClient: remoteNodeClient(client, name => directory.addressOf(name)),
+    copyRate,
+    scrubbing: scrubSettingsFor(scrubRate),
+    formats: () => directory.formats(),
+    sweepMs,
+    publish: await toNats(base, publish),
+    childNumber,
+  }
+  const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
+  await directory.start()
+  const catalogDeps = { ...base, leaders: directory, random: systemRandom }
+  const tables = await shutdown.start(new AllTables(catalogDeps, options.region, onOneNode(node, 1)))
+  return {
+    host,
+    tables,
+    metrics: [...partitionMetrics({ ...sources, tables }), ...rpcClientMetrics(client), ...groupMetrics()],
+    start: address => start({ node, address, zone, pool, role: 'storage', format: FORMAT }),
+  }
+}
+
+/** Errors: FatalError, if the node listens on all addresses and advertises none. */
+function advertised({ advertise, tls, rpcHost }: StorageOptions, address: string): string {
+  const url = new URL(address)
+  if (advertise === undefined && ['0.0.0.0', '::'].includes(rpcHost))
+    throw new FatalError(
+      `Other nodes cannot reach this one at ${rpcHost}: set --advertise to an address that they can reach.`,
+    )
+  const given = advertise !== undefined && isIPv6(advertise) ? `[${advertise}]` : advertise
+  const [, host = url.hostname, port = url.port] = /^(.+?)(?::(\d+))?$/.exec(given ?? '') ?? []
+  return `${tls ? 'https' : 'http'}://${host}:${port}`
+}

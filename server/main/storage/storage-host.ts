@@ -1,0 +1,156 @@
+/** Assembles the storage role of a process: its partitions and their background tasks. */
+
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { FileSystem } from '../../base/filesystem.ts'
+import type { Shutdown } from '../../base/shutdown.ts'
+import { indexPartitions, type WholeLeader } from '../../cluster/state/leaders.ts'
+import type { NodeRecord } from '../../cluster/state/records.ts'
+import { CheckpointScheduler } from '../../cluster/storage-node/checkpoint-scheduler.ts'
+import type { Grace } from '../../cluster/storage-node/follower-progress.ts'
+import { PartitionHost } from '../../cluster/storage-node/host.ts'
+import { NodeRegistration } from '../../cluster/storage-node/node-registration.ts'
+import type { ScrubSettings } from '../../cluster/storage-node/scrub/scrubber.ts'
+import { storageNodeTasks } from '../../cluster/storage-node/tasks.ts'
+import { TtlSweeper } from '../../cluster/storage-node/ttl-sweeper.ts'
+import type { IndexPartitions } from '../../engine/replica/indexes/rows.ts'
+import type { NodeClient } from '../../engine/replica/node-client.ts'
+import type { Checkpointer } from '../../engine/store/checkpointer.ts'
+import type { Converter } from '../../engine/store/conversion/converter.ts'
+import type { OpenStore } from '../../engine/store/store.ts'
+import type { LogStore } from '../../ports/log/log.ts'
+import { Retention } from '../../services/streams/retention.ts'
+import type { PartitionSources } from '../../telemetry/node-metrics.ts'
+import type { PreparePublishing } from '../adapters/publishers.ts'
+import { peersOf } from '../api/routing.ts'
+import type { Common } from '../common.ts'
+
+/** The logs and files in which partitions are stored. */
+export type StorageBackend = {
+  logs: LogStore
+  checkpointer: Checkpointer
+  /** The folder for partition files. Undefined keeps them in memory. */
+  folder: string | undefined
+  /** The simulation replaces `fileSystem`, `openStore` and `converter`. */
+  fileSystem?: FileSystem
+  openStore?: OpenStore
+  converter?: Converter
+  /** The sources of disk metrics. */
+  seen: PartitionSources['disk']
+}
+
+/** Finds a partition's leader in this process or another one. */
+export type FindLeader = (partition: string) => WholeLeader | undefined
+
+export type StorageHost = {
+  host: PartitionHost
+  sources: Omit<PartitionSources, 'tables'>
+  /** Registers the node, opens its partitions and starts its tasks. Errors: FatalError. */
+  start(record: NodeRecord): Promise<void>
+}
+
+export type StorageHostOptions = {
+  node: string
+  find: FindLeader
+  nodeClient: NodeClient
+  /** The limit for copying replicas to this node, in MB per second. */
+  copyRate?: number
+  /** Without these settings, replicas are not compared. */
+  scrubbing?: ScrubSettings
+  /** Returns the newest format that each live node reads. Without it, files keep their format. */
+  formats?: () => ReadonlyMap<string, number>
+  /** The interval between TTL sweeps. */
+  sweepMs?: number
+  /** An artificial delay before rows are sent to global indexes. */
+  indexLagMs?: number
+  /** Sets up the publishing of stream records. */
+  publish?: PreparePublishing
+  /** The limits for keeping the log for followers that are down. */
+  grace?: Grace
+  /** The additional processes of a node are numbered from 1. */
+  childNumber?: number
+}
+
+const SWEEP_MS = 5000
+
+function delayed(indexes: IndexPartitions, clock: Clock, ms: number): IndexPartitions {
+  return { ...indexes, feed: (...args) => sleep(clock, ms).then(() => indexes.feed(...args)) }
+}
+
+/** `shutdown` also closes the backend. */
+export function createStorageHost(
+  base: Common,
+  backend: StorageBackend,
+  options: StorageHostOptions,
+  shutdown: Shutdown,
+): StorageHost {
+  const {
+    node,
+    find,
+    nodeClient,
+    copyRate,
+    scrubbing,
+    formats,
+    grace,
+    childNumber,
+    sweepMs = SWEEP_MS,
+    indexLagMs,
+    publish,
+  } = options
+  const { clock, logger } = base
+  const { logs, checkpointer, seen, ...files } = backend
+  const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
+  const others = { indexes, peers: peersOf(base, find), nodeClient }
+  const host = new PartitionHost({
+    ...base,
+    ...others,
+    ...files,
+    node,
+    logs,
+    checkpointer,
+    grace,
+    childNumber,
+    copyRate: copyRate && copyRate * 1_000_000,
+    scrubbing,
+    formats,
+    publishLag: partition => published?.publishing.lag(partition),
+    // Without a lease, this node's view of the leaders may be outdated.
+    isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,
+  })
+  const led = () => host.replicas().flatMap(({ leader }) => leader ?? [])
+  const published = publish?.(partition => host.leader(partition), shutdown)
+  const until = (partition: string) => published!.publishing.until(partition)
+  const sweeper = new TtlSweeper(led, sweepMs, clock, logger)
+  const checkpoints = new CheckpointScheduler(() => host.replicas(), logs, clock, logger)
+  const streamRetention = new Retention(led, clock, logger, published && { until, limitMs: published.limitMs })
+  const tasks = storageNodeTasks(host, { checkpoints, streamRetention, ttlSweeper: sweeper })
+  const start = async (record: NodeRecord) => {
+    const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
+    shutdown.add(() => registration.stop())
+    if (!childNumber) await registration.start()
+    shutdown.add(() => host.close())
+    shutdown.add(() => host.leave())
+    await host.start()
+    for (const task of tasks) {
+      shutdown.add(() => task.stop())
+      await task.start(() => true)
+    }
+    await published?.start()
+  }
+  shutdown.add(() => logs.close())
+  shutdown.add(() => checkpointer.close())
+  const sources = {
+    replicas: () => host.replicas(),
+    unled: () => host.unled(),
+    stopped: () => host.stopped(),
+    diskFailing: () => host.isDiskFailing,
+    leader: (partition: string) => host.leader(partition),
+    untrimmed: () => logs.size(),
+    checkpoints,
+    scrubber: host.scrubber,
+    conversion: host.conversion,
+    expired: sweeper.deleted,
+    publishing: published?.publishing,
+    disk: seen,
+  }
+  return { host, sources, start }
+}

@@ -1,0 +1,101 @@
+/** Starts the processes of a storage node. Each has its own connections to etcd and the log, and its own lease. */
+
+import type { Socket } from 'node:net'
+import { systemClock } from '../../base/clock.ts'
+import { METHODS } from '../../cluster/rpc/methods.ts'
+import { createChildRpcServer } from '../../cluster/rpc/server.ts'
+import { servePipe } from '../../cluster/rpc/server-connection.ts'
+import { InstallationGuard } from '../../cluster/state/installation-guard.ts'
+import { nodeKey } from '../../cluster/state/records.ts'
+import { type Lease, type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
+import { snapshotOf } from '../../telemetry/merged-metrics.ts'
+import { rpcServerMetrics } from '../../telemetry/node-metrics.ts'
+import {
+  type ClusterOptions,
+  type LogOptions,
+  openMetadata,
+  openStorageBackend,
+  readTls,
+} from '../adapters/cluster-adapters.ts'
+import { openCommon } from '../common.ts'
+import { type InstallationOptions, joinInstallation } from '../installation.ts'
+import { buildStorage, type RunningStorage, type StorageOptions, startStorage } from '../storage-node.ts'
+import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
+import { cpuMeter } from '../workers/load.ts'
+import { CallCounts } from '../workers/partition-balance.ts'
+import { rememberInstallation, storageMember } from './node-identity.ts'
+
+type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & InstallationOptions
+
+/** Starts the main process, which starts the others. Errors: FatalError. */
+export async function startStorageNode(options: Options): Promise<RunningStorage> {
+  const tls = await readTls(options.tls, options.logger)
+  const etcd = await openMetadata(options, tls)
+  const metadata = await joinInstallation(etcd, await storageMember(etcd, options), options)
+  const installation = await metadata.found
+  await rememberInstallation(installation, options)
+  const backend = await openStorageBackend(options, metadata, tls)
+  return startStorage({ ...options, tls, childOptions: { ...options, installation } }, { ...backend, metadata })
+}
+
+export async function startStorageProcess(main: MainProcess): Promise<void> {
+  const { channel, pipe, shutdown } = main
+  const options = main.options as Options
+  const { node, installation, logger } = options
+  const tls = await readTls(options.tls, logger)
+  const metadata = new InstallationGuard(
+    { metadata: await openMetadata(options, tls), clock: systemClock, logger },
+    { name: node, isStorage: true, identify: async () => installation },
+  )
+  await metadata.start()
+  const backend = await openStorageBackend(options, metadata, tls)
+  const base = await openCommon(options, await withLeasesOfNode(metadata, node), shutdown)
+  const { host, tables, metrics, start } = await buildStorage(base, { ...options, tls }, backend, shutdown)
+  const calls = new CallCounts()
+  const methodFor = (name: string, partition: string) => {
+    calls.add(partition)
+    return METHODS.get(name)
+  }
+  const serving = { ...base, node: host, router: { methodFor } }
+  servePipe({ ...serving, limits: PIPE_LIMITS }, pipe)
+  const rpc = createChildRpcServer({ ...serving, tls: options.rpcTransport === 'plain' ? undefined : tls })
+  shutdown.add(() => rpc.close())
+  const received: Socket[] = []
+  const cpu = cpuMeter()
+  channel.offer({
+    accept: socket => void received.push(socket.on('error', () => {})),
+    serveAccepted: () => rpc.accept(received.shift()!),
+    metrics: () => snapshotOf([...metrics, ...rpcServerMetrics(rpc)], tables),
+    storageLoad: () => ({ ...cpu(), positions: host.positions(), calls: calls.take() }),
+    release: partition => host.release(partition),
+    adopt: partitions => host.adopt(partitions),
+  })
+  await start()
+}
+
+/**
+ * Lets a child hold a lease only while its node is registered. If the main process hangs, nobody can connect to the
+ * child, so other nodes must be able to take over its partitions.
+ */
+async function withLeasesOfNode(metadata: Metadata, node: string): Promise<Metadata> {
+  let isRegistered = false
+  let lease: Lease | undefined
+  const enforce = () => (isRegistered ? undefined : lease?.revoke().catch(() => {}))
+  await metadata.watch(nodeKey(node), changes => {
+    for (const { key, entry } of changes) if (key === nodeKey(node)) isRegistered = entry !== undefined
+    void enforce()
+  })
+  return {
+    get: key => metadata.get(key),
+    list: prefix => metadata.list(prefix),
+    commit: commit => metadata.commit(commit),
+    watch: (prefix, listener) => metadata.watch(prefix, listener),
+    close: () => metadata.close(),
+    async lease() {
+      if (lease && !isRegistered) throw new MetadataUnavailable(`the node ${node} is not registered`)
+      lease = await metadata.lease()
+      await enforce()
+      return lease
+    },
+  }
+}

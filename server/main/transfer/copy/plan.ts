@@ -1,0 +1,140 @@
+/** Looks at both sides and at the saved progress, and decides what the copy of a table has to do. It changes nothing. */
+import { existsSync } from 'node:fs'
+import { FatalError } from '../../../base/fatal-error.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { awsRegionOf } from '../address.ts'
+import { CapacityLimit } from '../capacity-limit.ts'
+import type { Endpoint } from '../endpoint.ts'
+import { formatCount } from '../progress.ts'
+import { createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
+import { labelOf, readSettings, type SettingName } from '../table-settings.ts'
+import { describeTable, findTable, waitForTable } from '../tables.ts'
+import type { Context, Pair, Side } from './context.ts'
+import type { TableNames } from './options.ts'
+import { readOwnSettings, wantedSettings } from './settings.ts'
+import { type CopyState, identityOf, statePath } from './state.ts'
+import { streamOf } from './stream.ts'
+
+export type Step = 'create' | 'fill' | 'overwrite' | 'resume' | 'return' | 'switched'
+
+export type Sides = Omit<Pair, 'target'> & { names: TableNames; target: Side | undefined }
+
+export type Plan = Sides & { step: Step; state: CopyState | undefined }
+
+/** Errors: FatalError if the source is missing, or if the target cannot hold its items. */
+export async function findSides(context: Context, names: TableNames): Promise<Sides> {
+  const source = await describeTable(context.from, names.source)
+  const target = await findTable(context.to, names.target)
+  if (target && identityOf(target) === identityOf(source))
+    throw new FatalError(`The source and the target of ${names.source} are the same table.`)
+  if (target && keysOf(target) !== keysOf(source))
+    throw new FatalError(
+      `The key of ${names.source} is ${keysOf(source)}, but that of the target is ${keysOf(target)}.`,
+    )
+  const { settings } = await readSettings(context.from, source, ['timeToLive'])
+  return {
+    names,
+    source: sideOf(context, context.from, source),
+    target: target && sideOf(context, context.to, target),
+    timeToLive: settings.timeToLive?.AttributeName,
+  }
+}
+
+export function sideOf({ options }: Context, endpoint: Endpoint, table: TableDescription): Side {
+  const units = options.readCapacity ?? defaultReadCapacity(endpoint.url, table)
+  return { endpoint, table, reads: units === undefined ? undefined : new CapacityLimit(units) }
+}
+
+/** On AWS, an unlimited scan of a provisioned table would throttle the application. */
+export function defaultReadCapacity(url: string, table: TableDescription): number | undefined {
+  const units = createInputOf(table).ProvisionedThroughput?.ReadCapacityUnits
+  return awsRegionOf(url) && units ? Math.ceil(units / 2) : undefined
+}
+
+/** `open` opens a progress file. Errors: FatalError if the copy could destroy data. */
+export async function planCopy(context: Context, names: TableNames, open: (path: string) => CopyState): Promise<Plan> {
+  const sides = await findSides(context, names)
+  const { source, target } = sides
+  if (!target) return { ...sides, step: 'create', state: undefined }
+  const path = statePath(context.options.state, [source.table, target.table])
+  const state = existsSync(path) ? open(path) : undefined
+  if (state && !state.isNew) return { ...sides, state, step: nextStep(context, source.table, state) }
+  if (await isEmpty(target)) return { ...sides, state, step: 'fill' }
+  if (context.options.overwrite) return { ...sides, state, step: 'overwrite' }
+  throw new FatalError(
+    `The table ${names.target} at ${target.endpoint.url} has items, and ${context.options.state} has no copy to resume. ` +
+      'Add --overwrite to make it equal to the source, which replaces and deletes its items.',
+  )
+}
+
+function nextStep({ options }: Context, source: TableDescription, { record, path }: CopyState): Step {
+  const isSameDirection = record.source === identityOf(source)
+  if (record.switched && isSameDirection) return 'switched'
+  if (!record.switched && !isSameDirection)
+    throw new FatalError(
+      `The copy of ${source.TableName} in the other direction is not finished. Finish it, or delete ${path} to give it up.`,
+    )
+  if (record.follows && !options.follow)
+    throw new FatalError(
+      `The copy of ${source.TableName} follows changes. Add --follow or --switch, or delete ${path}.`,
+    )
+  return isSameDirection ? 'resume' : 'return'
+}
+
+export async function isEmpty({ endpoint, table: { TableName } }: Side): Promise<boolean> {
+  await waitForTable(endpoint, TableName)
+  let page: { Items?: Item[]; LastEvaluatedKey?: Item } = {}
+  do {
+    const input = { TableName, Limit: 1, ConsistentRead: true, ExclusiveStartKey: page.LastEvaluatedKey }
+    page = await endpoint.call('Scan', input)
+  } while (page.Items!.length === 0 && page.LastEvaluatedKey)
+  return page.Items!.length === 0
+}
+
+function keysOf({ KeySchema, AttributeDefinitions }: TableDescription): string {
+  const typeOf = (name: string) => AttributeDefinitions.find(each => each.AttributeName === name)?.AttributeType
+  return KeySchema.map(({ AttributeName }) => `${AttributeName} (${typeOf(AttributeName)})`).join(' and ')
+}
+
+const STEPS: Record<Step, (target: string) => string> = {
+  create: target => `Create ${target} and copy the items.`,
+  fill: target => `Copy the items into the empty table ${target}.`,
+  overwrite: target => `Make ${target} equal to the source, which replaces and deletes its items.`,
+  resume: target => `Resume the copy to ${target}.`,
+  return: target => `Copy the changes since the switch back to ${target}.`,
+  switched: target => `Copy nothing, because the table was switched to ${target}.`,
+}
+
+/** Returns the plan as a heading and one line for each action or warning. */
+export async function describePlan(context: Context, { names, source, target, step }: Plan): Promise<string> {
+  const { options } = context
+  const { ItemCount = 0, TableSizeBytes = 0 } = source.table
+  const size = `about ${formatCount(ItemCount, 'item')} and ${formatCount(Math.ceil(TableSizeBytes / 1e6))} MB`
+  const lines = [
+    `${names.source} at ${context.from.url} has ${size}.`,
+    STEPS[step](`${names.target} at ${context.to.url}`),
+  ]
+  if (step === 'switched') return lines.join('\n  ')
+  if (options.overwrite && (step === 'resume' || step === 'return'))
+    lines.push('Compare the tables, and copy the differences.')
+  if (options.follow)
+    lines.push(streamOf(source.table) ? 'Follow its stream.' : 'Enable a stream of keys on the source, and follow it.')
+  if (options.denyWrites) lines.push('Deny writes to the source at the switch.')
+  if (source.reads) lines.push(`Read at most ${formatCount(source.reads.unitsPerSecond, 'capacity unit')} per second.`)
+  if (options.writeCapacity)
+    lines.push(`Write at most ${formatCount(options.writeCapacity, 'capacity unit')} per second.`)
+  const { settings, problems } = await readOwnSettings(source, wantedSettings(options))
+  const labels = (Object.keys(settings) as SettingName[]).map(labelOf)
+  if (streamOf(source.table) && !options.without?.includes('stream')) labels.unshift('stream')
+  if (labels.length > 0) lines.push(`Carry over these settings, unless the target has its own: ${labels.join(', ')}.`)
+  const omissions = target ? missingIndexes(source.table, target.table) : omissionsOf(source.table)
+  return [...lines, ...omissions, ...problems].join('\n  ')
+}
+
+function missingIndexes(source: TableDescription, target: TableDescription): string[] {
+  const namesOf = ({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [] }: TableDescription) =>
+    [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes].map(index => index.IndexName)
+  return namesOf(source)
+    .filter(name => !namesOf(target).includes(name))
+    .map(name => `The target lacks the index ${name}, which is not added.`)
+}

@@ -1,0 +1,191 @@
+/**
+ * A client of any DynamoDB endpoint. Items stay in the JSON of the wire, so no number or binary value is converted.
+ * It repeats requests whose outcome is unknown, so callers must send only requests that are safe to repeat.
+ */
+import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } from 'node:http'
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { crc32 } from 'node:zlib'
+import { FatalError } from '../../base/fatal-error.ts'
+import { readPem } from '../../base/text-file.ts'
+import { parseJson } from '../../data/model/json.ts'
+import { signRequest } from '../../gateway/signing/sign.ts'
+import { awsRegionOf, type Service, serviceUrl } from './address.ts'
+import { type CredentialOptions, credentialSource } from './credentials.ts'
+
+export type EndpointOptions = CredentialOptions & {
+  /** The region in signatures. The URL of an AWS endpoint overrides it. */
+  region?: string
+  /** The file of the CA that signed the server's certificate. */
+  ca?: string
+  /** How long a request is repeated while the server fails or is unreachable. Throttling is waited out for ever. */
+  retrySeconds?: number
+  /** It is told why a request is repeated. */
+  onRetry?(reason: string): void
+  /** It ends all requests, which then reject with its reason. */
+  signal?: AbortSignal
+  /** It replaces the network, for a server in this process. */
+  exchange?(headers: Record<string, string>, body: Buffer): Promise<Response>
+}
+
+export type CallOptions = {
+  service?: Service
+  /** It is called for each attempt that failed in such a way that the server may still carry it out. */
+  onUnknownOutcome?(): void
+}
+
+export type Endpoint = {
+  url: string
+  /** `input` is an object or its JSON text. Errors: ApiError if the server refuses; otherwise FatalError. */
+  call<T>(operation: string, input: object | string, options?: CallOptions): Promise<T>
+}
+
+/** An error response. `code` is its type without the namespace, such as `ResourceNotFoundException`. */
+export class ApiError extends FatalError {
+  readonly code: string
+  readonly status: number
+  /** The server's own message. */
+  readonly reason: string
+
+  constructor(request: string, status: number, code: string, reason: string) {
+    super(`${request} failed with ${code}${reason && `: ${reason}`}${KEY_ERRORS.test(code) ? KEY_HINT : ''}`)
+    this.code = code
+    this.status = status
+    this.reason = reason
+  }
+}
+
+export function hasCode(error: unknown, ...codes: string[]): error is ApiError {
+  return error instanceof ApiError && codes.includes(error.code)
+}
+
+const PROTOCOLS = {
+  dynamodb: { target: 'DynamoDB_20120810', signingName: 'dynamodb', version: '1.0' },
+  streams: { target: 'DynamoDBStreams_20120810', signingName: 'dynamodb', version: '1.0' },
+  scaling: { target: 'AnyScaleFrontendService', signingName: 'application-autoscaling', version: '1.1' },
+}
+
+const KEY_ERRORS = /^(UnrecognizedClient|InvalidSignature|MissingAuthenticationToken)/
+const KEY_HINT = '\nCheck the profile or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the region.'
+const THROTTLING = /^(ProvisionedThroughputExceeded|Throttling|RequestLimitExceeded|TooManyRequests)/
+/** These refusals are temporary, but can also mean that a quota is used up. */
+const BUSY = /^(LimitExceeded|TransactionConflict|ReplicatedWriteConflict|ConcurrentUpdate)/
+const BROKEN_CONNECTION = ['ECONNRESET', 'EPIPE']
+
+const SILENCE_MS = 30_000
+const DEFAULT_RETRY_SECONDS = 120
+const FIRST_PAUSE_MS = 25
+const LONGEST_PAUSE_MS = 5000
+
+/** Returns how long to wait after the given number of failed attempts. */
+export function backoffMs(failures: number): number {
+  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (failures - 1)) * (0.5 + Math.random() / 2)
+}
+
+/** Sends nothing until the first call. Idle connections do not keep the process alive. */
+export function connect(options: EndpointOptions): Endpoint {
+  const { url, signal, retrySeconds = DEFAULT_RETRY_SECONDS } = options
+  const region = awsRegionOf(url) ?? options.region ?? 'us-east-1'
+  const credentials = credentialSource(options, region)
+  const urls = { dynamodb: url, streams: serviceUrl(url, 'streams'), scaling: serviceUrl(url, 'scaling') }
+  let agent: Promise<HttpAgent> | undefined
+  let hasAnswered = false
+
+  async function attempt<T>(operation: string, body: Buffer, service: Service): Promise<T> {
+    const { target, signingName, version } = PROTOCOLS[service]
+    const unsigned = { 'content-type': `application/x-amz-json-${version}`, 'x-amz-target': `${target}.${operation}` }
+    agent ??= createAgent(options)
+    const headers = signRequest(
+      { method: 'POST', url: urls[service], headers: unsigned, body },
+      { credentials: await credentials(), region, service: signingName, now: Date.now() },
+    )
+    const response = await (options.exchange?.(headers, body) ?? exchange(urls[service], await agent, headers, body))
+    hasAnswered = true
+    return outputOf(`${operation} at ${urls[service]}`, response)
+  }
+
+  async function call<T>(operation: string, input: object | string, how: CallOptions = {}): Promise<T> {
+    const { service = 'dynamodb' } = how
+    const body = Buffer.from(typeof input === 'string' ? input : JSON.stringify(input))
+    let failingSince: number | undefined
+    for (let failures = 1; ; failures++) {
+      signal?.throwIfAborted()
+      try {
+        return await attempt<T>(operation, body, service)
+      } catch (caught) {
+        signal?.throwIfAborted()
+        const error = caught as NodeJS.ErrnoException
+        const kind = kindOf(error)
+        if (kind === 'unknown') how.onUnknownOutcome?.()
+        failingSince = kind === 'throttled' ? undefined : (failingSince ?? performance.now())
+        const isOverdue = failingSince !== undefined && performance.now() - failingSince >= retrySeconds * 1000
+        // A wrong address or certificate is reported at once.
+        const isWrongAddress = !hasAnswered && (failures > 5 || !BROKEN_CONNECTION.includes(error.code ?? ''))
+        if (kind === 'refused' || isOverdue || isWrongAddress) throw explained(error, urls[service])
+        options.onRetry?.(`${urls[service]}: ${error instanceof ApiError ? error.code : error.message || error.code}`)
+        await sleep(backoffMs(failures), undefined, { signal }).catch(() => {})
+      }
+    }
+  }
+
+  return { url, call }
+}
+
+function kindOf(error: Error): 'throttled' | 'busy' | 'unknown' | 'refused' {
+  if (!(error instanceof ApiError)) return error instanceof FatalError ? 'refused' : 'unknown'
+  if (error.status === 429 || THROTTLING.test(error.code)) return 'throttled'
+  if (error.status >= 500) return 'unknown'
+  return BUSY.test(error.code) ? 'busy' : 'refused'
+}
+
+function explained(cause: NodeJS.ErrnoException, url: string): FatalError {
+  if (cause instanceof FatalError) return cause
+  const advice = 'Check the URL and the CA, and that the server runs.'
+  return new FatalError(`The request to ${url} failed: ${cause.message || cause.code}. ${advice}`, { cause })
+}
+
+async function createAgent({ url, ca, signal }: EndpointOptions): Promise<HttpAgent> {
+  const certificates = ca === undefined ? undefined : await readPem(ca).catch(refuseFile)
+  const agent = url.startsWith('https:')
+    ? new HttpsAgent({ keepAlive: true, ca: certificates })
+    : new HttpAgent({ keepAlive: true })
+  signal?.addEventListener('abort', () => agent.destroy(), { once: true })
+  return agent
+}
+
+function refuseFile(cause: Error): never {
+  throw new FatalError(`The CA certificate cannot be read: ${cause.message}`, { cause })
+}
+
+type Response = { status: number; headers: IncomingHttpHeaders; body: Buffer }
+
+function exchange(url: string, agent: HttpAgent, headers: Record<string, string>, body: Buffer): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const send = url.startsWith('https:') ? httpsRequest : httpRequest
+    const request = send(url, { method: 'POST', agent, headers, timeout: SILENCE_MS }, response => {
+      const chunks: Buffer[] = []
+      response.on('data', chunk => chunks.push(chunk)).on('error', reject)
+      response.on('end', () =>
+        resolve({ status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks) }),
+      )
+    })
+    request.on('timeout', () => request.destroy(new Error(`no answer for ${SILENCE_MS / 1000} seconds`)))
+    request.on('error', reject).end(body)
+  })
+}
+
+function outputOf<T>(request: string, { status, headers, body }: Response): T {
+  const checksum = headers['x-amz-crc32']
+  if (status === 200 && checksum !== undefined && Number(checksum) !== crc32(body))
+    throw new Error('the response was damaged on its way')
+  let output: { __type?: unknown; message?: string; Message?: string } | undefined
+  try {
+    output = body.length === 0 ? {} : parseJson(body.toString())
+  } catch {
+    output = undefined
+  }
+  if (status === 200 && output) return output as T
+  if (typeof output?.__type !== 'string')
+    throw new ApiError(request, status, `HTTP status ${status}`, 'The response is not one of the DynamoDB API.')
+  throw new ApiError(request, status, output.__type.split('#').at(-1)!, output.message ?? output.Message ?? '')
+}

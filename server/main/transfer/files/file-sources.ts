@@ -1,0 +1,61 @@
+/** Recognizes the format of a single file by its content. */
+import { stat } from 'node:fs/promises'
+import { basename } from 'node:path'
+import type { JsonStream } from '../../../data/item-files/json-stream.ts'
+import type { Choices } from '../../../data/item-files/options.ts'
+import { bytesOf, STANDARD_INPUT, startOf, walkJson, windowOn } from './bytes.ts'
+import { definitionIn } from './definition-file.ts'
+import { ionPart, textPart } from './item-parts.ts'
+import type { Part, Source } from './source.ts'
+import { isWorkbenchModel, readWorkbenchModel } from './workbench.ts'
+
+/** In a folder, only files with these endings are loaded. */
+export const DATA_FILE = /\.(csv|tsv|json|jsonl|ndjson|ion|db)(\.gz|\.zst)?$/i
+
+const SQLITE = 'SQLite format 3\0'
+const BATCH_REQUESTS = /"[\w.:/-]+"\s*:\s*\[\s*\{\s*"(Put|Delete)Request"\s*:/
+
+/** Errors: FileProblem, and those of the file system. */
+export async function sourcesInFile(path: string, { encoding, format, list }: Choices): Promise<Source[]> {
+  const named = (part: Part): Source[] => [{ path, table: tableNameOf(path), isNamedByFile: true, parts: [part] }]
+  const file = path === STANDARD_INPUT ? undefined : await stat(path)
+  if (!file?.isFile()) return named(textPart(path, Number.POSITIVE_INFINITY))
+  const { size } = file
+  if (format === 'csv') return named(textPart(path, size))
+  if (await isSqlite(path)) return (await import('./dynamodb-local.ts')).readLocalDatabase(path, size)
+  const { text, isWhole } = await startOf(path, encoding)
+  if (/^\s*(\$ion_1_0\s*\{|\{\s*(Item|Record)\s*:)/.test(text))
+    return named(ionPart(path, size, /^[^{]*\{\s*Record/.test(text) ? 'Record' : 'Item'))
+  if (isWorkbenchModel(text)) return readWorkbenchModel(path, size, encoding)
+  const definition = isWhole ? definitionIn(path, text) : undefined
+  if (definition) return [definition]
+  if (!text.trimStart().startsWith('{') || !BATCH_REQUESTS.test(text.slice(0, 4096))) return named(textPart(path, size))
+  const lists = new Set<string>()
+  for await (const name of walkJson(windowOn(path, encoding), batchTables)) lists.add(name)
+  const chosen = list === undefined ? [...lists] : [list]
+  if (chosen.length === 0) return named(textPart(path, size))
+  return chosen.map(list => ({ path, table: list.split('/').at(-1)!, parts: [textPart(path, size, { list })] }))
+}
+
+/** `orders.csv.gz` belongs to the table `orders`. */
+function tableNameOf(path: string): string {
+  return basename(path).replace(/(\.\w{1,6})??(\.gz|\.zst)?$/i, '')
+}
+
+async function isSqlite(path: string): Promise<boolean> {
+  for await (const piece of bytesOf(path)) return Buffer.from(piece.subarray(0, SQLITE.length)).toString() === SQLITE
+  return false
+}
+
+/** Yields the names of the tables in requests of BatchWriteItem. */
+async function* batchTables(json: JsonStream): AsyncGenerator<string> {
+  async function* within(isNested: boolean): AsyncGenerator<string> {
+    for await (const name of json.members()) {
+      const next = await json.peek()
+      if (next === '[') yield name
+      if (next === '{' && name === 'RequestItems' && !isNested) yield* within(true)
+      else await json.skip()
+    }
+  }
+  while ((await json.peek()) !== undefined) yield* within(false)
+}

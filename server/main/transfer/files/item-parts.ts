@@ -1,0 +1,55 @@
+/** Opens files that hold nothing but items: CSV, JSON and Amazon Ion. */
+
+import { Attributes } from '../../../data/item-files/attributes.ts'
+import { openItemFile } from '../../../data/item-files/item-file.ts'
+import {
+  atLine,
+  BadValue,
+  type Choices,
+  type Entry,
+  FileProblem,
+  type ReadOptions,
+} from '../../../data/item-files/options.ts'
+import { RowRefused } from '../../../services/backup/csv.ts'
+import { loadIon } from '../../../services/backup/ion-reader.ts'
+import { FileRefused, linesOf } from '../../../services/backup/lines.ts'
+import { bytesOf } from './bytes.ts'
+import type { Part } from './source.ts'
+
+/** `fixed` overrides the user's choices. */
+export function textPart(path: string, bytes: number, fixed?: Choices): Part {
+  return { path, bytes, open: (options, onBytes) => openItemFile(bytesOf(path, onBytes), { ...options, ...fixed }) }
+}
+
+/** Each line of an incremental export is a `Record`, and each line of a full one an `Item`. */
+export function ionPart(path: string, bytes: number, wrapper: 'Item' | 'Record'): Part {
+  return {
+    path,
+    bytes,
+    open: async (options, onBytes) => ({ entries: ionEntries(bytesOf(path, onBytes), wrapper, options) }),
+  }
+}
+
+async function* ionEntries(
+  bytes: AsyncIterable<Uint8Array>,
+  wrapper: 'Item' | 'Record',
+  options: ReadOptions,
+): AsyncGenerator<Entry> {
+  const parse = await loadIon(wrapper)
+  const attributes = new Attributes(options)
+  let line: number | undefined
+  try {
+    for await (const found of linesOf(bytes, 'NONE', { format: 'ION' })) {
+      line = found.number
+      if (found.text === undefined) throw new RowRefused(found.problem)
+      const content = parse(found.text)
+      const { Keys, NewImage } = content
+      if (wrapper === 'Item') yield { line, item: attributes.checkKeys(content) }
+      else if (NewImage) yield { line, item: attributes.checkKeys({ ...Keys?.M, ...NewImage.M }) }
+      else yield { line, item: attributes.checkKeys(Keys?.M ?? {}), isDelete: true }
+    }
+  } catch (error) {
+    if (error instanceof RowRefused || error instanceof FileRefused) throw new FileProblem(line, `${error.message}.`)
+    throw error instanceof BadValue ? atLine(line!, error) : error
+  }
+}

@@ -1,0 +1,153 @@
+/** Loads files and folders into tables. Loading the same files again has the same result, so a failed load is repeated. */
+import { FatalError } from '../../../base/fatal-error.ts'
+import { type Choices, type Entry, FileProblem } from '../../../data/item-files/options.ts'
+import { DynamoError } from '../../../data/model/errors.ts'
+import { validateItemToWrite } from '../../../data/model/value.ts'
+import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
+import type { Endpoint } from '../endpoint.ts'
+import { formatCount, Meter, type Progress } from '../progress.ts'
+import { applySettings } from '../table-settings.ts'
+import { createTable } from '../tables.ts'
+import { describeColumns, RepeatedKeys } from './findings.ts'
+import { flagName, inFile, type Part } from './source.ts'
+import { findSources } from './sources.ts'
+import { type Target, type TargetOptions, targetsOf } from './targets.ts'
+
+export type LoadOptions = Choices &
+  TargetOptions &
+  Pick<WriterOptions, 'concurrency' | 'limit'> & {
+    /** Reads and checks everything, and changes nothing. */
+    dryRun?: boolean
+    /** It gets the notes on the files and the results. */
+    progress?: Pick<Progress, 'say' | 'show'>
+  }
+
+/** `problems` has a sentence for each setting that the server refused. */
+export type Loaded = { table: string; isNew: boolean; puts: number; deletes: number; problems: string[] }
+
+type Consumer = (entry: Entry, part: Part) => Promise<void> | void
+
+/** Files up to this total size are checked completely before anything is written. */
+const CHECKED_FIRST_BYTES = 8 * 1024 * 1024
+
+/** Each path is a file, a dump, an export or a folder with any of these. Errors: FatalError. */
+export async function loadPaths(endpoint: Endpoint, paths: string[], options: LoadOptions = {}): Promise<Loaded[]> {
+  const { sources, skipped } = await findSources(paths, options)
+  for (const path of skipped) options.progress?.say(`${path}: It is skipped, because its name has no known ending.`)
+  if (sources.length === 0) throw new FatalError(`There is nothing to load in ${paths.join(', ')}.`)
+  const targets = await targetsOf(endpoint, sources, options)
+  for (const { path, notes = [] } of targets.flatMap(target => target.sources))
+    for (const note of notes) options.progress?.say(`${path}: ${note}`)
+
+  const parts = partsOf(targets)
+  for (const { path, verify } of parts) if (verify) await inFile(path, verify)
+
+  const isDoubtful = parts.some(part => !part.isFromTable)
+  const isCheckedFirst = options.dryRun || (isDoubtful && sizeOf(parts) <= CHECKED_FIRST_BYTES)
+  const results: Loaded[] = []
+  for (const target of isCheckedFirst ? targets : []) {
+    const counts = await read(target, options, true, check)
+    if (options.dryRun) results.push(report(target, { ...counts, isNew: !target.exists, problems: [] }, options))
+  }
+  for (const target of options.dryRun ? [] : targets)
+    results.push(report(target, await write(endpoint, target, options, !isCheckedFirst), options))
+  return results
+}
+
+function check({ item, line }: Entry): void {
+  try {
+    validateItemToWrite(item)
+  } catch (error) {
+    throw error instanceof DynamoError ? new FileProblem(line, error.message.slice(0, 500)) : error
+  }
+}
+
+async function write(
+  endpoint: Endpoint,
+  target: Target,
+  options: LoadOptions,
+  isFirstReading: boolean,
+): Promise<Omit<Loaded, 'table'>> {
+  const { table, isNew } = await createdTable(endpoint, target)
+  // A repeated load leaves the settings alone, so they are applied early. Only the policy could forbid the writes.
+  const { policy, ...settings } = target.settings
+  const problems = isNew ? await applySettings(endpoint, table, settings) : []
+  let written = 0
+  const { concurrency, limit } = options
+  const writer = new BatchWriter(endpoint, { table: target.table, concurrency, limit, onWritten: n => (written += n) })
+  try {
+    const counts = await read(target, options, isFirstReading, ({ item, line, isDelete }, { path, unit = 'line' }) => {
+      const origin = `${path}, ${unit} ${line}`
+      return isDelete ? writer.delete(item, origin) : writer.put(item, origin)
+    })
+    await writer.flush()
+    if (isNew) problems.push(...(await applySettings(endpoint, table, { policy })))
+    return { ...counts, isNew, problems }
+  } catch (cause) {
+    await writer.flush().catch(() => {})
+    if (!(cause instanceof FatalError)) throw cause
+    const state = `The load stopped after ${formatCount(written, 'write')} to ${table.TableName}. It is safe to repeat.`
+    const left = isNew && policy ? ' The resource policy was not applied.' : ''
+    throw new FatalError(`${cause.message}\n${state}${left}`, { cause })
+  }
+}
+
+async function createdTable(endpoint: Endpoint, { table, exists }: Target): ReturnType<typeof createTable> {
+  return exists ? { table, isNew: false } : createTable(endpoint, table)
+}
+
+/** Passes all entries of a target's files to `consume`, in order. */
+async function read(
+  target: Target,
+  options: LoadOptions,
+  isFirstReading: boolean,
+  consume: Consumer,
+): Promise<Pick<Loaded, 'puts' | 'deletes'>> {
+  const { progress } = options
+  const { table } = target
+  const readOptions = { ...options, table, optionName: flagName, allowDeletes: true }
+  const parts = partsOf([target])
+  const size = sizeOf(parts)
+  const meter = new Meter('item')
+  let [bytes, deletes] = [0, 0]
+  const estimate = () => (size < Number.POSITIVE_INFINITY ? (meter.count * size) / bytes : 0)
+  const hide = progress?.show(() => `${table.TableName}: ${meter.text(estimate())}`)
+  try {
+    for (const part of parts) {
+      const say = (note?: string) => note && isFirstReading && progress?.say(`${part.path}: ${note}`)
+      const repeated = isFirstReading && progress && !part.isFromTable ? new RepeatedKeys(table.KeySchema) : undefined
+      await inFile(part.path, async () => {
+        const { csv, entries } = await part.open(readOptions, count => (bytes += count))
+        say(csv && describeColumns(csv))
+        for await (const entry of entries) {
+          meter.add(1)
+          if (entry.isDelete) deletes += 1
+          else repeated?.add(entry)
+          await consume(entry, part)
+        }
+      })
+      say(repeated?.warning())
+    }
+  } finally {
+    hide?.()
+  }
+  return { puts: meter.count - deletes, deletes }
+}
+
+function partsOf(targets: Target[]): Part[] {
+  return targets.flatMap(({ sources }) => sources.flatMap(source => source.parts))
+}
+
+function sizeOf(parts: Part[]): number {
+  return parts.reduce((sum, part) => sum + part.bytes, 0)
+}
+
+function report(target: Target, result: Omit<Loaded, 'table'>, { dryRun, progress }: LoadOptions): Loaded {
+  const { isNew, puts, deletes, problems } = result
+  const table = target.table.TableName
+  const [load, remove] = dryRun ? ['Would load', 'delete'] : ['Loaded', 'deleted']
+  const deleted = deletes > 0 ? ` and ${remove} ${formatCount(deletes)}` : ''
+  progress?.say(`${load} ${formatCount(puts, 'item')} into the ${isNew ? 'new' : 'existing'} table ${table}${deleted}.`)
+  for (const problem of problems) progress?.say(`${table}: ${problem}`)
+  return { table, ...result }
+}

@@ -1,0 +1,54 @@
+/** What every format has in common: a source names a table, may define it, and has files with items. */
+import { FatalError } from '../../../base/fatal-error.ts'
+import type { ItemFile } from '../../../data/item-files/item-file.ts'
+import { FileProblem, type OptionName, type ReadOptions } from '../../../data/item-files/options.ts'
+import type { TableDefinition } from '../tables.ts'
+
+/** The items of one table in one file. */
+export type Part = {
+  path: string
+  /** The size of the file. It is infinite for a pipe, which can be read only once. */
+  bytes: number
+  /** A database wrote the file, so its items are valid and no key is repeated. */
+  isFromTable?: boolean
+  /** Compares the file with its checksum. Errors: FileProblem, and those of the file system. */
+  verify?(): Promise<void>
+  /** What the `line` of an entry counts, if not lines. */
+  unit?: string
+  /** `onBytes` is told how many more bytes of the file were read. Errors: FileProblem, and those of the file system. */
+  open(options: ReadOptions, onBytes: (count: number) => void): Promise<Pick<ItemFile, 'csv' | 'entries'>>
+}
+
+export type Source = {
+  path: string
+  table: string
+  /** The table's name is only that of the file. */
+  isNamedByFile?: boolean
+  definition?: TableDefinition
+  /** Sentences that the user must see, such as what the definition leaves out. */
+  notes?: string[]
+  parts: Part[]
+}
+
+/** Words an option of the reader as a flag of `tavola load`. */
+export const flagName: OptionName = (option, value, column) => {
+  if (option === 'decimal') return `--decimal ${value === '.' ? 'point' : 'comma'}`
+  return option === 'types' ? `--type ${shellWord(`${column}=${value}`)}` : `--${option} ${shellWord(value)}`
+}
+
+function shellWord(text: string): string {
+  const printable = text.slice(0, 300).replace(/\p{Cc}/gu, '\ufffd')
+  return /^[\p{L}\p{N}_=,.…-]+$/u.test(printable) ? printable : `'${printable.replaceAll("'", "'\\''")}'`
+}
+
+/** Runs `work`, and puts the path in front of any error that concerns the file. */
+export async function inFile<T>(path: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work()
+  } catch (cause) {
+    const { code, syscall, message } = cause as NodeJS.ErrnoException
+    if (code === 'ENOENT') throw new FatalError(`${path} does not exist.`, { cause })
+    if (cause instanceof FileProblem || syscall) throw new FatalError(`${path}: ${message}`, { cause })
+    throw cause
+  }
+}

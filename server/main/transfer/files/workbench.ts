@@ -1,0 +1,103 @@
+/** Reads a model of NoSQL Workbench: its tables, their global indexes, and the sample items of tables and facets. */
+import { JsonItems } from '../../../data/item-files/json-items.ts'
+import { type Json, JsonNumber } from '../../../data/item-files/json-parser.ts'
+import type { JsonStream } from '../../../data/item-files/json-stream.ts'
+import type { Entry, ReadOptions } from '../../../data/item-files/options.ts'
+import type { AttributeDefinition, KeySchemaElement, ProjectionDefinition } from '../../../data/model/table.ts'
+import { createInputOf, type TableDescription } from '../table-definition.ts'
+import { walkJson, windowOn } from './bytes.ts'
+import { sourceOf } from './definition-file.ts'
+import type { Source } from './source.ts'
+
+type Keys = Record<'PartitionKey' | 'SortKey', AttributeDefinition | AttributeDefinition[] | undefined>
+type Capacity = Pick<TableDescription, 'ProvisionedThroughput'> & {
+  AutoScalingRead?: object
+  AutoScalingWrite?: object
+}
+type Index = { IndexName: string; KeyAttributes: Keys; Projection?: ProjectionDefinition }
+type Model = {
+  TableName: string
+  KeyAttributes: Keys
+  GlobalSecondaryIndexes?: Index[]
+  BillingMode?: 'PROVISIONED' | 'PAY_PER_REQUEST'
+  ProvisionedCapacitySettings?: Capacity
+}
+
+const DEFINING = ['TableName', 'KeyAttributes', 'GlobalSecondaryIndexes', 'BillingMode', 'ProvisionedCapacitySettings']
+
+export function isWorkbenchModel(start: string): boolean {
+  return /^\s*\{\s*"(ModelName|ModelMetadata|DataModel)"/.test(start) && /"DataModel"\s*:\s*\[/.test(start)
+}
+
+/** The file is read once for the definitions and once for each table, because they may follow the items. */
+export async function readWorkbenchModel(path: string, bytes: number, encoding?: string): Promise<Source[]> {
+  const sources: Source[] = []
+  for await (const model of walkJson(windowOn(path, encoding), models)) {
+    const index = sources.length
+    const open = async (options: ReadOptions, onBytes: (count: number) => void) => ({
+      entries: walkJson(windowOn(path, encoding, onBytes), json => itemsOf(json, index, options)),
+    })
+    sources.push({ ...sourceOf(path, () => definitionOf(model)), parts: [{ path, bytes, open }] })
+  }
+  return sources
+}
+
+/** Stops at each table of the model. The caller must consume it. */
+async function* tablesOf(json: JsonStream): AsyncGenerator<unknown> {
+  for await (const name of json.members())
+    if (name === 'DataModel') yield* json.elements()
+    else await json.skip()
+}
+
+async function* models(json: JsonStream): AsyncGenerator<Model> {
+  for await (const _ of tablesOf(json)) {
+    const members: Record<string, Json> = {}
+    for await (const name of json.members())
+      if (DEFINING.includes(name)) members[name] = await json.value()
+      else await json.skip()
+    yield JSON.parse(JSON.stringify(members, (_, value) => (value instanceof JsonNumber ? Number(value.text) : value)))
+  }
+}
+
+async function* itemsOf(json: JsonStream, index: number, options: ReadOptions): AsyncGenerator<Entry> {
+  const items = new JsonItems(json, { ...options, types: undefined })
+  async function* within(isFacet: boolean): AsyncGenerator<Entry> {
+    for await (const name of json.members()) {
+      const isList = (await json.peek()) === '['
+      if (isList && name === 'TableData') yield* items.list()
+      else if (isList && name === 'TableFacets' && !isFacet) for await (const _ of json.elements()) yield* within(true)
+      else await json.skip()
+    }
+  }
+  let current = 0
+  for await (const _ of tablesOf(json))
+    if (current++ === index) yield* within(false)
+    else await json.skip()
+}
+
+function definitionOf(model: Model) {
+  const attributes = new Map<string, AttributeDefinition>()
+  const schemaOf = ({ PartitionKey, SortKey }: Keys) =>
+    (['HASH', 'RANGE'] as const).flatMap(KeyType =>
+      [(KeyType === 'HASH' ? PartitionKey : SortKey) ?? []].flat().map(({ AttributeName, AttributeType }) => {
+        attributes.set(AttributeName, { AttributeName, AttributeType })
+        return { AttributeName, KeyType } satisfies KeySchemaElement
+      }),
+    )
+  const { ProvisionedThroughput, AutoScalingRead, AutoScalingWrite } = model.ProvisionedCapacitySettings ?? {}
+  const table = createInputOf({
+    TableName: model.TableName,
+    KeySchema: schemaOf(model.KeyAttributes),
+    BillingModeSummary: { BillingMode: model.BillingMode },
+    ProvisionedThroughput,
+    GlobalSecondaryIndexes: model.GlobalSecondaryIndexes?.map(({ IndexName, KeyAttributes, Projection }) => ({
+      IndexName,
+      KeySchema: schemaOf(KeyAttributes),
+      Projection: Projection ?? { ProjectionType: 'ALL' },
+      ProvisionedThroughput,
+    })),
+    AttributeDefinitions: [...attributes.values()],
+  })
+  const isScaled = table.BillingMode === 'PROVISIONED' && (AutoScalingRead ?? AutoScalingWrite) !== undefined
+  return { definition: { table, settings: {} }, notes: isScaled ? ['Auto scaling is left out.'] : [] }
+}

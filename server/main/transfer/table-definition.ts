@@ -1,0 +1,100 @@
+/** Turns the description of a table into valid CreateTable input. Members keep the API's spelling. */
+import type { StreamViewType } from '../../data/model/schema.ts'
+import type {
+  AttributeDefinition,
+  KeySchemaElement,
+  OnDemandThroughput,
+  ProjectionDefinition,
+} from '../../data/model/table.ts'
+
+type Throughput = { ReadCapacityUnits: number; WriteCapacityUnits: number }
+type Capacity = { ProvisionedThroughput?: Throughput; OnDemandThroughput?: OnDemandThroughput }
+type LocalIndex = { IndexName: string; KeySchema: KeySchemaElement[]; Projection: ProjectionDefinition }
+type GlobalIndex = LocalIndex & Capacity
+type BillingMode = 'PROVISIONED' | 'PAY_PER_REQUEST'
+
+type Shared = Capacity & {
+  TableName: string
+  AttributeDefinitions: AttributeDefinition[]
+  KeySchema: KeySchemaElement[]
+  LocalSecondaryIndexes?: LocalIndex[]
+  StreamSpecification?: { StreamEnabled: boolean; StreamViewType?: StreamViewType }
+  DeletionProtectionEnabled?: boolean
+}
+
+export type CreateTableInput = Shared & {
+  BillingMode?: BillingMode
+  GlobalSecondaryIndexes?: GlobalIndex[]
+  SSESpecification?: { Enabled?: boolean; SSEType?: string; KMSMasterKeyId?: string }
+  TableClass?: string
+}
+
+/** The member `Table` of DescribeTable's output. */
+export type TableDescription = Shared & {
+  TableArn?: string
+  TableId?: string
+  TableStatus?: string
+  CreationDateTime?: number
+  ItemCount?: number
+  TableSizeBytes?: number
+  BillingModeSummary?: { BillingMode?: BillingMode }
+  GlobalSecondaryIndexes?: (GlobalIndex & { IndexStatus?: string })[]
+  LatestStreamArn?: string
+  SSEDescription?: { Status?: string; SSEType?: string; KMSMasterKeyArn?: string }
+  TableClassSummary?: { TableClass?: string }
+  Replicas?: { RegionName: string }[]
+  VectorIndexes?: { IndexName: string }[]
+}
+
+/** A KMS key belongs to one account and region, so an encrypted table gets the default key of its new place. */
+export function createInputOf(table: TableDescription): CreateTableInput {
+  const isProvisioned =
+    table.BillingModeSummary?.BillingMode !== 'PAY_PER_REQUEST' &&
+    Boolean(table.ProvisionedThroughput?.ReadCapacityUnits)
+  const capacityOf = isProvisioned ? provisionedCapacity : onDemandCapacity
+  const locals = (table.LocalSecondaryIndexes ?? []).map(indexOf)
+  const globals = (table.GlobalSecondaryIndexes ?? [])
+    .filter(index => index.IndexStatus !== 'DELETING')
+    .map(index => ({ ...indexOf(index), ...capacityOf(index) }))
+  const keys = new Set([table, ...locals, ...globals].flatMap(each => each.KeySchema.map(key => key.AttributeName)))
+  const { TableClass = 'STANDARD' } = table.TableClassSummary ?? {}
+  return {
+    TableName: table.TableName,
+    AttributeDefinitions: table.AttributeDefinitions.filter(({ AttributeName }) => keys.has(AttributeName)),
+    KeySchema: table.KeySchema,
+    BillingMode: isProvisioned ? 'PROVISIONED' : 'PAY_PER_REQUEST',
+    ...capacityOf(table),
+    ...(locals.length > 0 && { LocalSecondaryIndexes: locals }),
+    ...(globals.length > 0 && { GlobalSecondaryIndexes: globals }),
+    ...(table.StreamSpecification?.StreamEnabled && { StreamSpecification: table.StreamSpecification }),
+    ...(table.SSEDescription?.SSEType === 'KMS' && { SSESpecification: { Enabled: true, SSEType: 'KMS' } }),
+    ...(TableClass !== 'STANDARD' && { TableClass }),
+    ...(table.DeletionProtectionEnabled && { DeletionProtectionEnabled: true }),
+  }
+}
+
+/** Returns a sentence for each part of the table that `createInputOf` leaves out. */
+export function omissionsOf({ Replicas = [], VectorIndexes = [], SSEDescription }: TableDescription): string[] {
+  const key = SSEDescription?.KMSMasterKeyArn
+  return [
+    ...Replicas.map(({ RegionName }) => `The replica in ${RegionName} is left out.`),
+    ...VectorIndexes.map(({ IndexName }) => `The vector index ${IndexName} is left out.`),
+    ...(key ? [`The KMS key ${key} is replaced by the default key.`] : []),
+  ]
+}
+
+function indexOf({ IndexName, KeySchema, Projection }: LocalIndex): LocalIndex {
+  const { ProjectionType, NonKeyAttributes } = Projection
+  return { IndexName, KeySchema, Projection: { ProjectionType, ...(NonKeyAttributes?.length && { NonKeyAttributes }) } }
+}
+
+function provisionedCapacity({ ProvisionedThroughput: units }: Capacity): Capacity {
+  const [ReadCapacityUnits, WriteCapacityUnits] = [units?.ReadCapacityUnits || 1, units?.WriteCapacityUnits || 1]
+  return { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } }
+}
+
+/** A maximum that was removed is described as -1. */
+function onDemandCapacity({ OnDemandThroughput = {} }: Capacity): Capacity {
+  const maxima = Object.entries(OnDemandThroughput).filter(([, units]) => units > 0)
+  return maxima.length > 0 ? { OnDemandThroughput: Object.fromEntries(maxima) } : {}
+}

@@ -1,0 +1,142 @@
+/** Reads a part of a template as the type that its place requires, and remembers which fields nobody has read. */
+import type { Tree } from '../../../base/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/text-file.ts'
+import type { Functions } from './functions.ts'
+import { MissingValue, quoted } from './inputs.ts'
+
+/** The message begins with the place in the template. */
+export class InvalidProperty extends InvalidFile {}
+
+/** All methods throw InvalidProperty. */
+export class Property {
+  readonly path: string
+  readonly #value: Tree
+  readonly #functions: Functions
+  /** The members that have been asked for. Those without a value are undefined. */
+  readonly #members = new Map<string | number, Property | undefined>()
+  readonly #seen = new Set<string>()
+  #skipped: string | undefined
+
+  /** The outermost function of `value` has been evaluated. */
+  constructor(path: string, value: Tree, functions: Functions) {
+    this.path = path
+    this.#value = value
+    this.#functions = functions
+  }
+
+  /** Returns undefined for a field that is missing, empty or AWS::NoValue. */
+  get(name: string): Property | undefined {
+    return this.#member(name, this.#fields().get(name))
+  }
+
+  required(name: string): Property {
+    return this.get(name) ?? this.fail(`${name} is missing`)
+  }
+
+  /** Returns a field without evaluating it. It no longer counts as left out. */
+  raw(name: string): Tree | undefined {
+    this.#seen.add(name)
+    return this.#fields().get(name)
+  }
+
+  /** Returns a text field, or skips it if it needs a value that was not given. */
+  textIfKnown(name: string): string | undefined {
+    try {
+      return this.get(name)?.text()
+    } catch (error) {
+      const { cause } = error as Error
+      if (!(cause instanceof MissingValue)) throw error
+      this.#members.set(name, new Property(`${this.path}.${name}`, null, this.#functions).skip(cause.message))
+      return undefined
+    }
+  }
+
+  names(): string[] {
+    return [...this.#fields().keys()]
+  }
+
+  list(): Property[] {
+    if (!Array.isArray(this.#value)) this.fail('it must be a list')
+    return this.#value.flatMap((element, index) => this.#member(index, element) ?? [])
+  }
+
+  text(): string {
+    const value = this.#value
+    if (typeof value !== 'string') this.fail('it must be a text')
+    return this.evaluate(() => this.#functions.replaceDynamicReferences(value))
+  }
+
+  /** `010` and `1.000` are refused, because they may mean 8 and 1000. */
+  number(): number {
+    const text = this.text()
+    if (/^-?(0|[1-9]\d{0,14})(\.(\d{1,2}|\d{4,}))?$/.test(text)) return Number(text)
+    return this.fail(`${quoted(text)} must be a number without separators or leading zeros`)
+  }
+
+  integer(min = -1, max = Number.MAX_SAFE_INTEGER): number {
+    const value = this.number()
+    if (!Number.isInteger(value)) this.fail(`${value} must be a whole number`)
+    if (value < min || value > max) this.fail(`${value} must be ${value < min ? `at least ${min}` : `at most ${max}`}`)
+    return value
+  }
+
+  /** CloudFormation reads YAML 1.1, which has several words for booleans. */
+  boolean(): boolean {
+    const text = this.text()
+    if (/^(true|yes|on)$/i.test(text)) return true
+    if (/^(false|no|off)$/i.test(text)) return false
+    return this.fail(`${quoted(text)} must be true or false`)
+  }
+
+  /** Returns the whole value for `JSON.stringify`. Numbers and booleans are texts, which policies accept. */
+  json(): unknown {
+    return this.evaluate(() => {
+      if (typeof this.#value === 'string') return this.text()
+      if (Array.isArray(this.#value)) return this.list().map(element => element.json())
+      return Object.fromEntries(this.names().map(name => [name, this.get(name)?.json()]))
+    })
+  }
+
+  skip(reason: string): this {
+    this.#skipped = reason
+    return this
+  }
+
+  /** Describes each part that was skipped or never read. */
+  leftOut(): string[] {
+    if (this.#skipped !== undefined) return [`${this.path}: ${this.#skipped}.`]
+    const names = this.#value instanceof Map ? this.names() : []
+    const unread = names.filter(name => !this.#members.has(name) && !this.#seen.has(name))
+    this.evaluate(() => this.#functions.budget.spend(names.length))
+    return [
+      ...unread.map(name => `${this.path}.${quoted(name)}: this property is not supported.`),
+      ...[...this.#members.values()].flatMap(member => member?.leftOut() ?? []),
+    ]
+  }
+
+  fail(problem: string): never {
+    throw new InvalidProperty(`${this.path}: ${problem}`)
+  }
+
+  /** Adds the place to the errors of `work`. */
+  evaluate<T>(work: () => T, path = this.path): T {
+    try {
+      return this.#functions.budget.step(work)
+    } catch (error) {
+      if (!(error instanceof InvalidFile) || error instanceof InvalidProperty) throw error
+      throw new InvalidProperty(`${path}: ${error.message}`, { cause: error })
+    }
+  }
+
+  #fields(): Map<string, Tree> {
+    return this.#value instanceof Map ? this.#value : this.fail('it must be a mapping')
+  }
+
+  #member(key: string | number, tree: Tree | undefined): Property | undefined {
+    if (tree === undefined || this.#members.has(key)) return this.#members.get(key)
+    const path = typeof key === 'number' ? `${this.path}[${key}]` : `${this.path}.${quoted(key)}`
+    const value = this.evaluate(() => this.#functions.resolve(tree), path)
+    this.#members.set(key, value === null ? undefined : new Property(path, value, this.#functions))
+    return this.#members.get(key)
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Encrypts the objects of backups and archives. Callers see the plaintext, so their checksums stay valid when an object
+ * is encrypted again in place. A stored object is a line of JSON with the wrapped keys, followed by the ciphertext.
+ */
+import { getWhole, type ObjectEntry, ObjectMissing, type ObjectStore } from '../objects/objects.ts'
+import { keyIdOf } from './data-key.ts'
+import { KeyRefused, NotAuthentic } from './errors.ts'
+import type { Keyring } from './keyring.ts'
+import type { WrappedKeys } from './records.ts'
+import type { TableKeys } from './table-keys.ts'
+
+const MAGIC = '{"tavolaEncrypted":1,'
+const FOLDERS = ['backups', 'archives']
+
+export class EncryptedObjects implements ObjectStore {
+  readonly #store: ObjectStore
+  readonly #keys: TableKeys
+  /** The last queued change of each object, so that `reencrypt` cannot undo a concurrent put or delete. */
+  readonly #changes = new Map<string, Promise<unknown>>()
+
+  constructor(store: ObjectStore, keys: TableKeys) {
+    this.#store = store
+    this.#keys = keys
+  }
+
+  /** Errors: KeyUnavailable. */
+  async keyring(tableId: string, copy?: WrappedKeys): Promise<Keyring> {
+    const inaccessible = this.#keys.records.get(tableId)?.inaccessible
+    if (inaccessible) throw new KeyRefused(inaccessible.reason)
+    return this.#keys.keyring(tableId, copy)
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#inTurn(name, async () => this.#store.put(name, await this.#encrypt(name, bytes)))
+  }
+
+  /** Errors: ObjectMissing; NotAuthentic; KeyUnavailable. */
+  async *get(name: string): AsyncIterable<Uint8Array> {
+    yield await this.#decrypt(name, await getWhole(this.#store, name))
+  }
+
+  /** The sizes are those of the stored objects, which are larger when they are encrypted. */
+  list(prefix: string): AsyncIterable<ObjectEntry> {
+    return this.#store.list(prefix)
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#inTurn(name, () => this.#store.delete(name))
+  }
+
+  /** Rewrites a table's objects that do not use the key `keyId`, and yields the size of each object it has read. */
+  async *reencrypt(tableId: string, keyId: number, isActive: () => boolean): AsyncIterable<number> {
+    // Puts that began before the rotation must be in the list.
+    await Promise.allSettled(this.#changes.values())
+    for (const folder of FOLDERS)
+      for await (const { name, size } of this.#store.list(`${folder}/${tableId}/`)) {
+        await this.#inTurn(name, () => this.#rewrite(name, keyId, isActive))
+        yield size
+      }
+  }
+
+  async #rewrite(name: string, keyId: number, isActive: () => boolean): Promise<void> {
+    try {
+      const stored = await getWhole(this.#store, name)
+      if (parse(stored)?.keys.keyId === keyId) return
+      const rewritten = await this.#encrypt(name, await this.#decrypt(name, stored))
+      if (isActive()) await this.#store.put(name, rewritten)
+    } catch (error) {
+      // A damaged object is left as it is, and is reported when a restore needs it.
+      if (!(error instanceof ObjectMissing || error instanceof NotAuthentic)) throw error
+    }
+  }
+
+  async #encrypt(name: string, bytes: Uint8Array): Promise<Uint8Array> {
+    const keyring = await this.keyring(tableIdOf(name))
+    if (!keyring.wrapped) return bytes
+    const header = `${MAGIC}"keys":${JSON.stringify(keyring.wrapped)}}\n`
+    return Buffer.concat([Buffer.from(header), keyring.encrypt(bytes, name)])
+  }
+
+  async #decrypt(name: string, stored: Buffer): Promise<Buffer> {
+    const parsed = parse(stored)
+    return parsed ? (await this.keyring(tableIdOf(name), parsed.keys)).decrypt(parsed.ciphertext, name) : stored
+  }
+
+  async #inTurn(name: string, change: () => Promise<void>): Promise<void> {
+    const done = Promise.resolve(this.#changes.get(name)).then(change, change)
+    this.#changes.set(name, done)
+    await done.finally(() => this.#changes.get(name) === done && this.#changes.delete(name))
+  }
+}
+
+/** Object names begin with one of FOLDERS and the table's id (services/backup/records.ts). */
+function tableIdOf(name: string): string {
+  return name.split('/')[1]!
+}
+
+/** Returns undefined for an object in clear text. Errors: NotAuthentic. */
+function parse(stored: Buffer): { keys: WrappedKeys; ciphertext: Buffer } | undefined {
+  if (stored.toString('latin1', 0, MAGIC.length) !== MAGIC) return undefined
+  const end = stored.indexOf('\n')
+  const ciphertext = stored.subarray(end + 1)
+  try {
+    const { keys } = JSON.parse(stored.toString('utf8', 0, end)) as { keys: WrappedKeys }
+    if (keys.keyId === keyIdOf(ciphertext)) return { keys, ciphertext }
+  } catch {
+    // A malformed header is reported like one that does not match.
+  }
+  throw new NotAuthentic()
+}

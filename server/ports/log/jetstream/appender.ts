@@ -1,0 +1,92 @@
+/**
+ * Sends appends to a stream one at a time. Pipelining would defeat fencing: if another leader takes the position of the
+ * first append, the second finds exactly the sequence that it expects.
+ *
+ * An append without a response is sent again with the same expected sequence. If its position is taken, the stored
+ * bytes show whether an earlier attempt succeeded.
+ */
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { LogUnavailable, type Position, PositionConflict } from '../log.ts'
+
+/** The result of one attempt. `taken` means that the stream has already reached the position. */
+export type AppendOutcome =
+  | { kind: 'stored' }
+  | { kind: 'taken' }
+  | { kind: 'unknown'; reason: string; final?: boolean }
+
+export type Transport = {
+  /** Tries to store the entry at exactly this position. It has a short timeout and never rejects. */
+  send(position: Position, bytes: Uint8Array): Promise<AppendOutcome>
+  /** Returns the entry at the position, or undefined if it cannot be read. It never rejects. */
+  stored(position: Position): Promise<Uint8Array | undefined>
+}
+
+type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reject: (error: Error) => void }
+
+/** How long an append is tried: the election of a stream's leader takes nats-server up to ten seconds. */
+const RETRY_LIMIT_MS = 20_000
+const RETRY_MS = 50
+
+export class Appender {
+  readonly #transport: Transport
+  readonly #clock: Clock
+  #queue: Append[] = []
+  #working: Promise<void> | undefined
+  #stopped: LogUnavailable | undefined
+
+  constructor(transport: Transport, clock: Clock) {
+    this.#transport = transport
+    this.#clock = clock
+  }
+
+  get isBusy(): boolean {
+    return this.#working !== undefined
+  }
+
+  /** Positions must be consecutive. If an append fails, the queued ones fail too. */
+  append(position: Position, bytes: Uint8Array): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#queue.push({ position, bytes, resolve, reject })
+      this.#working ??= this.#work()
+    })
+  }
+
+  /** Waits for pending appends. Those that would need a retry fail with `error`. */
+  async stop(error: LogUnavailable): Promise<void> {
+    this.#stopped = error
+    await this.#working
+  }
+
+  async #work(): Promise<void> {
+    for (let append = this.#queue.shift(); append; append = this.#queue.shift()) {
+      try {
+        await this.#store(append)
+        append.resolve()
+      } catch (error) {
+        for (const { reject } of [append, ...this.#queue.splice(0)]) reject(error as Error)
+      }
+    }
+    this.#working = undefined
+  }
+
+  /** Errors: PositionConflict, LogUnavailable. */
+  async #store({ position, bytes }: Append): Promise<void> {
+    const deadline = this.#clock.monotonic() + RETRY_LIMIT_MS
+    while (true) {
+      const outcome = await this.#try(position, bytes)
+      if (outcome.kind === 'stored') return
+      if (outcome.kind === 'taken') throw new PositionConflict(`position ${position} was taken by another process`)
+      if (outcome.final || this.#stopped || this.#clock.monotonic() > deadline)
+        throw this.#stopped ?? new LogUnavailable(outcome.reason)
+      await sleep(this.#clock, RETRY_MS)
+    }
+  }
+
+  async #try(position: Position, bytes: Uint8Array): Promise<AppendOutcome> {
+    const outcome = await this.#transport.send(position, bytes)
+    if (outcome.kind !== 'taken') return outcome
+    const stored = await this.#transport.stored(position)
+    if (!stored) return { kind: 'unknown', reason: `the entry at position ${position} can't be read` }
+    return Buffer.compare(stored, bytes) === 0 ? { kind: 'stored' } : outcome
+  }
+}

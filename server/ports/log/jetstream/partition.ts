@@ -1,0 +1,190 @@
+/** One partition's log: a stream of its own, whose sequence numbers are the positions. */
+import type { Subscription } from '@nats-io/transport-node'
+import type { Clock } from '../../../base/clock.ts'
+import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
+import { type Extent, LogExtent } from '../log-extent.ts'
+import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
+import { Appender } from './appender.ts'
+import type { JetStream } from './connection.ts'
+
+/** No append matches this position. */
+const NOWHERE = -1
+/** A stream gets this long to catch up with the applied position. */
+const CATCH_UP_MS = 5000
+const RETRY_MS = 50
+/** The number of attempts to read an entry that must exist. */
+const TRIES = 40
+
+/** `news` is the subject of append notices. */
+export type LogNames = { stream: string; subject: string; news: string }
+
+export class JetStreamLog implements PartitionLog {
+  readonly depth = 1
+  readonly known: LogExtent
+  readonly #jetstream: JetStream
+  readonly #stream: string
+  readonly #appender: Appender
+  readonly #received = new ReceivedEntries()
+  readonly #noticeSubject: string
+  /** The subscription exists while a follower reads the log. */
+  #subscription: Subscription | undefined
+  /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
+  #tail: Position = NOWHERE
+
+  constructor(jetstream: JetStream, { stream, subject, news }: LogNames, clock: Clock) {
+    this.#jetstream = jetstream
+    this.#stream = stream
+    // The last entry is never purged, because it is the only durable record of the stream's end. An empty stream cannot
+    // elect a leader after all its servers lose power.
+    this.known = new LogExtent(upTo => jetstream.purge(stream, Math.min(upTo + 1, this.known.end)))
+    const transport = {
+      send: (position: Position, bytes: Uint8Array) => jetstream.send(subject, position, bytes),
+      stored: (position: Position) => jetstream.entry(stream, position),
+    }
+    this.#appender = new Appender(transport, clock)
+    this.#noticeSubject = news
+  }
+
+  get isSilent(): boolean {
+    return this.known.isSilent
+  }
+
+  get isTrimming(): boolean {
+    return this.known.isTrimming
+  }
+
+  end(): Position {
+    return this.known.end
+  }
+
+  start(): Position {
+    return this.known.first
+  }
+
+  async append(bytes: Uint8Array, expected: Position): Promise<void> {
+    if (this.known.over) throw this.known.over
+    if (expected !== this.#tail)
+      throw new PositionConflict(`${this.#stream}: expected ${expected}, the log ends at ${this.known.end}`)
+    const position = ++this.#tail
+    try {
+      await this.#appender.append(position, bytes)
+    } catch (error) {
+      // New appends need a `refresh`.
+      this.#tail = NOWHERE
+      this.known.isSilent ||= error instanceof LogUnavailable
+      throw error
+    }
+    this.known.appended(position, bytes.length)
+    if (!this.#jetstream.nats.isClosed())
+      this.#jetstream.nats.publish(this.#noticeSubject, encodeNotice({ position, bytes }))
+  }
+
+  #listen(): void {
+    if (this.#subscription || this.known.over) return
+    this.#subscription = this.#jetstream.nats.subscribe(this.#noticeSubject, {
+      callback: (error, message) => {
+        if (!error) this.#onNotice(message.data)
+      },
+    })
+    // Notices are missed until the subscription has reached all servers.
+    void this.poll().catch(() => {})
+  }
+
+  #onNotice(message: Uint8Array): void {
+    const news = decodeNotice(message)
+    this.#received.add(news)
+    this.known.reaches(news.position)
+    if (this.#received.isFull) this.#unsubscribe()
+  }
+
+  /** Ends the subscription. The next `wait` renews it. */
+  #unsubscribe(): void {
+    this.#subscription?.unsubscribe()
+    this.#subscription = undefined
+    this.#received.clear()
+  }
+
+  async read(after: Position, maxBytes: number): Promise<LoggedEntry[]> {
+    const received = this.#received.after(after, maxBytes)
+    for (const { position, bytes } of received) this.known.appended(position, bytes.length)
+    if (received.length > 0) return received
+    const found: LoggedEntry[] = []
+    let bytes = 0
+    let next = Math.max(after + 1, this.known.first)
+    while (bytes < maxBytes && next <= this.known.end) {
+      for (const entry of await this.#page(next, maxBytes - bytes)) {
+        if (bytes >= maxBytes) break
+        found.push(entry)
+        bytes += entry.bytes.length
+        next = entry.position + 1
+        // The entry may be beyond the cached end.
+        this.known.appended(entry.position, entry.bytes.length)
+      }
+    }
+    return found
+  }
+
+  trim(upTo: Position): void {
+    this.known.trim(upTo)
+  }
+
+  async refresh(): Promise<void> {
+    if (this.known.over) throw this.known.over
+    // The buffer may contain entries that the stream has since lost.
+    this.#received.clear()
+    await this.poll()
+    // Pending appends keep their expected positions; the stream refuses them if those are wrong.
+    if (!this.#appender.isBusy) this.#tail = this.known.end
+  }
+
+  resume(end: Position): boolean {
+    if (this.known.over || this.#appender.isBusy) return false
+    this.known.reaches(end)
+    if (this.known.end !== end) return false
+    this.#tail = end
+    return true
+  }
+
+  async wait(after: Position, signal?: AbortSignal): Promise<void> {
+    this.#received.forget(after)
+    this.#listen()
+    await this.known.waiters.wait(after, this.known.end, signal)
+  }
+
+  /** Updates the cached extent, waiting briefly for the stream to reach `least`. Errors: LogUnavailable. */
+  async poll(least: Position = 0): Promise<void> {
+    await this.known.find(() => this.#extent(least))
+  }
+
+  async #extent(least: Position): Promise<Extent> {
+    const deadline = performance.now() + CATCH_UP_MS
+    while (true) {
+      const state = await this.#jetstream.state(this.#stream)
+      if (!state) throw new LogUnavailable(`there is no stream ${this.#stream}`)
+      const { messages, first_seq, last_seq } = state
+      if (last_seq >= least || performance.now() > deadline)
+        return { first: messages === 0 ? last_seq + 1 : first_seq, end: last_seq }
+      await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+    }
+  }
+
+  /** Resolves when pending appends have succeeded or failed. */
+  async close(reason: string): Promise<void> {
+    this.#unsubscribe()
+    this.known.finish(reason)
+    await this.#appender.stop(new LogUnavailable(reason))
+  }
+
+  /** Returns at least one entry. Errors: LogUnavailable. */
+  async #page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
+    for (let tries = 0; tries < TRIES; tries++) {
+      const page = await this.#jetstream.page(this.#stream, first, maxBytes)
+      if (page.length > 0) return page
+      // The replica that answered is lagging, so ask the stream's leader.
+      const bytes = await this.#jetstream.entry(this.#stream, first)
+      if (bytes) return [{ position: first, bytes }]
+      await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+    }
+    throw new LogUnavailable(`${this.#stream}: entry ${first} is not there`)
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Keeps an etcd lease alive. Its validity is counted from before the last renewal request, so the holder always sees it
+ * expire before etcd does.
+ */
+import type { Clock } from '../../../base/clock.ts'
+import { sleep } from '../../../base/clock.ts'
+import type { EtcdClient } from '../../etcd/client.ts'
+import type { Lease } from '../metadata.ts'
+
+/** Frequent renewals leave nine tenths of the lease for retries when etcd loses its leader. */
+const RENEWALS_PER_LIFE = 10
+const RENEWAL_TIMEOUT_MS = 1000
+const RETRY_MS = 50
+
+export class EtcdLease implements Lease {
+  readonly id: string
+  readonly #client: EtcdClient
+  readonly #clock: Clock
+  readonly #lost = new AbortController()
+  #validUntil: number
+
+  /**
+   * `seconds` must exceed twice etcd's election timeout, or an etcd election can end the lease. Errors:
+   * EtcdUnavailable.
+   */
+  static async grant(client: EtcdClient, clock: Clock, seconds: number): Promise<EtcdLease> {
+    const { id, validUntil } = await client.repeat(async member => {
+      const before = clock.monotonic()
+      const { ID, TTL } = await member.leaseClient.leaseGrant({ TTL: seconds })
+      return { id: ID, validUntil: before + Number(TTL) * 1000 }
+    })
+    const lease = new EtcdLease(id, client, clock, validUntil)
+    void lease.#keepAlive(((validUntil - clock.monotonic()) / RENEWALS_PER_LIFE) | 0)
+    lease.#watchTime()
+    return lease
+  }
+
+  private constructor(id: string, client: EtcdClient, clock: Clock, validUntil: number) {
+    this.id = id
+    this.#client = client
+    this.#clock = clock
+    this.#validUntil = validUntil
+  }
+
+  get lost(): AbortSignal {
+    return this.#lost.signal
+  }
+
+  validUntil(): number {
+    return this.#lost.signal.aborted ? 0 : this.#validUntil
+  }
+
+  async revoke(): Promise<void> {
+    this.#lost.abort()
+    await this.#client.repeat(member =>
+      // An unknown lease has already expired.
+      member.leaseClient.leaseRevoke({ ID: this.id }).catch(error => {
+        if (error.name !== 'EtcdLeaseInvalidError' && !/lease not found/.test(error.message)) throw error
+      }),
+    )
+  }
+
+  async #keepAlive(everyMs: number): Promise<void> {
+    while (!this.#lost.signal.aborted) {
+      await sleep(this.#clock, everyMs)
+      while (!this.#lost.signal.aborted && !(await this.#renew())) await sleep(this.#clock, RETRY_MS)
+    }
+  }
+
+  /** Returns whether etcd answered. */
+  async #renew(): Promise<boolean> {
+    const before = this.#clock.monotonic()
+    try {
+      const seconds = await this.#client.once(() => this.#requestRenewal())
+      if (seconds <= 0) this.#lost.abort()
+      else this.#validUntil = Math.max(this.#validUntil, before + seconds * 1000)
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  /** Renews the lease on a new stream, and returns its remaining seconds. */
+  async #requestRenewal(): Promise<number> {
+    const stream = await this.#client.member.leaseClient.leaseKeepAlive({ deadline: Date.now() + RENEWAL_TIMEOUT_MS })
+    try {
+      return await new Promise<number>((resolve, reject) => {
+        stream.on('data', ({ TTL }) => resolve(Number(TTL)))
+        stream.on('error', reject)
+        stream.on('end', () => reject(new Error('the stream ended')))
+        stream.write({ ID: this.id })
+      })
+    } finally {
+      stream.end()
+    }
+  }
+
+  /** Aborts `lost` on time, even if etcd is unreachable. */
+  #watchTime(): void {
+    const rest = this.#validUntil - this.#clock.monotonic()
+    if (this.#lost.signal.aborted) return
+    if (rest <= 0) this.#lost.abort()
+    else this.#clock.after(rest, () => this.#watchTime())
+  }
+}

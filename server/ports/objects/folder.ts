@@ -1,0 +1,171 @@
+/**
+ * Stores each object as a file. Files are written and synced in a separate folder and then renamed, so other tools
+ * never see partial files.
+ */
+import { createReadStream } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import type { Random } from '../../base/random.ts'
+import {
+  BucketDenied,
+  type Buckets,
+  byName,
+  isPlainName,
+  NameRefused,
+  type ObjectEntry,
+  ObjectMissing,
+  type ObjectStore,
+} from './objects.ts'
+
+/** This folder below the root holds files that are being written or were abandoned. */
+const UNFINISHED = '.unfinished'
+/** An unfinished file of this age was abandoned. */
+const UNFINISHED_MS = 24 * 60 * 60_000
+
+export class FolderObjectStore implements ObjectStore {
+  readonly #root: string
+  readonly #random: Random
+  #isCleaned = false
+
+  constructor(root: string, random: Random) {
+    this.#root = root
+    this.#random = random
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#put(this.#path(name), bytes).catch(error => {
+      throw toPortError(error)
+    })
+  }
+
+  async #put(path: string, bytes: Uint8Array): Promise<void> {
+    const folder = dirname(path)
+    await makeFolder(folder)
+    await mkdir(join(this.#root, UNFINISHED), { recursive: true })
+    const unfinished = join(this.#root, UNFINISHED, this.#random.uuid())
+    try {
+      await writeSynced(unfinished, bytes)
+      await this.#clean(unfinished)
+      await rename(unfinished, path)
+    } catch (error) {
+      await rm(unfinished, { force: true })
+      throw error
+    }
+    await syncFolder(folder)
+  }
+
+  async *get(name: string): AsyncGenerator<Uint8Array> {
+    try {
+      yield* createReadStream(this.#path(name), { highWaterMark: 256 * 1024 })
+    } catch (error) {
+      throw isMissing(error) ? new ObjectMissing(`there is no object ${name}`) : toPortError(error)
+    }
+  }
+
+  async *list(prefix: string): AsyncGenerator<ObjectEntry> {
+    const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1)
+    if (folder !== '' && !isPlainName(folder.slice(0, -1))) return
+    const names = await this.#filesIn(folder)
+    const entries: ObjectEntry[] = []
+    for (const name of names) {
+      if (!name.startsWith(prefix)) continue
+      // The file may have been deleted since the listing.
+      const found = await stat(join(this.#root, name)).catch(() => undefined)
+      if (found) entries.push({ name, size: found.size, etag: `${found.size}-${found.mtimeMs}` })
+    }
+    yield* entries.sort(byName)
+  }
+
+  async delete(name: string): Promise<void> {
+    await rm(this.#path(name), { force: true })
+  }
+
+  /** Removes abandoned files. The new file `recent` supplies the file server's current time. */
+  async #clean(recent: string): Promise<void> {
+    if (this.#isCleaned) return
+    this.#isCleaned = true
+    const { mtimeMs: now } = await stat(recent)
+    for (const name of await readdir(dirname(recent))) {
+      const path = join(dirname(recent), name)
+      const found = await stat(path).catch(() => undefined)
+      if (found && found.mtimeMs < now - UNFINISHED_MS) await rm(path, { force: true })
+    }
+  }
+
+  #path(name: string): string {
+    if (!isPlainName(name) || isUnfinished(name))
+      throw new NameRefused(`${JSON.stringify(name)} cannot be the name of a file`)
+    return join(this.#root, name)
+  }
+
+  /** Names of all files below `folder`, which is empty or ends in a slash. */
+  async #filesIn(folder: string): Promise<string[]> {
+    const options = { recursive: true, withFileTypes: true } as const
+    const found = await readdir(join(this.#root, folder), options).catch(error => {
+      if (isMissing(error)) return []
+      throw toPortError(error)
+    })
+    const files = found.filter(file => file.isFile())
+    const names = files.map(file => join(file.parentPath, file.name).slice(join(this.#root, '/').length))
+    return names.filter(name => !isUnfinished(name))
+  }
+}
+
+/** Each folder below `root` is a bucket. Users create the folders. */
+export class FolderBuckets implements Buckets {
+  readonly #root: string
+  readonly #random: Random
+
+  constructor(root: string, random: Random) {
+    this.#root = root
+    this.#random = random
+  }
+
+  async open(bucket: string): Promise<ObjectStore | undefined> {
+    if (!isPlainName(bucket) || basename(bucket) !== bucket) return undefined
+    const path = join(this.#root, bucket)
+    const found = await stat(path).catch(() => undefined)
+    return found?.isDirectory() ? new FolderObjectStore(path, this.#random) : undefined
+  }
+}
+
+function isUnfinished(name: string): boolean {
+  return name === UNFINISHED || name.startsWith(`${UNFINISHED}/`)
+}
+
+async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
+  const file = await open(path, 'wx')
+  try {
+    await file.writeFile(bytes)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}
+
+/** A new folder is durable only after its parent is synced. */
+async function makeFolder(folder: string): Promise<void> {
+  const first = await mkdir(folder, { recursive: true })
+  if (first === undefined) return
+  for (let made = folder; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made))
+}
+
+async function syncFolder(folder: string): Promise<void> {
+  const handle = await open(folder, 'r')
+  try {
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'ENOENT' || code === 'ENOTDIR' || code === 'EISDIR' || code === 'ENAMETOOLONG'
+}
+
+function toPortError(error: unknown): unknown {
+  const { code, message } = error as NodeJS.ErrnoException
+  if (code === 'ENAMETOOLONG') return new NameRefused(message)
+  return ['EACCES', 'EPERM', 'EROFS'].includes(code ?? '') ? new BucketDenied(message) : error
+}

@@ -1,0 +1,97 @@
+/**
+ * Registers the backups of a lost installation from their manifests in the store. It runs only on request, because an
+ * installation may delete or encrypt every backup that it has a record of.
+ */
+import { hash } from 'node:crypto'
+import type { Logger } from '../../base/logger.ts'
+import { accountOf, qualifiedName } from '../../data/model/account.ts'
+import { getWhole, type ObjectStore } from '../../ports/objects/objects.ts'
+import type { BackupDeps } from './backups.ts'
+import { cancellableStore } from './cancellable-store.ts'
+import { type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { BACKUPS, type BackupRecord, backupKey, backupObjects } from './records.ts'
+import { Damaged, type Sealed } from './sealed.ts'
+import { objectsOf, readManifest } from './snapshot.ts'
+
+export type AdoptionJobDeps = Pick<BackupDeps, 'metadata' | 'objects' | 'clock' | 'realm'> & { logger: Logger }
+
+/** The groups are the backup's folder and its id. Each attempt at an on-demand backup has a folder of its own. */
+const MANIFEST_NAME = /^(backups\/[^/]+\/(\d{14}-[0-9a-f]{8})\/)(?:\d+\/)?manifest\.zst$/
+/** A search lists the whole store, so a failed one is not repeated at once. */
+const RETRY_MS = 60_000
+
+export class AdoptionJob implements JobSource {
+  readonly #deps: AdoptionJobDeps
+  #dueAt = Number.NEGATIVE_INFINITY
+
+  constructor(deps: AdoptionJobDeps) {
+    this.#deps = deps
+  }
+
+  async tasks(): Promise<Task[]> {
+    const { clock } = this.#deps
+    const run = async (stopped: Stopped) => {
+      const isComplete = await this.#adoptAll(stopped).finally(() => (this.#dueAt = clock.monotonic() + RETRY_MS))
+      if (isComplete) this.#dueAt = Number.POSITIVE_INFINITY
+    }
+    return clock.monotonic() < this.#dueAt ? [] : [{ key: 'adoption', run }]
+  }
+
+  /** Returns false if a backup could not be read and may become readable, for example when its key is added. */
+  async #adoptAll(stopped: Stopped): Promise<boolean> {
+    const { metadata, logger } = this.#deps
+    const objects = cancellableStore(this.#deps.objects, stopped)
+    const known = new Set((await metadata.list(BACKUPS)).map(({ value }) => backupObjects(JSON.parse(value))))
+    let isComplete = true
+    for await (const { name } of objects.list('backups/')) {
+      const [, folder, id] = MANIFEST_NAME.exec(name) ?? []
+      if (folder === undefined || known.has(folder)) continue
+      try {
+        await this.#register(await recordOf(objects, name, id!))
+        known.add(folder)
+      } catch (error) {
+        throwIfStopped(stopped)
+        isComplete &&= error instanceof Damaged
+        logger.warn({ err: error, manifest: name }, 'a backup in the store cannot be adopted')
+      }
+    }
+    return isComplete
+  }
+
+  async #register(record: BackupRecord): Promise<void> {
+    const { metadata, realm, logger } = this.#deps
+    const { table, id } = record
+    const key = backupKey({ ...realm, account: accountOf(table) }, table.name, id)
+    if (await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value: JSON.stringify(record) }] }))
+      logger.info({ table: qualifiedName(table), backup: id }, 'a backup in the store was adopted')
+  }
+}
+
+/** A manifest has neither the backup's name nor its item count. Errors: Damaged; those of the store. */
+async function recordOf(objects: ObjectStore, name: string, id: string): Promise<BackupRecord> {
+  const stored = await getWhole(objects, name)
+  const sealed = { name, size: stored.length, sha256: hash('sha256', stored, 'hex') }
+  const manifest = await readManifest(objects, sealed)
+  if (manifest.format !== 1) throw new Damaged(`${name} was written by a newer version of Tavola`)
+  const parts = objectsOf(manifest)
+  await checkPresent(objects, name.slice(0, name.lastIndexOf('/') + 1), parts)
+  const { farewell: _, ...table } = manifest.table
+  return {
+    id,
+    name: `adopted-${id}`,
+    type: 'USER',
+    status: 'AVAILABLE',
+    createdAt: Number.parseInt(id, 10),
+    table,
+    statistics: { items: 0, bytes: parts.reduce((sum, { size }) => sum + size, 0) },
+    manifest: sealed,
+  }
+}
+
+/** The lost installation may have been in the middle of deleting the backup. Errors: Damaged. */
+async function checkPresent(objects: ObjectStore, folder: string, parts: Sealed[]): Promise<void> {
+  const missing = new Set(parts.map(({ name }) => name))
+  for await (const { name } of objects.list(folder)) missing.delete(name)
+  const [first] = missing
+  if (first !== undefined) throw new Damaged(`the object ${first} is missing`)
+}

@@ -1,0 +1,17 @@
+import { dynamo } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { required, string, structure } from '../../../gateway/shape/shape.ts'
+import { parseJobArn } from './arn.ts'
+import { describeImport as describe } from './import.ts'
+
+export const describeImport = operation({
+  name: 'DescribeImport',
+  input: structure({ ImportArn: required(string({ min: 37, max: 1024 })) }),
+  async handle({ ImportArn }, call) {
+    const { table, id } = parseJobArn(call, 'import', ImportArn)
+    const record = await call.backup.imports.find(table, id)
+    if (!record)
+      throw dynamo('ImportNotFoundException', `Import not found: Import with arn: ${ImportArn} doesn't exist`)
+    return { ImportTableDescription: describe(record, call) }
+  },
+})

@@ -1,0 +1,32 @@
+import { validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { integer, string, structure } from '../../../gateway/shape/shape.ts'
+import { nameOfArn } from './table-arn.ts'
+import { pageAfter } from './transfer.ts'
+
+const MAX_PAGE = 25
+const PAGE = 10
+
+export const listExports = operation({
+  name: 'ListExports',
+  input: structure({
+    TableArn: string({ min: 1, max: 1024 }),
+    MaxResults: integer({ min: 1, max: MAX_PAGE }),
+    NextToken: string(),
+  }),
+  async handle({ TableArn, MaxResults = PAGE, NextToken }, call) {
+    if (NextToken !== undefined && !/^\d{14}-[0-9a-f]{8}$/.test(NextToken)) {
+      throw validation(`Invalid Request: Provided nextToken is invalid: ${NextToken}`)
+    }
+    const name = TableArn === undefined ? undefined : nameOfArn(call, TableArn)
+    const { page, next } = pageAfter(await call.backup.exports.list(name), NextToken, MaxResults)
+    return {
+      ExportSummaries: page.map(({ exportArn, status, request }) => ({
+        ExportArn: exportArn,
+        ExportStatus: status,
+        ExportType: request.type ?? 'FULL_EXPORT',
+      })),
+      NextToken: next,
+    }
+  },
+})

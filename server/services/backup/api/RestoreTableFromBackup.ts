@@ -1,0 +1,42 @@
+import { tableArn } from '../../../data/model/arn.ts'
+import { dynamo, validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { bareTableName } from '../../../gateway/shape/common.ts'
+import { required, structure } from '../../../gateway/shape/shape.ts'
+import { refuse } from '../../dynamodb/tables/unsupported.ts'
+import { Damaged } from '../sealed.ts'
+import { backupArn, findBackup } from './backup.ts'
+import { defineRestored, overrides } from './restored.ts'
+import { checkTarget, restoreInto } from './target.ts'
+
+/** The response shows the table in status CREATING. */
+export const restoreTableFromBackup = operation({
+  name: 'RestoreTableFromBackup',
+  input: structure({ TargetTableName: required(bareTableName), BackupArn: required(backupArn), ...overrides }),
+  async handle({ TargetTableName, BackupArn, VectorIndexOverride, ...request }, call) {
+    refuse({ VectorIndexOverride })
+    const { backups } = call.backup
+    const record = await findBackup(call, BackupArn)
+    checkTarget(call, TargetTableName)
+    if (record.status === 'CREATING' || backups.users(record).length > 0) {
+      throw dynamo('BackupInUseException', `Backup is in use: ${BackupArn}`)
+    }
+    const target = defineRestored(
+      TargetTableName,
+      record.table,
+      request,
+      {
+        kind: 'backup',
+        key: backups.key(record),
+        backupArn: BackupArn,
+        tableArn: tableArn(call, record.table.name),
+        time: record.createdAt,
+      },
+      call,
+    )
+    await backups.check(record).catch(error => {
+      throw error instanceof Damaged ? validation(`Backup ${BackupArn} is damaged: ${error.message}`) : error
+    })
+    return restoreInto(call, target)
+  },
+})

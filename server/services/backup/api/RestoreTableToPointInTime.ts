@@ -1,0 +1,76 @@
+import { tableArn } from '../../../data/model/arn.ts'
+import { dynamo, validation } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { type Call, operation } from '../../../gateway/operation.ts'
+import { bareTableName } from '../../../gateway/shape/common.ts'
+import { boolean, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
+import { findForBackup } from '../../dynamodb/tables/find.ts'
+import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { refuse } from '../../dynamodb/tables/unsupported.ts'
+import { checkRecovery } from './continuous.ts'
+import { defineRestored, overrides } from './restored.ts'
+import { checkTarget, restoreInto } from './target.ts'
+
+type RequestedTime = { RestoreDateTime?: number; UseLatestRestorableTime?: boolean }
+
+/** The response shows the table in status CREATING. */
+export const restoreTableToPointInTime = operation({
+  name: 'RestoreTableToPointInTime',
+  input: structure({
+    SourceTableArn: string({ min: 1, max: 1024 }),
+    SourceTableName: bareTableName,
+    TargetTableName: required(bareTableName),
+    UseLatestRestorableTime: boolean(),
+    RestoreDateTime: timestamp(),
+    ...overrides,
+  }),
+  async handle({ SourceTableArn, SourceTableName, TargetTableName, VectorIndexOverride, ...request }, call) {
+    refuse({ VectorIndexOverride })
+    if ((SourceTableArn === undefined) === (SourceTableName === undefined)) {
+      throw validation('Must provide exactly one of: sourceTableArn, sourceTableName')
+    }
+    checkRequestedTime(request)
+    const source = findForBackup(call, (SourceTableArn ?? SourceTableName)!)
+    checkRecovery(source)
+    call.backup.backups.requireStore()
+    const time = await restoreTime(source, request, call)
+    checkTarget(call, TargetTableName)
+    const archive = source.pointInTimeRecovery!.id
+    const filling = {
+      kind: 'archive' as const,
+      tableId: source.id,
+      archive,
+      tableArn: tableArn(call, source.name),
+      time,
+    }
+    return restoreInto(call, defineRestored(TargetTableName, source, request, filling, call))
+  },
+})
+
+function checkRequestedTime({ RestoreDateTime, UseLatestRestorableTime }: RequestedTime): void {
+  if (RestoreDateTime !== undefined && UseLatestRestorableTime) {
+    throw validation(
+      'Invalid Request: Both RestoreDateTime and UseLatestRestorableTime cannot be set for point-in-time restore request.',
+    )
+  }
+  if (RestoreDateTime === undefined && !UseLatestRestorableTime) {
+    throw validation(
+      'Invalid Request: Either one of RestoreDateTime or UseLatestRestorableTime must be specified, but not both',
+    )
+  }
+}
+
+/** Returns the time to restore in epoch milliseconds. @throws InvalidRestoreTimeException */
+async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTime, call: Call): Promise<number> {
+  const now = call.database.now()
+  const time = RestoreDateTime === undefined ? now : Math.round(RestoreDateTime * SECOND)
+  const window = await call.backup.archives.windowUpTo(source, time)
+  if (!window) throw dynamo('InvalidRestoreTimeException', `Nothing of table '${source.name}' can be restored yet`)
+  if (RestoreDateTime === undefined) return window.latest
+  if (time >= window.earliest && time <= window.latest) return time
+  const [iso, earliest, latest] = [time, window.earliest, window.latest].map(value => new Date(value).toISOString())
+  throw dynamo(
+    'InvalidRestoreTimeException',
+    `RestoreDateTime '${iso}' must be within EarliestRestorableDateTime '${earliest}' and LatestRestorableDateTime '${latest}'`,
+  )
+}

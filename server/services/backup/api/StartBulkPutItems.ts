@@ -1,0 +1,93 @@
+import { resourceNotFound, validation } from '../../../data/model/errors.ts'
+import { type Call, operation } from '../../../gateway/operation.ts'
+import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
+import { enumeration, type Infer, list, long, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { checkKeyAccess, checkKeyOwner } from '../../dynamodb/tables/encryption.ts'
+import { denied, findForControl } from '../../dynamodb/tables/find.ts'
+import type { BulkParameters } from '../bulk/records.ts'
+import { describeBulk } from './bulk.ts'
+import { bucketName, clientToken } from './transfer.ts'
+
+const bucketOwner = string({ pattern: '[0-9]{12}' })
+const keyPrefix = string({ max: 1024 })
+
+const source = structure(
+  {
+    S3BucketOwner: bucketOwner,
+    S3Bucket: required(bucketName),
+    S3KeyPrefix: keyPrefix,
+    InputFormat: required(enumeration(['DYNAMODB_JSON', 'ION'])),
+    InputCompressionType: enumeration(['ZSTD', 'NONE', 'GZIP']),
+  },
+  { name: 'InputS3Configuration' },
+)
+
+const destination = structure(
+  {
+    S3BucketOwner: bucketOwner,
+    S3Bucket: bucketName,
+    S3KeyPrefix: keyPrefix,
+    S3SseAlgorithm: enumeration(['AES256', 'KMS']),
+    S3SseKmsKeyId: string({ min: 1, max: 2048 }),
+    OutputType: required(list(enumeration(['ERROR', 'CONDITION_CHECK_FAILURE']))),
+  },
+  { name: 'OutputS3Configuration' },
+)
+
+/** The response is sent before the input is read, so faults of the buckets fail the operation and not the request. */
+export const startBulkPutItems = operation({
+  name: 'StartBulkPutItems',
+  input: structure({
+    // The token is stored in the metadata.
+    ClientToken: required({ ...clientToken, max: 1024 }),
+    InputS3Configuration: required(source),
+    OutputS3Configuration: required(destination),
+    TableName: required(tableName, MISSING_TABLE_NAME),
+    MaxWriteRequestUnits: long({ min: 1024 }),
+    PerformanceTier: enumeration(['STANDARD', 'ACCELERATED']),
+  }),
+  async handle({ InputS3Configuration: input, OutputS3Configuration, ...given }, call) {
+    checkPrefix('InputS3Configuration', input.S3KeyPrefix, 948)
+    const output = outputOf(OutputS3Configuration, call)
+    const table = findForControl(call, given.TableName)
+    if (table.status === 'CREATING' || table.status === 'DELETING')
+      throw denied(table.name, resourceNotFound(`Requested resource not found: Table: ${table.name} not found`))
+    checkKeyAccess(table, call)
+    const record = await call.backup.bulk.start(table, {
+      tableName: table.name,
+      input: { S3BucketOwner: call.account, InputCompressionType: 'NONE', ...input },
+      output,
+      maxUnits: given.MaxWriteRequestUnits,
+      tier: given.PerformanceTier ?? 'STANDARD',
+      clientToken: given.ClientToken,
+    })
+    return { BulkOperationDescription: describeBulk(record, call) }
+  },
+})
+
+/** @throws ValidationException */
+function outputOf(output: Infer<typeof destination>, call: Call): BulkParameters['output'] {
+  const { S3Bucket, S3SseAlgorithm: algorithm, S3SseKmsKeyId: key } = output
+  if (output.OutputType.length === 0) throw invalid('OutputS3Configuration.OutputType cannot be empty')
+  if (S3Bucket === undefined) throw invalid('OutputS3Configuration.S3Bucket is invalid')
+  checkPrefix('OutputS3Configuration', output.S3KeyPrefix, 824)
+  const { encryption } = call.database
+  // Without a key ID, the server's output key encrypts the files, as it does for exports.
+  if (algorithm === 'KMS' && key === undefined && !encryption?.settings.outputKeys?.length)
+    throw invalid("OutputS3Configuration.S3SseKmsKeyId cannot be empty when S3SseAlgorithm is 'KMS'")
+  if (key !== undefined) {
+    if (algorithm === undefined) throw invalid('OutputS3Configuration.S3SseAlgorithm is required with S3SseKmsKeyId')
+    if (algorithm === 'AES256') throw invalid("Cannot provide S3SseKmsKeyId when S3SseAlgorithm is 'AES256'")
+    if (encryption?.isEnabled) checkKeyOwner(key, call)
+  }
+  return { S3BucketOwner: call.account, ...output, S3Bucket, OutputType: [...new Set(output.OutputType)] }
+}
+
+function checkPrefix(configuration: string, prefix: string | undefined, max: number): void {
+  if (prefix === undefined || (prefix.length >= 3 && prefix.length <= max)) return
+  throw invalid(`${configuration}.S3KeyPrefix must have between 3 and ${max} characters`)
+}
+
+function invalid(problem: string): Error {
+  return validation(`Invalid Request: ${problem}`)
+}

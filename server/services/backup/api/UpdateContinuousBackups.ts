@@ -1,0 +1,40 @@
+import { validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
+import { boolean, integer, required, structure } from '../../../gateway/shape/shape.ts'
+import { findForBackup } from '../../dynamodb/tables/find.ts'
+import { checkBackable, describeContinuous } from './continuous.ts'
+
+const MAX_DAYS = 35
+
+export const updateContinuousBackups = operation({
+  name: 'UpdateContinuousBackups',
+  input: structure({
+    TableName: required(tableName, MISSING_TABLE_NAME),
+    PointInTimeRecoverySpecification: required(
+      structure(
+        {
+          PointInTimeRecoveryEnabled: required(boolean()),
+          RecoveryPeriodInDays: integer({ min: 1, max: MAX_DAYS }),
+        },
+        { name: 'PointInTimeRecoverySpecification' },
+      ),
+    ),
+  }),
+  async handle({ TableName, PointInTimeRecoverySpecification }, call) {
+    const { PointInTimeRecoveryEnabled: enabled, RecoveryPeriodInDays: days } = PointInTimeRecoverySpecification
+    if (!enabled && days !== undefined) {
+      throw validation('Invalid Request: Cannot specify RecoveryPeriodInDays when disabling point-in-time recovery.')
+    }
+    const { name } = findForBackup(call, TableName)
+    if (enabled) call.backup.backups.requireStore()
+    const changed = await call.database.tables.change(name, ({ pointInTimeRecovery: before, ...current }, now) => {
+      checkBackable(current)
+      if (!enabled) return current
+      // Disabling discards the history, so enabling again starts a new archive.
+      const { id, since } = before ?? { id: call.database.uuid(), since: now }
+      return { ...current, pointInTimeRecovery: { id, since, days: days ?? MAX_DAYS } }
+    })
+    return { ContinuousBackupsDescription: await describeContinuous(changed, call) }
+  },
+})

@@ -1,0 +1,47 @@
+/** Describes and checks a table's point-in-time recovery. */
+import { dynamo } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { SECOND } from '../../dynamodb/tables/limits.ts'
+
+export async function describeContinuous(table: TableRecord, call: Call): Promise<object> {
+  return {
+    ContinuousBackupsStatus: table.status === 'CREATING' ? 'DISABLED' : 'ENABLED',
+    PointInTimeRecoveryDescription: await describeRecovery(table, call),
+  }
+}
+
+/** The restorable times appear as soon as the archive has a restorable state. */
+async function describeRecovery(table: TableRecord, call: Call): Promise<object> {
+  if (!table.pointInTimeRecovery) return { PointInTimeRecoveryStatus: 'DISABLED' }
+  const window = await call.backup.archives.window(table)
+  // Both times are rounded inward to whole seconds. A shorter window is shown as the next second.
+  const earliest = window && Math.ceil(window.earliest / SECOND)
+  const latest = window && Math.max(earliest!, Math.floor(window.latest / SECOND))
+  return {
+    PointInTimeRecoveryStatus: 'ENABLED',
+    RecoveryPeriodInDays: table.pointInTimeRecovery.days,
+    EarliestRestorableDateTime: earliest,
+    LatestRestorableDateTime: latest,
+  }
+}
+
+/** @throws PointInTimeRecoveryUnavailableException */
+export function checkRecovery(table: TableRecord): void {
+  if (table.pointInTimeRecovery && table.status !== 'DELETING') return
+  throw dynamo(
+    'PointInTimeRecoveryUnavailableException',
+    `Point in time recovery is not enabled for table '${table.name}'`,
+  )
+}
+
+/** Refuses a table that is being created or deleted. */
+export function checkBackable({ name, status }: TableRecord): void {
+  if (status === 'CREATING') {
+    throw dynamo(
+      'ContinuousBackupsUnavailableException',
+      `Backups are being enabled for the table: ${name}. Please retry later`,
+    )
+  }
+  if (status === 'DELETING') throw dynamo('TableNotFoundException', `Table not found: ${name}`)
+}

@@ -1,0 +1,26 @@
+/** Resolves the `TableArn` of exports and imports, which does not accept plain names. */
+
+import { checkAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
+import { dynamo, invalidParameter, validation } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { denied } from '../../dynamodb/tables/find.ts'
+
+/** @throws ValidationException for a malformed ARN, AccessDeniedException for another account's */
+export function nameOfArn(call: Call, tableArn: string): string {
+  const arn = parseArn(tableArn)
+  if (!arn) throw invalidParameter('tableArn is not a valid ARN')
+  const name = tableOfResource(arn.resource)
+  if (name === undefined || arn.region !== call.region) throw validation('Invalid Request: Table ARN is invalid.')
+  checkAccount(call, arn)
+  return name
+}
+
+/** @throws TableNotFoundException and the errors of `nameOfArn` */
+export function findByArn(call: Call, tableArn: string): TableRecord {
+  const name = nameOfArn(call, tableArn)
+  const table = call.database.tables.find(name)
+  if (!table) throw denied(name, dynamo('TableNotFoundException', `Table not found: ${tableArn}`))
+  call.meter.touched(table)
+  return table
+}

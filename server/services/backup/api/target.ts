@@ -1,0 +1,41 @@
+/** Checks and creates the target table of a restore. */
+import { DynamoError, dynamo } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { describe } from '../../dynamodb/tables/describe.ts'
+import { subscriberLimit } from '../../dynamodb/tables/limits.ts'
+
+const MAX_RESTORES = 50
+
+/** @throws TableAlreadyExistsException, TableInUseException, LimitExceededException */
+export function checkTarget(call: Call, name: string): void {
+  const { tables } = call.database
+  const present = tables.find(name)
+  if (present?.filling?.kind === 'backup') {
+    throw dynamo(
+      'TableInUseException',
+      `Table: ${name} is already being restored from backup: ${present.filling.backupArn}`,
+    )
+  }
+  if (present) throw alreadyExists(name)
+  const restores = tables.list().filter(other => isRestored(tables.find(other)))
+  if (restores.length >= MAX_RESTORES) {
+    throw subscriberLimit(`Only ${MAX_RESTORES} restore operations can be done simultaneously`)
+  }
+}
+
+/** Creates the table and waits briefly for it to be filled. @throws TableAlreadyExistsException */
+export async function restoreInto(call: Call, record: TableRecord): Promise<object> {
+  const created = await call.database.tables.create(record).catch(error => {
+    throw error instanceof DynamoError && error.code === 'ResourceInUseException' ? alreadyExists(record.name) : error
+  })
+  return { TableDescription: describe(created, call) }
+}
+
+function isRestored(table: TableRecord | undefined): boolean {
+  return table?.filling !== undefined && table.filling.kind !== 'import'
+}
+
+function alreadyExists(name: string): DynamoError {
+  return dynamo('TableAlreadyExistsException', `Table already exists: ${name}`)
+}

@@ -1,0 +1,266 @@
+/**
+ * Archives the logs of tables with point-in-time recovery before they are trimmed. The job also takes new base
+ * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Tables } from '../../cluster/state/database.ts'
+import type { Leaders } from '../../cluster/state/leaders.ts'
+import { TABLES } from '../../cluster/state/records.ts'
+import { qualifiedName } from '../../data/model/account.ts'
+import type { PartitionSlice, TableRecord } from '../../data/model/table.ts'
+import { ARCHIVE } from '../../engine/replica/history.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { deleteAll, type ObjectStore } from '../../ports/objects/objects.ts'
+import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
+import { cancellableStore } from './cancellable-store.ts'
+import { allExports, exportOf } from './exports.ts'
+import { type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { leadingHistory } from './partitions.ts'
+import { ARCHIVES, type ArchiveRecord, archiveKey, archiveObjects } from './records.ts'
+import { putSealed } from './sealed.ts'
+import { packEntries } from './segment.ts'
+import { objectsOf, otherPartitions, readManifest, takeSnapshot } from './snapshot.ts'
+
+export type ArchiveJobDeps = {
+  metadata: Metadata
+  /** These are the tables of all accounts. */
+  tables: Tables
+  leaders: Leaders
+  objects: ObjectStore
+  clock: Clock
+  logger: Logger
+}
+
+/** This interval bounds the writes that the archive lacks when a disk is lost. */
+const INTERVAL_MS = 10_000
+/** Requested rounds are at least this far apart. */
+const MIN_INTERVAL_MS = 200
+/** A new base is taken only after this many bytes of entries. */
+const MIN_BASE_BYTES = 64 * 1024 * 1024
+const READ_BYTES = 4 * 1024 * 1024
+
+export class ArchiveJob implements JobSource {
+  readonly #deps: ArchiveJobDeps
+  /** The monotonic time of the last round, by table id. */
+  readonly #rounds = new Map<string, number>()
+  readonly #requested = new Set<string>()
+  readonly #baseBytes: number
+
+  /** A new base is taken when the entries since the last base exceed both its size and `baseBytes`. */
+  constructor(deps: ArchiveJobDeps, baseBytes = MIN_BASE_BYTES) {
+    this.#deps = deps
+    this.#baseBytes = baseBytes
+  }
+
+  /** Requests an early round for the table, and returns the milliseconds until it is due. */
+  want(tableId: string): number {
+    this.#requested.add(tableId)
+    return Math.max(0, MIN_INTERVAL_MS - this.#age(tableId))
+  }
+
+  async tasks(): Promise<Task[]> {
+    const all = this.#cachedTables()
+    const live = all.filter(isArchived)
+    const tasks: Task[] = []
+    for (const table of live) {
+      if (this.#age(table.id) < (this.#requested.has(table.id) ? MIN_INTERVAL_MS : INTERVAL_MS)) continue
+      tasks.push({ key: `archive/${table.id}`, run: stopped => this.#archive(table, stopped) })
+    }
+    for (const entry of await this.#unusedArchives(all))
+      tasks.push({ key: entry.key, run: stopped => this.#remove(entry, stopped) })
+    return tasks
+  }
+
+  /** The cache can lag, and it lacks the tables of other regions, so the metadata must confirm every removal. */
+  async #unusedArchives(cached: TableRecord[]): Promise<MetadataEntry[]> {
+    const { metadata } = this.#deps
+    const unusedBy = async (tables: TableRecord[], archives: MetadataEntry[]) => {
+      const kept = await this.#archivesInUse(tables)
+      for (const { id, pointInTimeRecovery } of tables)
+        if (pointInTimeRecovery) kept.add(archiveKey(id, pointInTimeRecovery.id))
+      return archives.filter(({ key }) => !kept.has(key))
+    }
+    const candidates = await unusedBy(cached, await metadata.list(ARCHIVES))
+    if (candidates.length === 0) return []
+    const stored = (await metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
+    return unusedBy(stored, candidates)
+  }
+
+  #cachedTables(): TableRecord[] {
+    const { tables } = this.#deps
+    return tables.list().flatMap(name => tables.find(name) ?? [])
+  }
+
+  #age(tableId: string): number {
+    return this.#deps.clock.monotonic() - (this.#rounds.get(tableId) ?? Number.NEGATIVE_INFINITY)
+  }
+
+  /** Deleting a table, or disabling its recovery, removes logs that a round may be reading. That is not a failure. */
+  async #archive(table: TableRecord, stopped: Stopped): Promise<void> {
+    try {
+      await this.#round(table, stopped)
+    } catch (error) {
+      if (stopped() || (await this.#isStillArchived(table))) throw error
+    }
+  }
+
+  async #isStillArchived(table: TableRecord): Promise<boolean> {
+    return hasSameArchive(await this.#deps.tables.latest(qualifiedName(table)), table)
+  }
+
+  async #round(table: TableRecord, stopped: Stopped): Promise<void> {
+    const { metadata, clock } = this.#deps
+    this.#requested.delete(table.id)
+    const { id } = table.pointInTimeRecovery!
+    const key = archiveKey(table.id, id)
+    const entry = await metadata.get(key)
+    const record: ArchiveRecord = entry
+      ? JSON.parse(entry.value)
+      : { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
+    const isComplete = await this.#retainLogs(table, record)
+    if (!isComplete || record.since > Math.max(this.#baseBytes, record.bases.at(-1)?.bytes ?? 0))
+      await this.#takeBase(table, record, stopped)
+    const time = clock.now()
+    for (const { id } of unarchived(table, id => record.archived[id] !== undefined))
+      await this.#copy(record, id, time, stopped)
+    // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
+    if (!(await otherPartitions(table, this.#deps))) record.latest = time
+    await this.#sweep(table, record, cancellableStore(this.#deps.objects, stopped))
+    const isCommitted = await metadata.commit({
+      guards: [{ key, version: entry?.version ?? 0 }],
+      puts: [{ key, value: JSON.stringify(record) }],
+    })
+    // Another process has changed or removed the archive.
+    if (!isCommitted) return
+    this.#rounds.set(table.id, clock.monotonic())
+    await this.#markRetiredArchived(table)
+  }
+
+  /** Marks retired partitions as fully archived, which allows their removal. */
+  async #markRetiredArchived({ name, account, id, retired = [] }: TableRecord): Promise<void> {
+    if (retired.every(({ archived }) => archived)) return
+    const ids = new Set(retired.map(partition => partition.id))
+    await this.#deps.tables.change(qualifiedName({ name, account }), current => ({
+      ...current,
+      retired: current.retired?.map(partition =>
+        current.id === id && ids.has(partition.id) ? { ...partition, archived: true } : partition,
+      ),
+    }))
+  }
+
+  /**
+   * Retains each log from its committed archive position, because a round may fail after copying more. Returns false if
+   * a new base is needed: entries were lost, or this is the first round.
+   */
+  async #retainLogs(table: TableRecord, record: ArchiveRecord): Promise<boolean> {
+    let isComplete = record.bases.length > 0
+    const heirs = new Set<string>()
+    // The oldest come first, because a successor may itself have been split or merged since the last round.
+    for (const { id, heirs: own } of table.retired ?? []) {
+      if (record.archived[id] === undefined && !heirs.has(id)) continue
+      record.heirs = { ...record.heirs, [id]: own }
+      for (const successor of own) heirs.add(successor)
+    }
+    for (const { id } of unarchived(table, id => record.archived[id] !== undefined || heirs.has(id))) {
+      const history = await leadingHistory(this.#deps, id)
+      // The successor of an archived partition is archived from its first entry.
+      const known = record.archived[id] ?? (isComplete && heirs.has(id) ? 0 : undefined)
+      const after = await history.retain(ARCHIVE, known)
+      const end = await history.settled(0)
+      const [next] = await history.entries(after, 1)
+      // The gap may reach to the end of the log.
+      if ((next?.position ?? end + 1) > after + 1) {
+        if (!(await this.#isStillArchived(table)))
+          throw new Error(`the table ${qualifiedName(table)} is no longer archived`)
+        this.#deps.logger.error(
+          { partition: id, table: qualifiedName(table) },
+          'entries were lost before they were archived: a point in time between them cannot be recovered',
+        )
+        isComplete = false
+        record.archived[id] = await history.retain(ARCHIVE)
+      } else record.archived[id] = after
+    }
+    return isComplete
+  }
+
+  async #takeBase(table: TableRecord, record: ArchiveRecord, stopped: Stopped): Promise<void> {
+    const prefix = `${archiveObjects(record)}base-${String(this.#deps.clock.now()).padStart(14, '0')}/`
+    const { manifest, sealed } = await takeSnapshot(table, this.#deps, prefix, stopped)
+    const bytes = objectsOf(manifest).reduce((sum, { size }) => sum + size, 0)
+    record.bases.push({ time: manifest.time, manifest: sealed, bytes })
+    record.since = 0
+  }
+
+  /** Archives at least all entries up to `time`. */
+  async #copy(record: ArchiveRecord, partition: string, time: number, stopped: Stopped): Promise<void> {
+    const { objects } = this.#deps
+    const history = await leadingHistory(this.#deps, partition)
+    const end = await history.settled(time)
+    for (let after = record.archived[partition]!; after < end; ) {
+      throwIfStopped(stopped)
+      const entries = await history.entries(after, READ_BYTES)
+      if (entries[0]?.position !== after + 1) throw new Error(`partition ${partition} no longer has entry ${after + 1}`)
+      const last = entries.at(-1)!.position
+      const nameOf = (sha256: string) => segmentName(record, partition, after + 1, last, sha256)
+      record.since += (await putSealed(objects, nameOf, packEntries(entries))).size
+      after = record.archived[partition] = last
+    }
+  }
+
+  /** Keeps the last base before the window, all later ones, and the entries from there on. */
+  async #sweep(table: TableRecord, record: ArchiveRecord, objects: ObjectStore): Promise<void> {
+    const begin = this.#deps.clock.now() - table.pointInTimeRecovery!.days * DAY_MS
+    const oldest = record.bases.findLastIndex(({ time }) => time <= begin)
+    if (oldest <= 0 || (await this.#archivesInUse(this.#cachedTables())).has(archiveKey(record.tableId, record.id)))
+      return
+    const gone = record.bases.splice(0, oldest)
+    for (const { manifest } of gone)
+      await deleteAll(objects, manifest.name.slice(0, manifest.name.lastIndexOf('/') + 1))
+    const { parts } = await readManifest(objects, record.bases[0]!.manifest)
+    await this.#sweepRetired(
+      record,
+      parts.map(({ partition }) => partition),
+      objects,
+    )
+    for (const { partition, start } of parts) {
+      for (const { name, last } of await archivedSegments(objects, record, partition)) {
+        if (last <= start) await objects.delete(name)
+      }
+    }
+  }
+
+  /** Removes the segments of partitions that were retired before the oldest base. */
+  async #sweepRetired(record: ArchiveRecord, oldest: string[], objects: ObjectStore): Promise<void> {
+    const { heirs = {} } = record
+    const kept = new Set(oldest)
+    for (const partition of kept) for (const successor of heirs[partition] ?? []) kept.add(successor)
+    for (const partition of Object.keys(record.archived).filter(id => !kept.has(id))) {
+      for (const { name } of await archivedSegments(objects, record, partition)) await objects.delete(name)
+      delete record.archived[partition]
+      delete heirs[partition]
+    }
+  }
+
+  /** Returns the keys of the archives that restores or exports are reading. */
+  async #archivesInUse(tables: TableRecord[]): Promise<Set<string>> {
+    const { metadata } = this.#deps
+    const restored = tables.map(({ filling }) => filling).filter(filling => filling?.kind === 'archive')
+    const exports = (await allExports(metadata)).map(exportOf)
+    const exported = exports.filter(({ status }) => status === 'IN_PROGRESS').map(({ archive }) => archive)
+    return new Set([...restored, ...exported].map(({ tableId, archive }) => archiveKey(tableId, archive)))
+  }
+
+  async #remove({ key, version, value }: MetadataEntry, stopped: Stopped): Promise<void> {
+    const record = JSON.parse(value) as ArchiveRecord
+    await deleteAll(cancellableStore(this.#deps.objects, stopped), archiveObjects(record))
+    await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
+  }
+}
+
+/**
+ * Returns the live partitions, and the retired ones that belong to the archive (`isKnown`) and are not complete in it.
+ */
+function unarchived({ partitions, retired = [] }: TableRecord, isKnown: (id: string) => boolean): PartitionSlice[] {
+  return [...retired.filter(({ id, archived }) => !archived && isKnown(id)), ...partitions]
+}

@@ -1,0 +1,146 @@
+/** Reads archives: the restorable period of a table, and its state at a time within that period. */
+import type { Clock } from '../../base/clock.ts'
+import type { Tables } from '../../cluster/state/database.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects } from './records.ts'
+import { Damaged } from './sealed.ts'
+import type { Segment } from './segment.ts'
+import { readManifest } from './snapshot.ts'
+import type { Moment } from './state.ts'
+import { waitForKey } from './wait-for-key.ts'
+
+export type ArchiveDeps = {
+  tables: Pick<Tables, 'find'>
+  metadata: Metadata
+  objects: ObjectStore
+  clock: Clock
+  /** Requests an immediate archive round. */
+  archive(tableId: string): void
+}
+
+/** Both bounds are inclusive, in epoch milliseconds. */
+export type Window = { earliest: number; latest: number }
+
+export const DAY_MS = 24 * 3600 * 1000
+const SETTLE_MS = 2000
+const REACH_MS = 30_000
+const CHECK_MS = 250
+
+export class Archives {
+  readonly #deps: ArchiveDeps
+
+  constructor(deps: ArchiveDeps) {
+    this.#deps = deps
+  }
+
+  /** Returns the restorable period after a short wait for the archive, or undefined before the first base. */
+  async window(table: TableRecord): Promise<Window | undefined> {
+    return this.#window(table, this.#deps.clock.now(), SETTLE_MS)
+  }
+
+  /** Works like `window`, but waits longer for the archive to reach `time`. */
+  async windowUpTo(table: TableRecord, time: number): Promise<Window | undefined> {
+    return this.#window(table, Math.min(time, this.#deps.clock.now()), REACH_MS)
+  }
+
+  async #window(table: TableRecord, time: number, timeoutMs: number): Promise<Window | undefined> {
+    const { metadata, clock, archive } = this.#deps
+    const { id, days } = table.pointInTimeRecovery!
+    const key = archiveKey(table.id, id)
+    const reaches = (value: string | undefined) =>
+      value !== undefined && (JSON.parse(value) as ArchiveRecord).latest >= time
+    if (!reaches((await metadata.get(key))?.value)) {
+      archive(table.id)
+      const end = clock.monotonic() + timeoutMs
+      let isReached = false
+      const check = (value: string | undefined) => (isReached = reaches(value))
+      // The wait ends early if the table is deleted or its recovery is disabled.
+      while (!isReached && hasSameArchive(this.#deps.tables.find(table.name), table) && clock.monotonic() < end)
+        await waitForKey(metadata, clock, key, check, Math.min(CHECK_MS, end - clock.monotonic()))
+    }
+    const entry = await metadata.get(key)
+    const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
+    if (!record || record.bases.length === 0) return undefined
+    return { earliest: Math.max(record.bases[0]!.time, clock.now() - days * DAY_MS), latest: record.latest }
+  }
+}
+
+export function isArchived({ pointInTimeRecovery, status }: TableRecord): boolean {
+  return pointInTimeRecovery !== undefined && status !== 'CREATING' && status !== 'DELETING'
+}
+
+/** Reports whether the current record of a table still writes to the same archive as an earlier record. */
+export function hasSameArchive(current: TableRecord | undefined, { id, pointInTimeRecovery }: TableRecord): boolean {
+  return (
+    current?.id === id && current.status !== 'DELETING' && current.pointInTimeRecovery?.id === pointInTimeRecovery?.id
+  )
+}
+
+/** Returns the archived table at `time`, starting from a snapshot no later than `from`. Errors: Damaged. */
+export async function momentOfArchive(
+  { metadata, objects }: Pick<ArchiveDeps, 'metadata' | 'objects'>,
+  { tableId, archive }: { tableId: string; archive: string },
+  time: number,
+  from = time,
+): Promise<Moment> {
+  const entry = await metadata.get(archiveKey(tableId, archive))
+  const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
+  const base = record?.bases.findLast(base => base.time <= from)
+  if (!record || !base) throw new Damaged(`the archive ${archive} of the table ${tableId} does not go back to ${from}`)
+  const manifest = await readManifest(objects, base.manifest)
+  const ends = await endsAfter(objects, record, time)
+  const later = async (partition: string) => {
+    const { [partition]: archived = 0 } = record.archived
+    const last = Math.min(ends.get(partition) ?? archived, archived)
+    return { segments: await archivedSegments(objects, record, partition), last }
+  }
+  const heirs = (partition: string) => (ends.has(partition) ? [] : (record.heirs?.[partition] ?? []))
+  return { objects, manifest, time, later, heirs }
+}
+
+/**
+ * Returns each partition's last entry in the first snapshot after `time`. This only saves reading later entries, so the
+ * result is empty if that snapshot is missing or damaged.
+ */
+async function endsAfter(objects: ObjectStore, { bases }: ArchiveRecord, time: number): Promise<Map<string, Position>> {
+  const next = bases.find(base => base.time > time)
+  if (!next) return new Map()
+  const { parts } = await readManifest(objects, next.manifest).catch(error => {
+    if (error instanceof Damaged) return { parts: [] }
+    throw error
+  })
+  return new Map(parts.map(({ partition, end }) => [partition, end]))
+}
+
+/** Lists a partition's segments in order. Their names contain their positions and checksums. */
+export async function archivedSegments(
+  objects: ObjectStore,
+  archive: Pick<ArchiveRecord, 'tableId' | 'id'>,
+  partition: string,
+): Promise<Segment[]> {
+  const segments: Segment[] = []
+  const folder = segmentFolder(archive, partition)
+  for await (const { name, size } of objects.list(folder)) {
+    const parts = /^(\d{16})-(\d{16})-([0-9a-f]{64})\.zst$/.exec(name.slice(folder.length))
+    if (parts) segments.push({ name, size, sha256: parts[3]!, first: Number(parts[1]), last: Number(parts[2]) })
+  }
+  return segments
+}
+
+export function segmentName(
+  archive: Pick<ArchiveRecord, 'tableId' | 'id'>,
+  partition: string,
+  first: number,
+  last: number,
+  sha256: string,
+): string {
+  const padded = (position: number) => String(position).padStart(16, '0')
+  return `${segmentFolder(archive, partition)}${padded(first)}-${padded(last)}-${sha256}.zst`
+}
+
+function segmentFolder(archive: Pick<ArchiveRecord, 'tableId' | 'id'>, partition: string): string {
+  return `${archiveObjects(archive)}log/${partition}/`
+}

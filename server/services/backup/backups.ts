@@ -1,0 +1,114 @@
+/** Reads and changes backup records on behalf of requests. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Random } from '../../base/random.ts'
+import type { Tables } from '../../cluster/state/database.ts'
+import { type Realm, stampedId } from '../../cluster/state/records.ts'
+import { refuseKey } from '../../cluster/state/table-encryption.ts'
+import { validation } from '../../data/model/errors.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { NO_STORE, NO_STORE_MESSAGE, type ObjectStore } from '../../ports/objects/objects.ts'
+import { type BackupRecord, backupKey, backupsPrefix } from './records.ts'
+import { Damaged, getIntact } from './sealed.ts'
+import { objectsOf, readManifest } from './snapshot.ts'
+import { waitForKey } from './wait-for-key.ts'
+
+export type BackupDeps = {
+  metadata: Metadata
+  tables: Tables
+  objects: ObjectStore
+  clock: Clock
+  random: Random
+  realm: Realm
+}
+
+/** CreateBackup waits this long, so that a small backup contains no write made after the response. */
+const SETTLE_MS = 2000
+/** Backups up to this size are verified completely before a restore is accepted. */
+const CHECKED_BYTES = 64 * 1024 * 1024
+
+export class Backups {
+  readonly #deps: BackupDeps
+
+  constructor(deps: BackupDeps) {
+    this.#deps = deps
+  }
+
+  /** Errors: ValidationException if this server has no backup store. */
+  requireStore(): void {
+    if (this.#deps.objects === NO_STORE) throw validation(NO_STORE_MESSAGE)
+  }
+
+  /** Registers a backup, waits briefly for it to finish, and returns the initial record. */
+  async create(table: TableRecord, name: string): Promise<BackupRecord> {
+    this.requireStore()
+    const { metadata, tables, clock, random, realm } = this.#deps
+    const createdAt = clock.now()
+    const id = stampedId(createdAt, random.uuid())
+    const { table: statistics } = await tables.statistics(table)
+    const record: BackupRecord = { id, name, type: 'USER', status: 'CREATING', createdAt, table, statistics }
+    const key = backupKey(realm, table.name, id)
+    await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value: JSON.stringify(record) }] })
+    const isDone = (value: string | undefined) => value === undefined || statusOf(value) !== 'CREATING'
+    await waitForKey(metadata, clock, key, isDone, SETTLE_MS)
+    return record
+  }
+
+  async find(table: string, id: string): Promise<BackupRecord | undefined> {
+    const entry = await this.#deps.metadata.get(backupKey(this.#deps.realm, table, id))
+    const record = entry && (JSON.parse(entry.value) as BackupRecord)
+    return record?.status === 'DELETING' ? undefined : record
+  }
+
+  /** Lists the backups of one table or of all tables, oldest first. */
+  async list(table?: string): Promise<BackupRecord[]> {
+    const entries = await this.#deps.metadata.list(backupsPrefix(this.#deps.realm, table))
+    const records = entries.map(({ value }) => JSON.parse(value) as BackupRecord)
+    return records.filter(({ status }) => status !== 'DELETING').sort((a, b) => (a.id < b.id ? -1 : 1))
+  }
+
+  /** Returns false if the record was changed concurrently. */
+  async delete(record: BackupRecord): Promise<boolean> {
+    const { metadata, realm } = this.#deps
+    const key = backupKey(realm, record.table.name, record.id)
+    const entry = await metadata.get(key)
+    if (!entry || statusOf(entry.value) !== record.status) return false
+    const value = JSON.stringify({ ...record, status: 'DELETING' } satisfies BackupRecord)
+    const done = await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })
+    return done
+  }
+
+  /** Returns the tables that are being restored from the backup. */
+  users(record: BackupRecord): TableRecord[] {
+    const { tables, realm } = this.#deps
+    const key = backupKey(realm, record.table.name, record.id)
+    const all = tables.list().flatMap(name => tables.find(name) ?? [])
+    return all.filter(({ filling }) => filling?.kind === 'backup' && filling.key === key)
+  }
+
+  key(record: BackupRecord): string {
+    return backupKey(this.#deps.realm, record.table.name, record.id)
+  }
+
+  /** Verifies the checksums of a small backup, or the object sizes of a large one. Errors: Damaged. */
+  async check({ manifest: sealed }: BackupRecord): Promise<void> {
+    this.requireStore()
+    const { objects } = this.#deps
+    const manifest = await readManifest(objects, sealed!).catch(refuseKey)
+    const parts = objectsOf(manifest)
+    if (parts.reduce((sum, { size }) => sum + size, 0) <= CHECKED_BYTES) {
+      for (const part of parts) await getIntact(objects, part)
+      return
+    }
+    const sizes = new Map<string, number>()
+    const folder = sealed!.name.slice(0, sealed!.name.lastIndexOf('/') + 1)
+    for await (const { name, size } of objects.list(folder)) sizes.set(name, size)
+    for (const { name, size } of parts)
+      if ((sizes.get(name) ?? -1) < size) throw new Damaged(`the object ${name} is missing or truncated`)
+  }
+}
+
+function statusOf(value: string): BackupRecord['status'] {
+  return (JSON.parse(value) as BackupRecord).status
+}

@@ -1,0 +1,156 @@
+/** Lists the input objects of a bulk operation, and reads their records in batches. */
+import { hash } from 'node:crypto'
+import type { DataKey } from '../../../ports/encryption/data-key.ts'
+import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
+import { decryptedFile } from '../encryption.ts'
+import { contentOf, FileRefused, isDecompression, linesOf } from '../lines.ts'
+import { JsonSplitter, type RecordText, UNEXPECTED_TOKEN } from './json-splitter.ts'
+import type { ParsedRecord, RecordParser } from './record-parser.ts'
+import { BulkFailure, type BulkParameters, type BulkRecord, type Checkpoint, outputRoot } from './records.ts'
+
+/** Consecutive records of one object. */
+export type Batch = {
+  records: ParsedRecord[]
+  /** The stored bytes of all objects that have been read so far. */
+  inputBytes: number
+  /** This is set in the last batch of an object. `problem` says why the rest of it cannot be read. */
+  end?: { problem?: string }
+}
+
+export type Reading = {
+  parse: RecordParser
+  /** A batch ends with this many records, or with this many KiB of text. */
+  batchSize: number
+  /** The keys of encrypted exports. */
+  keys: DataKey[] | undefined
+  /** Throws if the job must stop. */
+  checkStopped(): void
+}
+
+const GB = 1024 ** 3
+const MAX_OBJECTS = 50_000
+const MAX_OBJECT_GB = 5
+const MAX_TOTAL_GB = { STANDARD: 100, ACCELERATED: 1024 }
+/** A batch also ends after this many reads, so that a cancellation is noticed while blanks or records are skipped. */
+const MAX_GROUPS = 1024
+
+export class BulkInput {
+  readonly objects: ObjectEntry[]
+  readonly #bucket: ObjectStore
+  readonly #source: BulkParameters['input']
+
+  /** Errors: BulkFailure if the input exceeds a limit; those of the bucket. */
+  static async list(bucket: ObjectStore, record: BulkRecord): Promise<BulkInput> {
+    const { input, output, tier } = record.parameters
+    const ownOutput = input.S3Bucket === output.S3Bucket ? outputRoot(record) : undefined
+    const objects: ObjectEntry[] = []
+    for await (const object of bucket.list(input.S3KeyPrefix ?? '')) {
+      if (ownOutput && object.name.startsWith(ownOutput)) continue
+      if (object.size > MAX_OBJECT_GB * GB)
+        throw failure('InputObjectTooLarge', `${object.name} is larger than ${MAX_OBJECT_GB} GB. Split it.`)
+      if (objects.push(object) > MAX_OBJECTS)
+        throw failure('S3ObjectsCountLimitExceeded', `The input has more than ${MAX_OBJECTS} objects.`)
+    }
+    if (bytesOf(objects) > MAX_TOTAL_GB[tier] * GB)
+      throw failure('SizeLimitExceeded', `The input is larger than ${MAX_TOTAL_GB[tier]} GB, the limit of ${tier}.`)
+    return new BulkInput(bucket, input, objects)
+  }
+
+  private constructor(bucket: ObjectStore, source: BulkParameters['input'], objects: ObjectEntry[]) {
+    this.#bucket = bucket
+    this.#source = source
+    this.objects = objects
+  }
+
+  /** Records are known by their positions, so a job continues only with an input that has the same digest. */
+  summary(): NonNullable<BulkRecord['input']> {
+    const versions = this.objects.map(({ name, size, etag }) => [name, size, etag])
+    return { bytes: bytesOf(this.objects), digest: hash('sha256', JSON.stringify(versions)) }
+  }
+
+  /** Tells whether a listed object has been replaced. Added and removed objects do not count. */
+  async isModified(): Promise<boolean> {
+    const listed = new Map(this.objects.map(({ name, etag }) => [name, etag]))
+    for await (const { name, etag } of this.#bucket.list(this.#source.S3KeyPrefix ?? ''))
+      if (listed.has(name) && listed.get(name) !== etag) return true
+    return false
+  }
+
+  arnOf(object: number): string {
+    return `arn:aws:s3:::${this.#source.S3Bucket}/${this.objects[object]!.name}`
+  }
+
+  /** Errors: those of the bucket and of `checkStopped`. */
+  async *batches({ object, index }: Pick<Checkpoint, 'object' | 'index'>, reading: Reading): AsyncGenerator<Batch> {
+    let bytesBefore = bytesOf(this.objects.slice(0, object))
+    for (const [i, entry] of this.objects.slice(object).entries()) {
+      yield* this.#batchesOf(entry, i === 0 ? index : 0, bytesBefore, reading)
+      bytesBefore += entry.size
+    }
+  }
+
+  async *#batchesOf(entry: ObjectEntry, skip: number, bytesBefore: number, reading: Reading): AsyncGenerator<Batch> {
+    const { parse, batchSize, keys, checkStopped } = reading
+    let inputBytes = bytesBefore
+    const stored = observed(this.#bucket.get(entry.name), piece => {
+      checkStopped()
+      inputBytes += piece.length
+    })
+    const records: ParsedRecord[] = []
+    let [index, length, groups] = [0, 0, 0]
+    const take = (): Batch => {
+      length = 0
+      return { records: records.splice(0), inputBytes }
+    }
+    let problem: string | undefined
+    try {
+      for await (const texts of entry.size === 0 ? [] : textsOf(decryptedFile(stored, keys), this.#source)) {
+        for (const text of texts) {
+          if (index++ < skip) continue
+          records.push(parse(text))
+          length += text.text.length
+          if (records.length >= batchSize || length >= batchSize * 1024) yield take()
+        }
+        if (++groups % MAX_GROUPS === 0) yield take()
+      }
+    } catch (error) {
+      if (error instanceof FileRefused) problem = error.message
+      else if (isDecompression(error))
+        problem = index === 0 ? 'The S3 object could not be decompressed' : UNEXPECTED_TOKEN
+      else throw error
+    }
+    yield { records, inputBytes: bytesBefore + entry.size, end: { problem } }
+  }
+}
+
+/** Yields the records in groups, because a step of an asynchronous generator costs as much as parsing a small one. */
+async function* textsOf(
+  pieces: AsyncIterable<Uint8Array>,
+  { InputFormat: format, InputCompressionType: compression }: BulkParameters['input'],
+): AsyncGenerator<Iterable<RecordText>> {
+  if (format === 'ION') {
+    for await (const line of linesOf(pieces, compression, { format })) {
+      if (line.text === undefined) throw new FileRefused(line.problem)
+      yield [line]
+    }
+    return
+  }
+  const splitter = new JsonSplitter()
+  for await (const piece of contentOf(pieces, compression)) yield splitter.split(piece)
+  splitter.end()
+}
+
+async function* observed<T>(source: AsyncIterable<T>, see: (element: T) => void): AsyncGenerator<T> {
+  for await (const element of source) {
+    see(element)
+    yield element
+  }
+}
+
+function bytesOf(objects: ObjectEntry[]): number {
+  return objects.reduce((sum, { size }) => sum + size, 0)
+}
+
+function failure(code: string, message: string): BulkFailure {
+  return new BulkFailure({ code, message })
+}

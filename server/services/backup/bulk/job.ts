@@ -1,0 +1,103 @@
+/** Runs pending bulk operations on the controller, and removes the records of old ones. */
+import { inRegion, type Realm } from '../../../cluster/state/records.ts'
+import { DynamoError } from '../../../data/model/errors.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { ObjectMissing, openExisting } from '../../../ports/objects/objects.ts'
+import { isTransient } from '../fill.ts'
+import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from '../job-runner.ts'
+import { RetryLimit } from '../retry-limit.ts'
+import { storageFailure } from '../storage-failure.ts'
+import { Attempt } from './attempt.ts'
+import { Ingestion, type IngestionDeps, type JobParts } from './ingestion.ts'
+import { BulkInput } from './input.ts'
+import { BULK_OPERATIONS, BulkFailure, type BulkRecord, DAY_MS, type Failure, isRunning } from './records.ts'
+import { BulkWriter, type BulkWriterDeps, TableDeleted } from './writer.ts'
+
+export type BulkJobDeps = IngestionDeps & BulkWriterDeps & { metadata: Metadata; realm: Realm }
+
+const HISTORY_MS = 90 * DAY_MS
+
+const MODIFIED: Failure = {
+  code: 'ObjectModifiedInS3DuringImport',
+  message: 'The objects under the input prefix were changed during the operation.',
+}
+const INCOMPLETE: Failure = {
+  code: 'ValidationException',
+  message: 'Some of the items failed validation checks and were not ingested',
+}
+
+export class BulkJob implements JobSource {
+  readonly #deps: BulkJobDeps
+  readonly #retries: RetryLimit
+
+  constructor(deps: BulkJobDeps) {
+    this.#deps = deps
+    this.#retries = new RetryLimit(deps.clock)
+  }
+
+  async tasks(): Promise<Task[]> {
+    const { metadata, realm, clock } = this.#deps
+    return inRegion(await metadata.list(BULK_OPERATIONS), realm.region).flatMap(({ key, value }): Task[] => {
+      const record = JSON.parse(value) as BulkRecord
+      const job = { kind: 'bulk_put' as const, table: record.parameters.tableName }
+      if (isRunning(record)) return [{ key, job, run: (stopped, count) => this.#run(key, stopped, count) }]
+      if (clock.now() - record.startedAt < HISTORY_MS) return []
+      return [{ key, run: async () => void (await metadata.commit({ guards: [], deletes: [key] })) }]
+    })
+  }
+
+  async #run(key: string, stopped: Stopped, count: Count): Promise<void> {
+    const attempt = await Attempt.begin(this.#deps.metadata, key)
+    if (!attempt) return
+    const writer = new BulkWriter(this.#deps, attempt, stopped)
+    count(attempt.record.checkpoint.processed)
+    if (!attempt.record.outcome) {
+      const failure = await this.#ingest({ attempt, writer, stopped, count })
+      const fenced = attempt.record.input && (await writer.fence().catch(unlessDeleted))
+      await attempt.update({ outcome: { failure, usage: fenced?.usage ?? { local: [], global: [] } } })
+    }
+    if (attempt.record.input) await writer.release().catch(unlessDeleted)
+    await attempt.end(this.#deps.clock.now())
+    this.#retries.forget(attempt.record.id)
+  }
+
+  /** Returns the operation's failure, if any. Throws if the job should be tried again. */
+  async #ingest(parts: JobParts): Promise<Failure | undefined> {
+    const { attempt, stopped } = parts
+    const { id, status, parameters, input: listed } = attempt.record
+    if (status === 'CANCELLING' && !listed) return undefined
+    const failureOf = (error: unknown) => {
+      throwIfStopped(stopped)
+      return permanentFailure(error) ?? this.#retries.failure(id, error, attempt.record.checkpoint.processed)
+    }
+    let ingestion: Ingestion | undefined
+    let failure: Failure | undefined
+    try {
+      const bucket = await openExisting(this.#deps.buckets, parameters.input.S3Bucket)
+      const input = await BulkInput.list(bucket, attempt.record)
+      const summary = input.summary()
+      if (listed && listed.digest !== summary.digest) return MODIFIED
+      await attempt.update({ input: summary })
+      ingestion = new Ingestion(this.#deps, parts, input)
+      await ingestion.run()
+      if (await input.isModified()) failure = MODIFIED
+    } catch (error) {
+      failure = failureOf(error)
+    }
+    if (!ingestion) return failure
+    const unfinished = await ingestion.finish().then(() => undefined, failureOf)
+    const { outputFailure, isIncomplete } = ingestion.progress
+    return failure ?? unfinished ?? outputFailure ?? (isIncomplete ? INCOMPLETE : undefined)
+  }
+}
+
+function permanentFailure(error: unknown): Failure | undefined {
+  if (error instanceof BulkFailure) return error.failure
+  if (error instanceof ObjectMissing) return { code: 'S3NoSuchKey', message: error.message }
+  if (error instanceof DynamoError && !isTransient(error)) return { code: error.code, message: error.message }
+  return storageFailure(error)
+}
+
+function unlessDeleted(error: unknown): undefined {
+  if (!(error instanceof TableDeleted)) throw error
+}

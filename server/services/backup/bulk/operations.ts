@@ -1,0 +1,104 @@
+/** Starts, finds and cancels the bulk operations of one account on behalf of requests. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Clock } from '../../../base/clock.ts'
+import type { Random } from '../../../base/random.ts'
+import { requireEverywhere } from '../../../cluster/state/protocol.ts'
+import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import { dynamo, validation } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import {
+  BULK_STARTS,
+  type BulkParameters,
+  type BulkRecord,
+  bulkPrefix,
+  FIRST_CHECKPOINT,
+  isRunning,
+} from './records.ts'
+
+export type BulkOperationDeps = { metadata: Metadata; clock: Clock; random: Random; realm: Realm }
+
+const TOKEN_MS = 8 * 3600 * 1000
+const MAX_RUNNING = 5
+
+const MISMATCH =
+  'Specified idempotent token was already used with different request parameters within the idempotency window'
+/** The missing space is DynamoDB's. Its advice to contact AWS is left out. */
+const TOO_MANY =
+  'Subscriber limit exceededService quota exceeded You have reached the maximum number of concurrent bulk operations ' +
+  `for the selected PerformanceTier, which is ${MAX_RUNNING}. Wait until other jobs finish, and try again.`
+
+export class BulkOperations {
+  readonly #deps: BulkOperationDeps
+
+  constructor(deps: BulkOperationDeps) {
+    this.#deps = deps
+  }
+
+  /**
+   * Registers an operation for the job runner, or returns the one that has the same client token.
+   * Errors: IdempotentParameterMismatchException, ResourceInUseException, LimitExceededException, ValidationException.
+   */
+  async start(table: TableRecord, parameters: BulkParameters): Promise<BulkRecord> {
+    const { metadata, clock, random, realm } = this.#deps
+    const starts = `${BULK_STARTS}${realm.account}/${realm.region}`
+    while (true) {
+      const version = (await metadata.get(starts))?.version ?? 0
+      const others = await this.list()
+      const startedAt = clock.now()
+      const earlier = withSameToken(others, parameters, startedAt)
+      if (earlier) return earlier
+      checkIdle(table, parameters, others.filter(isRunning))
+      await requireEverywhere(metadata, 'bulk operations')
+      const id = stampedId(startedAt, random.uuid())
+      const about = { id, account: realm.account, tableId: table.id, parameters, startedAt }
+      const record: BulkRecord = { ...about, status: 'IN_PROGRESS', attempt: 0, checkpoint: FIRST_CHECKPOINT }
+      const puts = [
+        { key: bulkPrefix(realm) + id, value: JSON.stringify(record) },
+        { key: starts, value: JSON.stringify(id) },
+      ]
+      if (await metadata.commit({ guards: [{ key: starts, version }], puts })) return record
+    }
+  }
+
+  async find(id: string): Promise<BulkRecord | undefined> {
+    const entry = await this.#deps.metadata.get(bulkPrefix(this.#deps.realm) + id)
+    return entry && (JSON.parse(entry.value) as BulkRecord)
+  }
+
+  /** Returns the newest operation first. */
+  async list(): Promise<BulkRecord[]> {
+    const entries = await this.#deps.metadata.list(bulkPrefix(this.#deps.realm))
+    return entries.map(({ value }) => JSON.parse(value) as BulkRecord).reverse()
+  }
+
+  /** Returns false if there is no such operation. Errors: ValidationException if it has ended. */
+  async cancel(id: string): Promise<boolean> {
+    const { metadata, realm } = this.#deps
+    const key = bulkPrefix(realm) + id
+    for (let entry = await metadata.get(key); entry; entry = await metadata.get(key)) {
+      const record = JSON.parse(entry.value) as BulkRecord
+      if (!isRunning(record)) throw validation(`Invalid Request: Operation already in terminal state: ${record.status}`)
+      const value = JSON.stringify({ ...record, status: 'CANCELLING' })
+      if (await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })) return true
+    }
+    return false
+  }
+}
+
+function withSameToken(records: BulkRecord[], parameters: BulkParameters, now: number): BulkRecord | undefined {
+  const recent = records.filter(({ startedAt }) => startedAt >= now - TOKEN_MS)
+  const earlier = recent.find(record => record.parameters.clientToken === parameters.clientToken)
+  if (earlier && !isDeepStrictEqual(earlier.parameters, JSON.parse(JSON.stringify(parameters))))
+    throw dynamo('IdempotentParameterMismatchException', MISMATCH)
+  return earlier
+}
+
+function checkIdle(table: TableRecord, { tier }: BulkParameters, running: BulkRecord[]): void {
+  if (table.globalIndexes.some(({ status }) => status === 'CREATING'))
+    throw dynamo('ResourceInUseException', 'Table has ongoing index operations, please wait and try again')
+  if (running.some(({ tableId }) => tableId === table.id))
+    throw dynamo('ResourceInUseException', 'Table has ongoing bulk operations, please wait and try again')
+  if (running.filter(({ parameters }) => parameters.tier === tier).length >= MAX_RUNNING)
+    throw dynamo('LimitExceededException', TOO_MANY)
+}

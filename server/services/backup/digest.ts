@@ -1,0 +1,31 @@
+/** The digest of a set of items is the sum of their hashes, so it does not depend on their order or partitions. */
+
+import { hash } from 'node:crypto'
+import type { RangePage } from '../../cluster/state/database.ts'
+import { rowKey } from '../../data/codec/key.ts'
+import { hashRange } from '../../data/codec/range.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import { schemaOf, type TableRecord } from '../../data/model/table.ts'
+import { type FillDeps, withRetries } from './fill.ts'
+import type { Stopped } from './job-runner.ts'
+
+/** Pages are small, because requests wait while one is read and hashed. */
+const PAGE = { limit: 500, maxBytes: 256 * 1024 }
+
+export function itemDigest(json: string): bigint {
+  return BigInt(`0x${hash('sha256', json)}`)
+}
+
+/** Reads all items from the leaders of a table that nobody writes to. Errors: JobSuspended, NotLeading. */
+export async function tableDigest({ items, clock }: FillDeps, table: TableRecord, stopped: Stopped): Promise<bigint> {
+  const request: RangePage = { ...hashRange(0, 2 ** 32), ...PAGE }
+  let digest = 0n
+  while (true) {
+    const { rows, cut } = await withRetries(clock, stopped, () => items.range(table, undefined, request, true))
+    for (const { json } of rows) digest += itemDigest(json)
+    if (!cut) return digest
+    request.after = rowKey(schemaOf(table).key, parseJson<Item>(rows.at(-1)!.json))
+    await new Promise<void>(resolve => clock.soon(resolve))
+  }
+}

@@ -1,0 +1,164 @@
+/** Writes pending exports to their buckets. An interrupted export starts again. */
+
+import type { Clock } from '../../base/clock.ts'
+import { inRegion, type Realm } from '../../cluster/state/records.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import { keyOf } from '../../data/model/key.ts'
+import type { KeySchema } from '../../data/model/schema.ts'
+import { itemSize } from '../../data/model/size.ts'
+import { schemaOf } from '../../data/model/table.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { type Buckets, type ObjectStore, openExisting } from '../../ports/objects/objects.ts'
+import { momentOfArchive } from './archives.ts'
+import { cancellableStore } from './cancellable-store.ts'
+import { type Change, changesOfPart } from './changes.ts'
+import { dataFileWriter } from './encryption.ts'
+import { ExportFiles } from './export-files.ts'
+import { ExportFilter } from './export-filter.ts'
+import { allExports, type ExportRecord, type ExportRequest, exportOf } from './exports.ts'
+import { ionChange, ionItem } from './ion-writer.ts'
+import { JobRecord } from './job-record.ts'
+import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { RetryLimit } from './retry-limit.ts'
+import { Damaged } from './sealed.ts'
+import type { SnapshotPart } from './snapshot.ts'
+import { itemsOfPart, type Moment, withKeyring } from './state.ts'
+import { storageFailure } from './storage-failure.ts'
+
+export type ExportJobDeps = {
+  metadata: Metadata
+  objects: ObjectStore
+  buckets: Buckets
+  encryption?: TableKeys
+  clock: Clock
+  realm: Realm
+}
+
+type Failure = NonNullable<ExportRecord['failure']>
+
+export class ExportJob implements JobSource {
+  readonly #deps: ExportJobDeps
+  readonly #retries: RetryLimit
+
+  constructor(deps: ExportJobDeps) {
+    this.#deps = deps
+    this.#retries = new RetryLimit(deps.clock)
+  }
+
+  async tasks(): Promise<Task[]> {
+    const { metadata, realm } = this.#deps
+    const entries = inRegion(await allExports(metadata), realm.region)
+    return entries.flatMap(entry => {
+      const record = exportOf(entry)
+      return record.status === 'IN_PROGRESS'
+        ? {
+            key: entry.key,
+            job: { kind: 'export', table: record.tableName },
+            run: (stopped, count) => this.#export(entry, record, stopped, count),
+          }
+        : []
+    })
+  }
+
+  async #export(entry: MetadataEntry, record: ExportRecord, stopped: Stopped, count: Count): Promise<void> {
+    const stored = new JobRecord<ExportRecord>(this.#deps, entry.key)
+    let written = 0
+    const counting: Count = items => {
+      written += items
+      count(items)
+    }
+    const writing = stored.reportDuring(this.#write(record, stopped, counting), () => ({ written }))
+    const outcome = await writing.then(
+      result => ({ status: 'COMPLETED' as const, result }),
+      error => {
+        throwIfStopped(stopped)
+        const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, written)
+        return { status: 'FAILED' as const, failure }
+      },
+    )
+    await stored.update({ ...outcome, endedAt: this.#deps.clock.now() })
+    this.#retries.forget(record.id)
+  }
+
+  async #write(record: ExportRecord, stopped: Stopped, count: Count): Promise<NonNullable<ExportRecord['result']>> {
+    const { buckets, clock, metadata, encryption } = this.#deps
+    const { request, archive } = record
+    const bucket = await openExisting(buckets, request.bucket)
+    const files = new ExportFiles(bucket, record, dataFileWriter(bucket, request, encryption))
+    await files.begin()
+    const objects = cancellableStore(this.#deps.objects, stopped)
+    const archived = await momentOfArchive({ metadata, objects }, archive, request.time, request.from)
+    const moment = await withKeyring(archived, encryption)
+    const { key } = schemaOf(moment.manifest.table)
+    const filter = new ExportFilter(request.filter ?? {}, key)
+    let bytes = 0
+    for (const part of moment.manifest.parts) {
+      const before = files.count()
+      const slice = moment.manifest.table.partitions.find(({ id }) => id === part.partition)!
+      if (filter.reads(slice)) {
+        for await (const line of linesOfPart(moment, part, key, request, filter)) {
+          throwIfStopped(stopped)
+          if (!line) continue
+          await files.write(line.text)
+          count(1)
+          bytes += line.bytes
+        }
+      }
+      await files.endPartition(before)
+    }
+    return files.finish(bytes, clock.now())
+  }
+}
+
+/** `bytes` counts towards BilledSizeBytes. */
+type Line = { text: string; bytes: number }
+
+/** Yields undefined for an item that the filter leaves out, so that the caller can stop at any item. */
+async function* linesOfPart(
+  moment: Moment,
+  part: SnapshotPart,
+  key: KeySchema,
+  request: ExportRequest,
+  filter: ExportFilter,
+): AsyncGenerator<Line | undefined> {
+  const { from } = request
+  if (from === undefined) for await (const json of itemsOfPart(moment, part, key)) yield itemLine(json, request, filter)
+  else for await (const change of changesOfPart(moment, part, key, from)) yield changeLine(change, key, request, filter)
+}
+
+function itemLine(json: string, { format }: ExportRequest, filter: ExportFilter): Line | undefined {
+  const whole = parseJson<Item>(json)
+  if (!filter.matches(whole)) return undefined
+  const item = filter.project?.(whole) ?? whole
+  const text = format === 'ION' ? ionItem(item) : `{"Item":${item === whole ? json : JSON.stringify(item)}}`
+  return { text, bytes: itemSize(item) }
+}
+
+/** The filter sees the latest image, or the old one of a deleted item. The projection does not apply to the keys. */
+function changeLine(change: Change, key: KeySchema, request: ExportRequest, filter: ExportFilter): Line | undefined {
+  const latest = parseJson<Item>((change.after ?? change.before)!)
+  if (!filter.matches(latest)) return undefined
+  const { project } = filter
+  const shown = (json: string | undefined) => (json && project ? JSON.stringify(project(parseJson<Item>(json))) : json)
+  const before = request.view === 'NEW_AND_OLD_IMAGES' ? shown(change.before) : undefined
+  const text = changeText({ before, after: shown(change.after), time: change.time }, keyOf(key, latest), request)
+  return { text, bytes: text.length }
+}
+
+function changeText({ before, after, time }: Change, keys: Item, { format }: ExportRequest): string {
+  if (format === 'ION') return ionChange({ keys, time, before: itemOf(before), after: itemOf(after) })
+  const metadata = `{"WriteTimestampMicros":{"N":"${time * 1000}"}}`
+  const images = (after ? `,"NewImage":${after}` : '') + (before ? `,"OldImage":${before}` : '')
+  return `{"Metadata":${metadata},"Keys":${JSON.stringify(keys)}${images}}`
+}
+
+function itemOf(json: string | undefined): Item | undefined {
+  return json === undefined ? undefined : parseJson<Item>(json)
+}
+
+/** Returns the export's failure if a retry cannot help. */
+function permanentFailure(error: Error): Failure | undefined {
+  return error instanceof Damaged ? { code: 'InternalServerError', message: error.message } : storageFailure(error)
+}

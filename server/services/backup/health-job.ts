@@ -1,0 +1,120 @@
+/** Probes the backup store, measures the lag of archives, and keeps their problem records up to date. */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Random } from '../../base/random.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import type { Tables } from '../../cluster/state/database.ts'
+import {
+  ENCRYPTION_PROBLEMS,
+  PROBLEMS,
+  type ProblemRecord,
+  problemEntry,
+} from '../../cluster/state/service-problems.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { deleteAll, getWhole, type ObjectStore } from '../../ports/objects/objects.ts'
+import type { BackupHealth } from '../../telemetry/service-metrics.ts'
+import { isArchived } from './archives.ts'
+import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { ARCHIVES, type ArchiveRecord, archiveKey } from './records.ts'
+
+export type HealthJobDeps = {
+  metadata: Metadata
+  tables: Pick<Tables, 'list' | 'find'>
+  /** The store is probed only if it was configured explicitly. */
+  probedStore?: ObjectStore
+  clock: Clock
+  random: Random
+  logger: Logger
+}
+
+const INTERVAL_MS = 30_000
+/** A healthy store is written to only this often, because a versioned bucket keeps every probe. */
+const WRITE_INTERVAL_MS = 3_600_000
+const PROBE_TIMEOUT_MS = 25_000
+const LATE_MINUTES = 5
+
+export class HealthJob implements JobSource {
+  /** The result of the last check. */
+  health: BackupHealth | undefined
+  readonly #deps: HealthJobDeps
+  readonly #probeName: string
+  #checkedAt = Number.NEGATIVE_INFINITY
+  #writtenAt = Number.NEGATIVE_INFINITY
+
+  constructor(deps: HealthJobDeps) {
+    this.#deps = deps
+    this.#probeName = `probes/${deps.random.uuid()}`
+  }
+
+  async tasks(): Promise<Task[]> {
+    const isDue = this.#deps.clock.monotonic() - this.#checkedAt >= INTERVAL_MS
+    return isDue ? [{ key: 'health', run: stopped => this.#check(stopped) }] : []
+  }
+
+  async #check(stopped: Stopped): Promise<void> {
+    const { probedStore, clock, logger } = this.#deps
+    this.#checkedAt = clock.monotonic()
+    const cause = probedStore && (await withTimeout(clock, PROBE_TIMEOUT_MS, this.#probe(probedStore)).catch(causeOf))
+    throwIfStopped(stopped)
+    if (cause && this.health?.isStoreUp !== false)
+      logger.error({ cause }, 'the backup store is unavailable; check --backup-store and its credentials')
+    const archiveLagMs = await this.#archiveLags()
+    const late = [...archiveLagMs].filter(([, ms]) => ms > LATE_MINUTES * 60_000).map(([table]) => archiveLate(table))
+    const failedBackups = await this.#record(cause ? [storeUnavailable(cause), ...late] : late)
+    this.health = { isStoreUp: probedStore && !cause, failedBackups, archiveLagMs }
+  }
+
+  async #probe(store: ObjectStore): Promise<undefined> {
+    const now = this.#deps.clock.monotonic()
+    const name = this.#probeName
+    if (!this.health?.isStoreUp || now - this.#writtenAt >= WRITE_INTERVAL_MS) {
+      await store.put(name, Buffer.from(name))
+      if (String(await getWhole(store, name)) !== name) throw new Error('it returned other bytes than were written')
+      this.#writtenAt = now
+    }
+    // This lists the store, so it also tests the connection when nothing was written.
+    await deleteAll(store, name)
+  }
+
+  async #archiveLags(): Promise<Map<string, number>> {
+    const { metadata, tables, clock } = this.#deps
+    const entries = await metadata.list(ARCHIVES)
+    const latest = new Map(entries.map(({ key, value }) => [key, (JSON.parse(value) as ArchiveRecord).latest]))
+    const lags = new Map<string, number>()
+    for (const name of tables.list()) {
+      const table = tables.find(name)
+      if (!table || !isArchived(table)) continue
+      const { id, since } = table.pointInTimeRecovery!
+      lags.set(name, Math.max(0, clock.now() - (latest.get(archiveKey(table.id, id)) || since)))
+    }
+    return lags
+  }
+
+  /** Stores the current problems and removes past ones. Returns the number of tables with a recent failed backup. */
+  async #record(problems: ProblemRecord[]): Promise<number> {
+    const { metadata, clock } = this.#deps
+    const unsaved = new Map(problems.map(problemEntry).map(entry => [entry.key, entry]))
+    const failed = new Set<string | undefined>()
+    for (const { key, value, version } of await metadata.list(PROBLEMS)) {
+      if (key.startsWith(ENCRYPTION_PROBLEMS)) continue
+      const { expiresAt = 0, table } = JSON.parse(value) as ProblemRecord
+      if (expiresAt > clock.now()) failed.add(table)
+      else if (!unsaved.has(key)) await metadata.commit({ guards: [{ key, version }], deletes: [key] })
+      else if (unsaved.get(key)!.value === value) unsaved.delete(key)
+    }
+    for (const entry of unsaved.values()) await metadata.commit({ guards: [], puts: [entry] })
+    return failed.size
+  }
+}
+
+function storeUnavailable(cause: string): ProblemRecord {
+  const what = `the backup store is unavailable, so backups and restores cannot finish: ${cause}`
+  const doing = 'check --backup-store, --s3-endpoint, --s3-region and the credentials of the servers'
+  return { reason: 'BackupStoreUnavailable', level: 'risk', what, doing }
+}
+
+function archiveLate(table: string): ProblemRecord {
+  const what = `the archive of the table ${table} is over ${LATE_MINUTES} minutes behind: newer writes cannot be restored, and its logs grow`
+  const doing = 'make sure that a backup store is configured and available, or disable point-in-time recovery'
+  return { reason: 'ArchiveLate', table, level: 'risk', what, doing }
+}

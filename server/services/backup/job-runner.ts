@@ -1,0 +1,156 @@
+/**
+ * Runs backup, restore, archive, export, import and bulk tasks on the controller. Tasks are derived from the metadata on
+ * every change and periodically, so a new controller continues where the old one stopped.
+ */
+
+import type { IsActive } from '../../base/background-task.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { LeaderError } from '../../engine/replica/errors.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+
+/** Returns true once this process is no longer the controller. Tasks check it often, and before irreversible steps. */
+export type Stopped = () => boolean
+
+/** The progress of a task, as shown in metrics. */
+export type Job = { kind: 'backup' | 'restore' | 'export' | 'import' | 'bulk_put'; table: string; items: number }
+
+/** Adds items to the progress of a job. */
+export type Count = (items: number) => void
+
+/** Only one task per `key` runs at a time. `job` is absent for maintenance tasks. */
+export type Task = { key: string; job?: Omit<Job, 'items'>; run(stopped: Stopped, count: Count): Promise<void> }
+
+/** A task was stopped, and the next controller will repeat it. */
+export class JobSuspended extends Error {
+  override name = 'JobSuspended'
+}
+
+/** Errors: JobSuspended. */
+export function throwIfStopped(stopped: Stopped): void {
+  if (stopped()) throw new JobSuspended('this process is no longer the controller')
+}
+
+/** Describes an error. A failed connection to a host with several addresses has a code but no message. */
+export function causeOf(error: unknown): string {
+  const { message, code, name } = error as NodeJS.ErrnoException
+  return message || code || name
+}
+
+export interface JobSource {
+  /** Returns the tasks that are due. */
+  tasks(): Promise<Task[]>
+}
+
+/** Failed and time-based tasks are picked up at this interval. */
+const INTERVAL_MS = 2000
+/** A task that keeps failing is logged once in this interval. */
+const LOG_INTERVAL_MS = 60_000
+
+export class JobRunner {
+  readonly #metadata: Metadata
+  readonly #prefixes: string[]
+  readonly #sources: JobSource[]
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #running = new Map<string, Promise<void>>()
+  readonly #jobs = new Set<Job>()
+  #unwatch: (() => void)[] = []
+  readonly #periodic: Periodic
+  /** The monotonic time at which a failure was last logged, by task key. */
+  readonly #loggedAt = new Map<string, number>()
+  #stopped = true
+  #isController: IsActive = () => false
+  #round: Promise<void> | undefined
+  #again = false
+
+  /** A metadata change under one of `prefixes` triggers a search for tasks. */
+  constructor(deps: { metadata: Metadata; clock: Clock; logger: Logger }, prefixes: string[], sources: JobSource[]) {
+    const { metadata, clock, logger } = deps
+    this.#metadata = metadata
+    this.#prefixes = prefixes
+    this.#sources = sources
+    this.#clock = clock
+    this.#logger = logger
+    this.#periodic = new Periodic(clock, INTERVAL_MS, () => this.poll())
+  }
+
+  get isActive(): boolean {
+    return !this.#stopped && this.#isController()
+  }
+
+  /** The runner can be restarted. A task from an earlier start ends before it is run again. */
+  async start(isController: IsActive = () => true): Promise<void> {
+    this.#stopped = false
+    this.#isController = isController
+    const poll = () => void this.poll()
+    for (const prefix of this.#prefixes) this.#unwatch.push(await this.#metadata.watch(prefix, poll))
+    if (!this.#stopped) this.#periodic.start()
+  }
+
+  /** Stops the running tasks and waits for them. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#periodic.stop()
+    for (const unwatch of this.#unwatch.splice(0)) unwatch()
+    await this.#round
+    await Promise.all(this.#running.values())
+  }
+
+  jobs(): Job[] {
+    return [...this.#jobs]
+  }
+
+  /** Searches for due tasks, and resolves when they have been started. */
+  poll(): Promise<void> {
+    this.#again = true
+    this.#round ??= this.#startDueTasks().finally(() => (this.#round = undefined))
+    return this.#round
+  }
+
+  async #startDueTasks(): Promise<void> {
+    while (this.#again && !this.#stopped) {
+      this.#again = false
+      for (const source of this.#sources) {
+        const tasks = await source.tasks().catch(error => {
+          this.#logger.error({ err: error }, 'cannot list the pending backup tasks; retrying')
+          return []
+        })
+        for (const task of tasks) this.#run(task)
+      }
+    }
+  }
+
+  /** A missing leader is only a warning, because the table may be being deleted. */
+  #failed(task: string, error: Error): void {
+    const now = this.#clock.monotonic()
+    for (const [key, time] of this.#loggedAt) if (now - time >= LOG_INTERVAL_MS) this.#loggedAt.delete(key)
+    if (this.#loggedAt.has(task)) return
+    this.#loggedAt.set(task, now)
+    const level = error instanceof LeaderError ? 'warn' : 'error'
+    this.#logger[level]({ err: error, task }, 'a backup task failed; it will be tried again')
+  }
+
+  #run(task: Task): void {
+    const { key } = task
+    if (this.#running.has(key) || this.#stopped) return
+    const job = task.job && { ...task.job, items: 0 }
+    if (job) this.#jobs.add(job)
+    const count: Count = items => {
+      if (job) job.items += items
+    }
+    const isController = this.#isController
+    const stopped = () => this.#isController !== isController || this.#stopped || !isController()
+    const running = task
+      .run(stopped, count)
+      .catch(error => {
+        if (!stopped()) this.#failed(key, error)
+      })
+      .finally(() => {
+        this.#running.delete(key)
+        if (job) this.#jobs.delete(job)
+      })
+    this.#running.set(key, running)
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Keeps imports and exports away from backups. The backup store may lie in a bucket that one account uses, and it holds
+ * the data of all accounts.
+ */
+import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { ObjectOptions } from '../../main/adapters/objects.ts'
+import { BucketDenied, type Buckets, type ObjectStore } from '../../ports/objects/objects.ts'
+
+/** Matches the objects of a table ID, so that users' own folders named `backups` stay usable. */
+const BACKUP_OBJECT = /^(backups|archives)\/[0-9a-f-]{36}\//
+
+export function withoutBackups(buckets: Buckets, options: ObjectOptions): Buckets {
+  const store = locationOf(options.backupStore, options.dataDir, 'backups')
+  const root = options.buckets?.startsWith('s3:') ? 's3://' : locationOf(options.buckets, options.dataDir, 'buckets')
+  if (store === undefined || root === undefined) return buckets
+  return {
+    async open(bucket) {
+      const objects = await buckets.open(bucket)
+      const isBackup = (name: string) => {
+        const location = `${root}${bucket}/${name}`.toLowerCase()
+        return location.startsWith(store) && BACKUP_OBJECT.test(location.slice(store.length))
+      }
+      return objects && hiding(objects, isBackup)
+    },
+  }
+}
+
+/** Returns a path or URL with a final slash. It is in lower case, because some file systems ignore case. */
+function locationOf(url: string | undefined, dataDir: string | undefined, folder: string): string | undefined {
+  const location = url?.startsWith('file:')
+    ? resolve(fileURLToPath(url))
+    : (url ?? (dataDir && resolve(dataDir, folder)))
+  return location?.replace(/\/?$/, '/').toLowerCase()
+}
+
+function hiding(objects: ObjectStore, isHidden: (name: string) => boolean): ObjectStore {
+  const checked = (name: string) => {
+    if (isHidden(name)) throw new BucketDenied(`${name} is reserved for backups. Use another prefix.`)
+    return name
+  }
+  return {
+    supportsKms: objects.supportsKms,
+    put: async (name, bytes, kms) => objects.put(checked(name), bytes, kms),
+    get: name => objects.get(checked(name)),
+    delete: async name => objects.delete(checked(name)),
+    async *list(prefix) {
+      for await (const entry of objects.list(prefix)) if (!isHidden(entry.name)) yield entry
+    },
+  }
+}

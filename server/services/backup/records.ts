@@ -1,0 +1,66 @@
+/** Metadata records of backups and archives. Keys contain the table, so that a prefix selects one table's records. */
+import type { Realm } from '../../cluster/state/records.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { RowStatistics } from '../../engine/store/rows.ts'
+import type { Sealed } from './sealed.ts'
+
+export type BackupRecord = {
+  /** The last part of its ARN. */
+  id: string
+  name: string
+  type: 'USER' | 'SYSTEM'
+  /** A DELETING backup is hidden from the API while its objects are removed. */
+  status: 'CREATING' | 'AVAILABLE' | 'DELETING'
+  /** Epoch milliseconds. */
+  createdAt: number
+  expiresAt?: number
+  /** The source table at the time of the backup. */
+  table: TableRecord
+  statistics: RowStatistics
+  /** The manifest is set when the status is AVAILABLE. */
+  manifest?: Sealed
+}
+
+/** The snapshots and log entries of a table that can be recovered to any point in time. */
+export type ArchiveRecord = {
+  tableId: string
+  id: string
+  /** Oldest first. */
+  bases: Base[]
+  /** The last archived position of each partition. */
+  archived: Record<string, number>
+  /** The successors of each split or merged partition. Their logs contain the later changes of its items. */
+  heirs?: Record<string, string[]>
+  /** Bytes of entries archived since the last base. */
+  since: number
+  /** The latest restorable time, in epoch milliseconds. */
+  latest: number
+}
+
+export type Base = { time: number; manifest: Sealed; bytes: number }
+
+export const BACKUPS = 'backups/'
+export const ARCHIVES = 'archives/'
+
+/** Returns the key prefix of one table's backups, or of all backups. */
+export function backupsPrefix({ account, region }: Realm, table?: string): string {
+  const all = `${BACKUPS}${account}/${region}/`
+  return table === undefined ? all : `${all}${table}/`
+}
+
+export function backupKey(realm: Realm, table: string, id: string): string {
+  return backupsPrefix(realm, table) + id
+}
+
+export function archiveKey(tableId: string, id: string): string {
+  return `${ARCHIVES}${tableId}/${id}`
+}
+
+/** Returns the prefix of a backup's objects. */
+export function backupObjects({ table, id }: BackupRecord): string {
+  return `backups/${table.id}/${id}/`
+}
+
+export function archiveObjects({ tableId, id }: Pick<ArchiveRecord, 'tableId' | 'id'>): string {
+  return `archives/${tableId}/${id}/`
+}

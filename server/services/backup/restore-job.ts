@@ -1,0 +1,116 @@
+/** Fills restored tables from a backup or an archive, verifies their items, and then activates them. */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Items, Tables } from '../../cluster/state/database.ts'
+import { qualifiedName } from '../../data/model/account.ts'
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import type { Filling, TableRecord } from '../../data/model/table.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { momentOfArchive } from './archives.ts'
+import { cancellableStore } from './cancellable-store.ts'
+import { itemDigest, tableDigest } from './digest.ts'
+import { Fill } from './fill.ts'
+import type { Count, JobSource, Stopped, Task } from './job-runner.ts'
+import { untilIndexed } from './readiness.ts'
+import type { BackupRecord } from './records.ts'
+import { Damaged } from './sealed.ts'
+import { readManifest } from './snapshot.ts'
+import { itemsAt, type Moment, withKeyring } from './state.ts'
+
+export type RestoreJobDeps = {
+  metadata: Metadata
+  tables: Tables
+  items: Items
+  objects: ObjectStore
+  encryption?: TableKeys
+  clock: Clock
+  logger: Logger
+}
+
+export class RestoreJob implements JobSource {
+  readonly #deps: RestoreJobDeps
+
+  constructor(deps: RestoreJobDeps) {
+    this.#deps = deps
+  }
+
+  async tasks(): Promise<Task[]> {
+    const { tables } = this.#deps
+    const all = tables.list().flatMap(name => tables.find(name) ?? [])
+    return all.flatMap(table => {
+      const { filling } = table
+      if (table.status !== 'CREATING' || !filling || filling.kind === 'import') return []
+      return {
+        key: `restore/${table.id}`,
+        job: { kind: 'restore', table: qualifiedName(table) },
+        run: (stopped, count) => this.#restore(table, filling, stopped, count),
+      }
+    })
+  }
+
+  /** A restore is idempotent and starts again after a crash. If its source is damaged, the table is deleted. */
+  async #restore(
+    table: TableRecord,
+    filling: Exclude<Filling, { kind: 'import' }>,
+    stopped: Stopped,
+    count: Count,
+  ): Promise<void> {
+    const { tables, logger } = this.#deps
+    const current = await tables.latest(qualifiedName(table))
+    // Another process has filled it, and its users may have changed it since.
+    if (current?.id !== table.id || !current.filling) return
+    let digest = 0n
+    try {
+      const fill = new Fill(this.#deps, table, stopped)
+      const moment = await withKeyring(await this.#moment(filling, stopped), this.#deps.encryption)
+      for await (const json of itemsAt(moment)) {
+        if (stopped()) return
+        await fill.put(parseJson<Item>(json), true)
+        digest += itemDigest(json)
+        count(1)
+      }
+      await fill.done()
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error
+      logger.error(
+        { err: error, table: qualifiedName(table) },
+        'deleting a table that cannot be restored because its source is damaged',
+      )
+      await tables.delete(qualifiedName(table), current => same(current, table))
+      return
+    }
+    await untilIndexed(this.#deps, table, stopped)
+    await this.#activate(table, digest === (await tableDigest(this.#deps, table, stopped)))
+  }
+
+  async #activate(table: TableRecord, matchedSource: boolean): Promise<void> {
+    const { tables, logger } = this.#deps
+    if (!matchedSource)
+      logger.error({ table: qualifiedName(table) }, 'a restored table differs from its source; restore it again')
+    await tables.change(qualifiedName(table), current => {
+      same(current, table)
+      const { filling: _, ...filled } = current
+      return current.filling ? { ...filled, matchedSource } : current
+    })
+  }
+
+  async #moment(filling: Exclude<Filling, { kind: 'import' }>, stopped: Stopped): Promise<Moment> {
+    const { metadata } = this.#deps
+    const objects = cancellableStore(this.#deps.objects, stopped)
+    if (filling.kind === 'archive') return momentOfArchive({ metadata, objects }, filling, filling.time)
+    const entry = await metadata.get(filling.key)
+    const record = entry && (JSON.parse(entry.value) as BackupRecord)
+    if (!record?.manifest) throw new Damaged(`the backup ${filling.key} is gone`)
+    const manifest = await readManifest(objects, record.manifest)
+    return { objects, manifest, time: manifest.time }
+  }
+}
+
+/** Throws if the name now belongs to a different table. */
+export function same(current: TableRecord, table: TableRecord): void {
+  if (current.id !== table.id) throw new Error(`the table ${qualifiedName(table)} was replaced`)
+}

@@ -1,0 +1,48 @@
+/** Stores objects compressed, and verifies their SHA-256 when they are read. */
+
+import { hash } from 'node:crypto'
+import { promisify } from 'node:util'
+import { zstdCompress, zstdDecompress } from 'node:zlib'
+import { NotAuthentic } from '../../ports/encryption/errors.ts'
+import { getWhole, ObjectMissing, type ObjectStore } from '../../ports/objects/objects.ts'
+
+/** A reference to an object, with its size and checksum before any encryption. */
+export type Sealed = { name: string; size: number; sha256: string }
+
+/** An object of a backup or archive is missing or altered. */
+export class Damaged extends Error {
+  override name = 'Damaged'
+}
+
+const compress = promisify(zstdCompress)
+const decompress = promisify(zstdDecompress)
+
+/** `nameOf` may put the hash into the name. */
+export async function putSealed(
+  objects: ObjectStore,
+  nameOf: string | ((sha256: string) => string),
+  bytes: Uint8Array,
+): Promise<Sealed> {
+  const stored = await compress(bytes)
+  const sha256 = hash('sha256', stored, 'hex')
+  const name = typeof nameOf === 'string' ? nameOf : nameOf(sha256)
+  await objects.put(name, stored)
+  return { name, size: stored.length, sha256 }
+}
+
+/** Errors: Damaged. */
+export async function getSealed(objects: ObjectStore, sealed: Sealed): Promise<Buffer> {
+  return decompress(await getIntact(objects, sealed))
+}
+
+/** Returns the verified bytes without decompressing them. Errors: Damaged. */
+export async function getIntact(objects: ObjectStore, { name, sha256 }: Sealed): Promise<Buffer> {
+  const stored = await getWhole(objects, name).catch(error => {
+    if (error instanceof NotAuthentic) throw new Damaged(`the object ${name} is not what was written: ${error.message}`)
+    throw error instanceof ObjectMissing ? new Damaged(`the object ${name} is missing`) : error
+  })
+  if (hash('sha256', stored, 'hex') !== sha256) {
+    throw new Damaged(`the object ${name} is not what was written`)
+  }
+  return stored
+}

@@ -1,0 +1,35 @@
+/** Checks the index key values that a request states itself. These checks come before the write's condition. */
+import type { Update } from '../../../data/expression/bound.ts'
+import { tableSchema } from '../../../data/expression/table-schema.ts'
+import { type Item, setOwn } from '../../../data/model/item.ts'
+import { indexKeyTypeProblem } from '../../../data/model/key.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { denied } from '../tables/find.ts'
+
+/** Returns the top-level attributes that an update sets to a literal. */
+export function assignedLiterals(update: Update | undefined): Item {
+  const literals: Item = {}
+  for (const { path, value } of update?.set ?? []) {
+    if (path.length === 1 && 'value' in value) setOwn(literals, path[0] as string, value.value)
+  }
+  return literals
+}
+
+/** @throws ValidationException if SET, ADD or DELETE applies a literal of the wrong type to an index key */
+export function checkUpdatedIndexKeys(table: TableRecord, update: Update): void {
+  if (tableSchema(table).indexes.length === 0) return
+  const literals = assignedLiterals(update)
+  for (const { path, value } of [...update.add, ...update.delete]) {
+    if (path.length === 1) setOwn(literals, path[0] as string, value)
+  }
+  checkIndexKeyTypes(table, literals)
+}
+
+/** @throws ValidationException if an attribute is an index key and has the wrong type */
+export function checkIndexKeyTypes(table: TableRecord, attributes: Item): void {
+  for (const index of tableSchema(table).indexes) {
+    const problem = indexKeyTypeProblem(index, attributes)
+    // The index may have been deleted since the table was cached.
+    if (problem) throw denied(table.name, problem)
+  }
+}

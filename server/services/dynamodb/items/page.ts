@@ -1,0 +1,175 @@
+/** Reads one page of a Query or Scan and builds the response. */
+
+import type { Database, RangePage } from '../../../cluster/state/database.ts'
+import { readUnits } from '../../../data/capacity/units.ts'
+import { rowKey } from '../../../data/codec/key.ts'
+import { getOwn, type Item, setOwn } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import type { Image, Page, Spliced } from '../../../engine/partition/command.ts'
+import { type Call, JsonText } from '../../../gateway/operation.ts'
+import { type CapacityReport, consumedCapacity, type Units } from './consumed.ts'
+import { keyNames, type Source } from './source.ts'
+import { spliceObject } from './splice.ts'
+
+/** A page ends with the item that reaches this many evaluated bytes. */
+export const PAGE_SIZE = 1_048_576
+
+/** How many items are fetched from the table at a time for a page of a local index. */
+const FETCHED_AT_ONCE = 64
+
+/** Describes how rows become returned items. */
+export type RowView = {
+  source: Source
+  consistent: boolean
+  /** Fetch the item of every row from the table. */
+  fetch: boolean
+  filter: ((item: Item) => boolean) | undefined
+  projection: ((item: Item) => Item) | undefined
+}
+
+export type PageRequest = RowView & {
+  rows: Omit<RangePage, 'maxBytes'>
+  /** Returns the encoded key of the last possible row, if it is known. A page that ends there is the last one. */
+  finalKey?: () => Buffer | undefined
+  countOnly: boolean
+  report: CapacityReport | undefined
+  /** The table as the request named it. */
+  given: string
+}
+
+/** The rows that a page has evaluated. */
+export type Evaluated = {
+  images: Image[]
+  /** The number of rows read. It exceeds the number of images if items were deleted before they were fetched. */
+  scanned: number
+  /** The last table or index row, if more may follow. */
+  last: Image | undefined
+  /** The total size of the data read. */
+  bytes: number
+  units: Units
+}
+
+/** The response for a page. With a filter, the bytes that were read say more about its cost than its length does. */
+export class PageText extends JsonText {
+  readonly bytesRead: number
+
+  constructor(text: string, bytesRead: number) {
+    super(text)
+    this.bytesRead = bytesRead
+  }
+}
+
+export async function answerPage({ database, meter }: Call, request: PageRequest): Promise<JsonText> {
+  const { source, consistent } = request
+  const rows = { ...request.rows, maxBytes: PAGE_SIZE, splice: isPlain(request) }
+  const page = await database.items.range(source.table, source.target, rows, consistent)
+  const { images, scanned, last, bytes, units } = await evaluatePage(database, request, page)
+  const { text, count } = page.spliced ?? joined(images, request)
+  meter.consumedRead(source.table, units)
+  meter.returned(source.table, count)
+  const answer = spliceObject({
+    Count: String(count),
+    Items: request.countOnly ? undefined : `[${text}]`,
+    ScannedCount: String(page.spliced?.count ?? scanned),
+    LastEvaluatedKey: last && !isFinal(request, last) ? keyText(source, last) : undefined,
+    ConsumedCapacity: consumedCapacity(request.report, request.given, request.source.table, units),
+  })
+  return new PageText(answer.text, bytes)
+}
+
+function isFinal({ source, finalKey }: PageRequest, row: Image): boolean {
+  return finalKey?.()?.equals(itemKey(source, row)) === true
+}
+
+/** Returns true if the stored rows can be returned unchanged. */
+function isPlain({ fetch, filter, projection, countOnly }: PageRequest): boolean {
+  return !fetch && filter === undefined && projection === undefined && !countOnly
+}
+
+function joined(images: Image[], request: PageRequest): Spliced {
+  const texts = viewedTexts(images, request.countOnly ? { ...request, projection: undefined } : request)
+  return { text: texts.join(','), count: texts.length }
+}
+
+/** Returns the items for a page's rows and their cost. `units` gives the cost of rows from several reads. */
+export async function evaluatePage(cluster: Database, view: RowView, page: Page, units?: number): Promise<Evaluated> {
+  const { source } = view
+  if (view.fetch) return fetchItems(cluster, view, page, units)
+  const spent = units ?? readUnits(page.bytes, view.consistent)
+  return {
+    images: page.rows,
+    scanned: page.rows.length,
+    last: page.cut ? page.rows.at(-1) : undefined,
+    bytes: page.bytes,
+    units: source.index ? indexUnits(source, spent, 0) : { table: spent, indexes: {} },
+  }
+}
+
+/** Fetches the items for local index rows. They count towards the page size and may end the page early. */
+async function fetchItems(
+  cluster: Database,
+  view: RowView,
+  { rows, cut }: Page,
+  units: number | undefined,
+): Promise<Evaluated> {
+  const { source, consistent } = view
+  const images: Image[] = []
+  let scanned = 0
+  let indexBytes = 0
+  let bytes = 0
+  let tableUnits = 0
+  while (scanned < rows.length && bytes < PAGE_SIZE) {
+    const chunk = rows.slice(scanned, scanned + FETCHED_AT_ONCE)
+    const items = await Promise.all(
+      chunk.map(row => cluster.items.get(source.table, itemKey(source, row), consistent, true)),
+    )
+    for (let i = 0; i < chunk.length && bytes < PAGE_SIZE; i++) {
+      const item = items[i]
+      if (item !== undefined) images.push(item)
+      scanned += 1
+      indexBytes += chunk[i]!.size
+      bytes += chunk[i]!.size + (item?.size ?? 0)
+      tableUnits += readUnits(item?.size ?? 0, consistent)
+    }
+  }
+  return {
+    images,
+    scanned,
+    last: cut || scanned < rows.length ? rows[scanned - 1] : undefined,
+    bytes,
+    units: indexUnits(source, units ?? readUnits(indexBytes, consistent), tableUnits),
+  }
+}
+
+function indexUnits(source: Source, index: number, table: number): Units {
+  const indexes: Units['indexes'] = {}
+  setOwn(indexes, source.index!.name, index)
+  return { table, indexes }
+}
+
+function itemKey(source: Source, row: Image): Buffer {
+  return rowKey(source.schema.key, parseJson<Item>(row.json))
+}
+
+/** The texts of the items to return. Without filter and projection nothing is parsed. */
+export function viewedTexts(images: Image[], { filter, projection }: RowView): string[] {
+  const texts: string[] = []
+  for (const { json } of images) {
+    if (filter === undefined && projection === undefined) {
+      texts.push(json)
+      continue
+    }
+    const item = parseJson<Item>(json)
+    if (filter !== undefined && !filter(item)) continue
+    texts.push(projection === undefined ? json : JSON.stringify(projection(item)))
+  }
+  return texts
+}
+
+/** Builds the LastEvaluatedKey of a row. */
+export function keyText(source: Source, row: Image): string {
+  const item = parseJson<Item>(row.json)
+  const key: Item = {}
+  for (const name of keyNames(source)) setOwn(key, name, getOwn(item, name)!)
+  return JSON.stringify(key)
+}

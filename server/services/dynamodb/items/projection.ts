@@ -1,0 +1,39 @@
+/** Projections of reads by key: GetItem, and each table's part of BatchGetItem. */
+
+import { bindExpressions } from '../../../data/expression/bind.ts'
+import type { ProjectionPaths } from '../../../data/expression/bound.ts'
+import { attributesToGet } from '../../../data/expression/legacy.ts'
+import { checkExpressionUse, type ExpressionUse } from '../../../data/expression/use.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+
+type ProjectionInput = {
+  AttributesToGet?: string[]
+  ProjectionExpression?: string
+  ExpressionAttributeNames?: { [name: string]: string }
+}
+
+/** @throws ValidationException */
+export function checkProjectionUse(input: ProjectionInput, use: ExpressionUse): void {
+  if (!isWhole(input)) checkExpressionUse(input, use)
+}
+
+/** Returns the paths from either projection parameter, or undefined for the whole item. @throws ValidationException */
+export function bindProjection(input: ProjectionInput): ProjectionPaths | undefined {
+  if (isWhole(input)) return undefined
+  return input.AttributesToGet ? attributesToGet(input.AttributesToGet) : bindExpressions(input).projection
+}
+
+/** Applies a compiled projection to an item's JSON text. */
+export function projectedText(json: string, project: ((item: Item) => Item) | undefined): string {
+  return project === undefined ? json : JSON.stringify(project(parseJson<Item>(json)))
+}
+
+/** Returns true if the request has no projection parameters to validate or bind. */
+function isWhole(input: ProjectionInput): boolean {
+  return (
+    input.ProjectionExpression === undefined &&
+    input.AttributesToGet === undefined &&
+    input.ExpressionAttributeNames === undefined
+  )
+}

@@ -1,0 +1,18 @@
+/** Lists the requested Kinesis destinations, newest first. */
+import { operation } from '../../../gateway/operation.ts'
+import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
+import { required, structure } from '../../../gateway/shape/shape.ts'
+import { findForControl } from '../tables/find.ts'
+import { describeDestination } from './kinesis.ts'
+
+export const describeKinesisStreamingDestination = operation({
+  name: 'DescribeKinesisStreamingDestination',
+  input: structure({ TableName: required(tableName, MISSING_TABLE_NAME) }),
+  handle({ TableName }, call) {
+    const { name, kinesisDestinations = [] } = findForControl(call, TableName)
+    return {
+      TableName: name,
+      KinesisDataStreamDestinations: kinesisDestinations.map(destination => describeDestination(destination, call)),
+    }
+  },
+})

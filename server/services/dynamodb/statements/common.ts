@@ -1,0 +1,23 @@
+/** The input members and the capacity report that PartiQL operations share. */
+import type { TableRecord } from '../../../data/model/table.ts'
+import { attributeValue, list, required, string } from '../../../gateway/shape/shape.ts'
+import type { TableShare } from '../items/batch.ts'
+import { addUnits, noUnits, type Units } from '../items/consumed.ts'
+
+export const statement = required(string({ min: 1, max: 8192 }))
+
+/** Values for the `?` of a statement, in their order. */
+export const parameters = list({ ...attributeValue, padded: true }, { min: 1 })
+
+export type Consumption = { given: string; table: TableRecord; units: Units }
+
+/** Sums the consumed capacity per table, in the order in which the tables first appear. */
+export function sharesOf(consumptions: Consumption[]): TableShare[] {
+  const shares = new Map<string, TableShare>()
+  for (const { given, table, units } of consumptions) {
+    const share = shares.get(table.id) ?? { given, table, units: noUnits() }
+    shares.set(table.id, share)
+    addUnits(share.units, units)
+  }
+  return [...shares.values()]
+}

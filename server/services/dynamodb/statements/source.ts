@@ -1,0 +1,71 @@
+/** Resolves the table or index of a SELECT. PartiQL's error texts differ from those of Query and Scan. */
+import type { Condition, Path } from '../../../data/expression/bound.ts'
+import { compileCondition } from '../../../data/expression/condition.ts'
+import { conditionPaths } from '../../../data/expression/paths.ts'
+import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
+import { validation } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Select } from '../../../data/partiql/bind.ts'
+import { compileSelection } from '../../../data/partiql/selection.ts'
+import type { RowView } from '../items/page.ts'
+import { namesBeyond } from '../items/select.ts'
+import { type Source, sourceOf } from '../items/source.ts'
+import { denied } from '../tables/find.ts'
+
+/** @throws ValidationException if the index is missing or cannot serve this read */
+export function selectedSource(table: TableRecord, indexName: string | undefined, consistent: boolean): Source {
+  if (indexName !== undefined) {
+    const index = tableSchema(table).indexes.find(({ name }) => name === indexName)
+    if (index === undefined) throw denied(table.name, validation('The table does not have the specified index'))
+    if (index.key.hash.length > 1 || index.key.range.length > 1) {
+      throw validation(
+        'PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.',
+      )
+    }
+    if (index.kind === 'GLOBAL' && consistent) {
+      throw validation('Strongly consistent read is not supported on Global Secondary Indexes')
+    }
+  }
+  return sourceOf(table, indexName, consistent)
+}
+
+/** @param filter the part of the WHERE clause that the key lookup does not cover */
+export function viewOf(
+  source: Source,
+  select: Select,
+  filter: Condition | undefined,
+  consistent: boolean,
+  isScan = false,
+): RowView {
+  const paths = select.selected?.map(({ path }) => path)
+  if (select.where !== undefined) checkStatementPaths(source.schema, conditionPaths(select.where))
+  if (paths !== undefined) checkStatementPaths(source.schema, paths)
+  return {
+    source,
+    consistent,
+    filter: filter && compileFilter(source, filter, isScan),
+    fetch: needsItems(source, paths ?? []),
+    projection: select.selected && compileSelection(select.selected),
+  }
+}
+
+/** A scan of a local index treats unprojected attributes as missing. Every other read refuses to filter on them. */
+function compileFilter({ index, carried }: Source, filter: Condition, isScan: boolean): RowView['filter'] {
+  const matches = compileCondition(filter)
+  const lacking = carried ? namesBeyond(carried, conditionPaths(filter)) : []
+  if (lacking.length === 0) return matches
+  if (isScan && index!.kind === 'LOCAL') {
+    return item => matches(Object.fromEntries(Object.entries(item).filter(([name]) => carried!.has(name))))
+  }
+  throw validation(
+    `Secondary index ${index!.name} does not project one or more filter attributes: [${lacking.join(', ')}]`,
+  )
+}
+
+/** Tells whether unprojected attributes must be fetched from the table, which only local indexes allow. */
+function needsItems({ index, carried }: Source, paths: Path[]): boolean {
+  const lacking = carried ? namesBeyond(carried, paths) : []
+  if (lacking.length === 0) return false
+  if (index!.kind === 'LOCAL') return true
+  throw validation(`Global secondary index ${index!.name} does not project [${lacking.join(', ')}]`)
+}

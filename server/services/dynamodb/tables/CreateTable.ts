@@ -1,0 +1,58 @@
+import { tableName } from '../../../data/model/arn.ts'
+import { operation } from '../../../gateway/operation.ts'
+import {
+  attributeDefinitions,
+  billingMode,
+  globalSecondaryIndexes,
+  keySchema,
+  localSecondaryIndexes,
+  MISSING_TABLE_NAME,
+  newTableName,
+  onDemandThroughput,
+  provisionedThroughput,
+  sseSpecification,
+  streamSpecification,
+  tableClass,
+  tags,
+  warmThroughput,
+} from '../../../gateway/shape/common.ts'
+import { boolean, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { replicationMode } from '../global-tables/global-table.ts'
+import { defineTable } from './define.ts'
+import { describeCreated } from './describe.ts'
+import { refuse, vectorIndexes } from './unsupported.ts'
+
+const input = structure(
+  {
+    AttributeDefinitions: attributeDefinitions,
+    TableName: required(newTableName, MISSING_TABLE_NAME),
+    BillingMode: billingMode,
+    ProvisionedThroughput: provisionedThroughput,
+    KeySchema: keySchema,
+    GlobalSecondaryIndexes: globalSecondaryIndexes,
+    LocalSecondaryIndexes: localSecondaryIndexes,
+    StreamSpecification: streamSpecification,
+    SSESpecification: sseSpecification,
+    Tags: tags,
+    TableClass: tableClass,
+    DeletionProtectionEnabled: boolean(),
+    WarmThroughput: warmThroughput,
+    OnDemandThroughput: onDemandThroughput,
+    ResourcePolicy: string(),
+    GlobalTableSourceArn: string(),
+    GlobalTableSettingsReplicationMode: replicationMode,
+    VectorIndexes: vectorIndexes,
+  },
+  { alone: 'TableName' },
+)
+
+/** The response shows the table in status CREATING. */
+export const createTable = operation({
+  name: 'CreateTable',
+  input,
+  async handle({ TableName, GlobalTableSourceArn, VectorIndexes, ...request }, call) {
+    refuse({ GlobalTableSourceArn, VectorIndexes })
+    const record = defineTable(tableName(call, TableName), request, call)
+    return { TableDescription: describeCreated(await call.database.tables.create(record), request, call) }
+  },
+})

@@ -1,0 +1,17 @@
+import { operation } from '../../../gateway/operation.ts'
+import { structure } from '../../../gateway/shape/shape.ts'
+import { unitQuotas } from './limits.ts'
+
+export const describeLimits = operation({
+  name: 'DescribeLimits',
+  input: structure({}),
+  handle(_, call) {
+    const { read, write, table } = unitQuotas(call)
+    return {
+      AccountMaxReadCapacityUnits: read,
+      AccountMaxWriteCapacityUnits: write,
+      TableMaxReadCapacityUnits: table,
+      TableMaxWriteCapacityUnits: table,
+    }
+  },
+})

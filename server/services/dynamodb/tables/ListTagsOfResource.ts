@@ -1,0 +1,23 @@
+import { validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { string, structure } from '../../../gateway/shape/shape.ts'
+import { findTagged, taggedArn } from './tags.ts'
+
+/** Returns all tags at once, in key order. It accepts the NextToken of an older server, which returned pages. */
+export const listTagsOfResource = operation({
+  name: 'ListTagsOfResource',
+  input: structure({ ResourceArn: taggedArn, NextToken: string() }),
+  handle({ ResourceArn, NextToken }, call) {
+    const { tags } = findTagged(call, ResourceArn)
+    const after = NextToken === undefined ? undefined : keyOf(NextToken)
+    const rest = tags.filter(tag => after === undefined || tag.Key > after).sort((a, b) => (a.Key < b.Key ? -1 : 1))
+    return { Tags: rest }
+  },
+})
+
+/** A token is the last key of its page in base64. */
+function keyOf(token: string): string {
+  const key = Buffer.from(token, 'base64').toString()
+  if (Buffer.from(key).toString('base64') !== token) throw validation('Invalid NextToken provided')
+  return key
+}

@@ -1,0 +1,21 @@
+import { validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { tags } from '../../../gateway/shape/common.ts'
+import { required, structure } from '../../../gateway/shape/shape.ts'
+import { checkExists } from './in-use.ts'
+import { checkTags, findTagged, mergeTags, taggedArn } from './tags.ts'
+
+export const tagResource = operation({
+  name: 'TagResource',
+  input: structure({ ResourceArn: taggedArn, Tags: required(tags) }),
+  async handle({ ResourceArn, Tags }, call) {
+    if (Tags.length === 0) throw validation('Atleast one Tag needs to be provided as Input.')
+    checkTags(Tags)
+    const { name } = findTagged(call, ResourceArn)
+    await call.database.tables.change(name, current => {
+      checkExists(current)
+      return { ...current, tags: mergeTags(current.tags, Tags) }
+    })
+    return undefined
+  },
+})

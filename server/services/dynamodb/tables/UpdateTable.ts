@@ -1,0 +1,64 @@
+import type { TableRecord } from '../../../data/model/table.ts'
+import { operation } from '../../../gateway/operation.ts'
+import {
+  attributeDefinitions,
+  billingMode,
+  globalSecondaryIndexUpdates,
+  MISSING_TABLE_NAME,
+  onDemandThroughput,
+  provisionedThroughput,
+  sseSpecification,
+  streamSpecification,
+  tableClass,
+  tableName,
+  warmThroughput,
+} from '../../../gateway/shape/common.ts'
+import { boolean, enumeration, required, structure } from '../../../gateway/shape/shape.ts'
+import { replicationMode } from '../global-tables/global-table.ts'
+import { describeLive } from './describe.ts'
+import { checkNewKey } from './encryption.ts'
+import { findForControl } from './find.ts'
+import { refuse, vectorIndexUpdates } from './unsupported.ts'
+import { applyUpdate } from './update/apply.ts'
+import { replicaUpdates, witnessUpdates } from './update/replicas.ts'
+import { checkUpdateRequest, withoutEmpty } from './update/request.ts'
+
+const input = structure({
+  AttributeDefinitions: attributeDefinitions,
+  TableName: required(tableName, MISSING_TABLE_NAME),
+  BillingMode: billingMode,
+  ProvisionedThroughput: provisionedThroughput,
+  GlobalSecondaryIndexUpdates: globalSecondaryIndexUpdates,
+  StreamSpecification: streamSpecification,
+  SSESpecification: sseSpecification,
+  TableClass: tableClass,
+  DeletionProtectionEnabled: boolean(),
+  OnDemandThroughput: onDemandThroughput,
+  WarmThroughput: warmThroughput,
+  ReplicaUpdates: replicaUpdates,
+  MultiRegionConsistency: enumeration(['EVENTUAL', 'STRONG']),
+  GlobalTableWitnessUpdates: witnessUpdates,
+  GlobalTableSettingsReplicationMode: replicationMode,
+  DisassociationProtectionEnabled: boolean(),
+  VectorIndexUpdates: vectorIndexUpdates,
+})
+
+/** Applies one kind of change at a time. The response mostly shows the old values, with status UPDATING. */
+export const updateTable = operation({
+  name: 'UpdateTable',
+  input,
+  async handle(given, call) {
+    const { VectorIndexUpdates, DisassociationProtectionEnabled, ...supported } = given
+    refuse({ VectorIndexUpdates, DisassociationProtectionEnabled })
+    const request = withoutEmpty(supported)
+    checkUpdateRequest(request, call)
+    let shown: TableRecord = findForControl(call, given.TableName)
+    await checkNewKey(shown, request.SSESpecification, call)
+    await call.database.tables.change(shown.name, (current, now) => {
+      const change = applyUpdate(current, request, { call, now })
+      shown = change.shown
+      return change.record
+    })
+    return { TableDescription: await describeLive(shown, call) }
+  },
+})

@@ -1,0 +1,32 @@
+/** Validates the `Projection` of an index. */
+import { invalidParameter } from '../../../data/model/errors.ts'
+import type { LocalIndexRecord, ProjectionDefinition } from '../../../data/model/table.ts'
+import { duplicate } from './keys.ts'
+import type { ProjectionRequest } from './request.ts'
+
+/** The limit applies to all indexes of a table together. An attribute in two indexes counts twice. */
+const MAX_NON_KEY_ATTRIBUTES = 100
+
+/** @throws ValidationException */
+export function defineProjection({ ProjectionType, NonKeyAttributes }: ProjectionRequest): ProjectionDefinition {
+  if (ProjectionType === undefined) throw invalidParameter('Unknown ProjectionType: null')
+  if (ProjectionType !== 'INCLUDE') {
+    if (NonKeyAttributes === undefined) return { ProjectionType }
+    throw invalidParameter(`ProjectionType is ${ProjectionType}, but NonKeyAttributes is specified`)
+  }
+  if (NonKeyAttributes === undefined) {
+    throw invalidParameter('ProjectionType is INCLUDE, but NonKeyAttributes is not specified')
+  }
+  const twice = duplicate(NonKeyAttributes)
+  if (twice !== undefined) throw invalidParameter(`Duplicate element in NonKeyAttributes: ${twice}`)
+  return { ProjectionType, NonKeyAttributes }
+}
+
+export function checkNonKeyAttributes(indexes: LocalIndexRecord[]): void {
+  const total = indexes.reduce((sum, index) => sum + (index.projection.NonKeyAttributes?.length ?? 0), 0)
+  if (total > MAX_NON_KEY_ATTRIBUTES) {
+    throw invalidParameter(
+      `Total number of NonKeyAttributes exceeds the per-table limit of ${MAX_NON_KEY_ATTRIBUTES} projected attributes`,
+    )
+  }
+}

@@ -1,0 +1,63 @@
+/** Resolves the resource of tag operations, and validates and merges its tags. */
+
+import { checkAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
+import { invalidParameter, resourceNotFound, validation } from '../../../data/model/errors.ts'
+import type { TableRecord, Tag } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { resourceArn } from '../../../gateway/shape/common.ts'
+import { required } from '../../../gateway/shape/shape.ts'
+import { denied } from './find.ts'
+import { duplicate } from './keys.ts'
+
+export const taggedArn = required(resourceArn, 'Invalid TableArn')
+
+/** @throws ValidationException unless the ARN has the form of a table's or a stream's */
+export function checkTaggedKind(resourceArn: string): void {
+  if (!resourceArn.startsWith('arn:')) throw invalidParameter(`ARNs must start with 'arn:': ${resourceArn}`)
+  const resource = resourceArn.split(':').slice(5).join(':')
+  if (!resource.startsWith('table/')) throw validation(`Provided Arn is not a DynamoDB resource arn: ${resourceArn}`)
+  if (!/^table\/[^/]*(\/stream\/[^/]*)?$/.test(resource)) {
+    throw validation(
+      `Invalid resource arn provided, only table or stream is accepted. Provided resource arn: ${resourceArn}`,
+    )
+  }
+}
+
+/** Returns the table in any status. @throws ValidationException, AccessDeniedException, ResourceNotFoundException */
+export function findTagged(call: Call, resourceArn: string): TableRecord {
+  checkTaggedKind(resourceArn)
+  const arn = parseArn(resourceArn)
+  const name = arn && tableOfResource(arn.resource)
+  if (name === undefined || arn?.region !== call.region) {
+    throw validation(`Invalid TableArn: Invalid ResourceArn provided as input ${resourceArn}`)
+  }
+  checkAccount(call, arn)
+  const table = call.database.tables.find(name)
+  if (!table)
+    throw denied(name, resourceNotFound(`Requested resource not found: ResourceArn: ${resourceArn} not found`))
+  return table
+}
+
+const MAX_TAGS = 50
+const TEXT = /^[\p{L}\p{N}\p{Zs}+\-=._:/@]*$/u
+const RESERVED = 'aws:'
+
+/** @throws ValidationException for invalid characters, the reserved prefix, or duplicate keys */
+export function checkTags(tags: Tag[]): void {
+  for (const { Key, Value } of tags) {
+    if (!TEXT.test(Key)) throw validation(`The Tag Key provided is invalid, Key: ${Key}`)
+    if (Key.toLowerCase().startsWith(RESERVED)) throw validation(`Tag Key cannot be prefixed with aws:, Key: ${Key}`)
+    if (!TEXT.test(Value)) throw validation(`The Tag Value provided is invalid, Value: ${Value}`)
+  }
+  const twice = duplicate(tags.map(tag => tag.Key))
+  if (twice !== undefined) {
+    throw validation(`Duplicate Tag Keys provided as input: Duplicate Tag Key found ${twice}`)
+  }
+}
+
+/** Added tags replace those with the same key. @throws ValidationException beyond 50 tags */
+export function mergeTags(tags: Tag[], added: Tag[]): Tag[] {
+  const values = new Map([...tags, ...added].map(tag => [tag.Key, tag.Value]))
+  if (values.size > MAX_TAGS) throw validation('Number of Tags exceed the current limit for the provided ResourceArn')
+  return [...values].map(([Key, Value]) => ({ Key, Value }))
+}

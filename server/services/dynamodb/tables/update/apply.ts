@@ -1,0 +1,55 @@
+/** Applies an UpdateTable request to a table record. */
+import type { TableRecord, UpdateCause } from '../../../../data/model/table.ts'
+import { checkExists, checkFree } from '../in-use.ts'
+import type { UpdateRequest } from '../request.ts'
+import type { Change, Context, Step } from './change.ts'
+import { changeIndexes } from './indexes.ts'
+import { changeReplicas, changeReplicationMode } from './replicas.ts'
+import {
+  changeCeilings,
+  changeEncryption,
+  changeProtection,
+  changeStream,
+  changeTableClass,
+  changeWarmThroughput,
+} from './settings.ts'
+import { changeBilling } from './throughput.ts'
+
+const STEPS: Step[] = [
+  changeReplicas,
+  changeBilling,
+  changeStream,
+  changeIndexes,
+  changeEncryption,
+  changeTableClass,
+  changeProtection,
+  changeCeilings,
+  changeWarmThroughput,
+  changeReplicationMode,
+]
+
+/**
+ * Applies all changes of the request or none. The request has passed `checkUpdateRequest`.
+ * @throws ResourceInUseException, LimitExceededException, ResourceNotFoundException, ValidationException
+ */
+export function applyUpdate(current: TableRecord, request: UpdateRequest, context: Context): Change {
+  checkExists(current)
+  for (const wanted of kindsOf(request)) checkFree(current, wanted)
+  const unchanged: Change = { record: current, shown: current }
+  return STEPS.reduce((change, step) => step(change, request, context), unchanged)
+}
+
+/**
+ * Lists the changes that must wait for a running one. Encryption, deletion protection and warm throughput never wait.
+ */
+function kindsOf(request: UpdateRequest): UpdateCause[] {
+  const kinds: (UpdateCause | false)[] = [
+    request.ProvisionedThroughput !== undefined && 'THROUGHPUT',
+    request.BillingMode !== undefined && 'BILLING_MODE',
+    request.StreamSpecification !== undefined && 'STREAM',
+    request.GlobalSecondaryIndexUpdates !== undefined && 'INDEX',
+    request.TableClass !== undefined && 'TABLE_CLASS',
+    request.OnDemandThroughput !== undefined && 'ON_DEMAND',
+  ]
+  return kinds.filter(kind => kind !== false)
+}

@@ -1,0 +1,79 @@
+/** TransactGetItems: up to 100 items of any tables, as they were at one point in time. */
+
+import { readUnits } from '../../../data/capacity/units.ts'
+import { rowKey } from '../../../data/codec/key.ts'
+import { compileProjection } from '../../../data/expression/projection.ts'
+import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
+import { refusals, reworded } from '../../../data/model/error-texts.ts'
+import { validateKeyItem } from '../../../data/model/key.ts'
+import { validateItem } from '../../../data/model/value.ts'
+import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { batchTableName, expressionNames, key, returnConsumedCapacity } from '../../../gateway/shape/common.ts'
+import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { bindProjection, projectedText } from '../items/projection.ts'
+import { spliceList, spliceObject } from '../items/splice.ts'
+import { findForData } from '../tables/find.ts'
+import { checkAction, checkDistinct, MAX_ACTIONS } from './check.ts'
+import { readAll } from './perform.ts'
+import { transactCapacity } from './report.ts'
+
+const get = structure(
+  {
+    TableName: required(batchTableName),
+    Key: required(key),
+    ProjectionExpression: string(),
+    ExpressionAttributeNames: expressionNames,
+  },
+  { name: 'Get' },
+)
+
+const shape = structure({
+  ReturnConsumedCapacity: returnConsumedCapacity,
+  TransactItems: required(
+    list(structure({ Get: required(get) }, { name: 'TransactGetItem' }), { min: 1, max: MAX_ACTIONS }),
+  ),
+})
+
+export const transactGetItems = operation({
+  name: 'TransactGetItems',
+  input: shape,
+  async handle({ TransactItems, ReturnConsumedCapacity }, call) {
+    const gets = TransactItems.map(({ Get }) => Get)
+    const projections = reworded('TransactGetItems', () => gets.map(bindGet))
+    const tables = gets.map(({ TableName }) => findForData(call, TableName))
+    const reads = gets.map(({ Key }, i) => {
+      const table = tables[i]!
+      const schema = tableSchema(table)
+      return checkAction(i, gets.length, () => {
+        validateKeyItem(schema.key, Key)
+        if (projections[i] !== undefined) checkPaths(schema, projections[i])
+        return { table, key: rowKey(schema.key, Key) }
+      })
+    })
+    checkDistinct(reads)
+    const images = await readAll(call, reads)
+    if (images.reduce((sum, image) => sum + (image?.size ?? 0), 0) > MAX_BYTES) throw refusals.responseTooLarge()
+    const shares = images.map((image, i) => {
+      const units = { table: readUnits(image?.size ?? 0, true), indexes: {} }
+      return { given: gets[i]!.TableName, table: tables[i]!, units }
+    })
+    return spliceObject({
+      Responses: spliceList(images.map((image, i) => responseText(image?.json, projections[i]))),
+      ConsumedCapacity: transactCapacity(call, ReturnConsumedCapacity, shares, 'Read'),
+    })
+  },
+})
+
+/** Runs the checks that need no table. Names without an expression are ignored. */
+function bindGet(input: Infer<typeof get>): ReturnType<typeof bindProjection> {
+  validateItem(input.Key)
+  return input.ProjectionExpression === undefined ? undefined : bindProjection(input)
+}
+
+/** Omits `Item` if the item is missing or its projection is empty. */
+function responseText(json: string | undefined, projection: ReturnType<typeof bindProjection>): string {
+  if (json === undefined) return '{}'
+  const item = projectedText(json, projection && compileProjection(projection))
+  return item === '{}' ? '{}' : `{"Item":${item}}`
+}

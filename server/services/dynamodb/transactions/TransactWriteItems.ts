@@ -1,0 +1,61 @@
+/** TransactWriteItems: up to 100 puts, updates, deletes and checks, in any tables, all of them or none. */
+
+import type { TransactAction } from '../../../cluster/state/database.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { returnConsumedCapacity, returnItemCollectionMetrics } from '../../../gateway/shape/common.ts'
+import { list, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { metricsByTable } from '../items/collection.ts'
+import { Slices } from '../items/slices.ts'
+import { spliceObject } from '../items/splice.ts'
+import { findForData } from '../tables/find.ts'
+import { bindAction, commandOf, emptyIndexKey, transactWriteItem } from './actions.ts'
+import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS } from './check.ts'
+import { fingerprintInSlices } from './fingerprint.ts'
+import { writeAll } from './perform.ts'
+import { transactCapacity } from './report.ts'
+
+const EMPTY_ACTION = 'TransactWriteRequest should contain Delete or Put or Update or ConditionCheck'
+
+const shape = structure({
+  TransactItems: required(list(transactWriteItem, { min: 1, max: MAX_ACTIONS, emptyElement: EMPTY_ACTION })),
+  ReturnConsumedCapacity: returnConsumedCapacity,
+  ReturnItemCollectionMetrics: returnItemCollectionMetrics,
+  ClientRequestToken: string({ min: 1, max: 36 }),
+})
+
+/** `item` is the item of a Put, or the key of any other action. */
+type Action = TransactAction & { item: Item }
+
+export const transactWriteItems = operation({
+  name: 'TransactWriteItems',
+  input: shape,
+  async handle({ TransactItems, ClientRequestToken, ReturnConsumedCapacity, ReturnItemCollectionMetrics }, call) {
+    const slices = new Slices(call.database)
+    const bound = await slices.map(TransactItems, bindAction, ({ bytes }) => bytes)
+    checkBytes(bound.reduce((sum, { bytes }) => sum + bytes, 0))
+    const tables = bound.map(({ given }) => findForData(call, given))
+    const actions = bound.map((action, i): Action => {
+      const table = tables[i]!
+      const command = checkAction(i, bound.length, () => commandOf(action, table))
+      return { table, item: action.item, command, refusal: emptyIndexKey(action, table) }
+    })
+    checkDistinct(actions.map(({ table, command }) => ({ table, key: command.key })))
+    // With a token, the coordinator throws the refusal once it has claimed the token.
+    if (ClientRequestToken === undefined) for (const { refusal } of actions) if (refusal) throw refusal
+    // The options stay out of the fingerprint, so that it matches tokens stored by earlier versions.
+    const options = `${ReturnConsumedCapacity ?? 'NONE'},${ReturnItemCollectionMetrics ?? 'NONE'}`
+    const token =
+      ClientRequestToken === undefined
+        ? undefined
+        : { token: ClientRequestToken, request: await fingerprintInSlices(slices, TransactItems), options }
+    const { outcomes, replayed } = await writeAll(call, actions, token)
+    const shares = outcomes.map(({ units }, i) => ({ given: bound[i]!.given, table: tables[i]!, units }))
+    const written =
+      ReturnItemCollectionMetrics === 'SIZE' ? actions.filter(({ command }) => command.kind !== 'check') : []
+    return spliceObject({
+      ItemCollectionMetrics: await metricsByTable(call.database, written),
+      ConsumedCapacity: transactCapacity(call, ReturnConsumedCapacity, shares, replayed ? 'Read' : 'Write'),
+    })
+  },
+})

@@ -1,0 +1,58 @@
+/**
+ * Saves how far each shard is published. The saved position is used only when the bus has no message of the shard, to
+ * tell expired changes from unpublished ones, so it may lag.
+ */
+
+import type { Clock } from '../../../base/clock.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
+
+const POSITIONS = 'publishing/'
+const INTERVAL_MS = 30_000
+
+export class Positions {
+  readonly #metadata: Metadata
+  readonly #clock: Clock
+  readonly #saved = new WatchedMap(POSITIONS, ({ value }) => BigInt((JSON.parse(value) as { from: string }).from))
+  #savedAt: number
+
+  constructor(metadata: Metadata, clock: Clock) {
+    this.#metadata = metadata
+    this.#clock = clock
+    this.#savedAt = clock.monotonic()
+  }
+
+  async start(): Promise<void> {
+    await this.#saved.start(this.#metadata)
+  }
+
+  stop(): void {
+    this.#saved.stop()
+  }
+
+  get isDue(): boolean {
+    return this.#clock.monotonic() >= this.#savedAt + INTERVAL_MS
+  }
+
+  /** Returns a sequence number before which all changes of the shard were published. */
+  of(shard: string): bigint {
+    return this.#saved.get(shard) ?? 0n
+  }
+
+  /** Saves the changed positions in one commit. Errors: MetadataUnavailable. */
+  async save(shards: Map<string, bigint>): Promise<void> {
+    this.#savedAt = this.#clock.monotonic()
+    const moved = [...shards].filter(([shard, from]) => from !== this.of(shard))
+    const puts = moved.map(([shard, from]) => ({
+      key: POSITIONS + shard,
+      value: JSON.stringify({ from: String(from) }),
+    }))
+    if (puts.length > 0) await this.#metadata.commit({ guards: [], puts })
+  }
+
+  /** Deletes the positions of shards that no longer exist. Errors: MetadataUnavailable. */
+  async forgetAllBut(shards: Set<string>): Promise<void> {
+    const deletes = [...this.#saved.keys()].filter(shard => !shards.has(shard)).map(shard => POSITIONS + shard)
+    if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
+  }
+}

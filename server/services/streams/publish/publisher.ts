@@ -1,0 +1,212 @@
+/**
+ * Publishes the changes of one shard from its partition's leader.
+ *
+ * INV-S4  A change is published once, after the earlier changes of its item. The bus itself is the checkpoint: every
+ * append names the last message, so a repeated append, or a late one from a deposed leader, is refused.
+ */
+
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
+import { qualifiedName } from '../../../data/model/account.ts'
+import { schemaOf } from '../../../data/model/table.ts'
+import type { ChangeRow, ChangesPage, ChangesRequest } from '../../../engine/partition/command.ts'
+import type { Cipher } from '../../../ports/encryption/data-key.ts'
+import { eventNameOf, type RecordContext, recordText } from '../record.ts'
+import { changeNames, isRetired, type Shard } from '../shards.ts'
+import type { BusMessage, ChangeBus, Channel } from './bus.ts'
+
+/** The part of a local leader that a publisher uses. */
+export type PublishedLeader = {
+  readonly leads: boolean
+  changes: {
+    read(request: ChangesRequest): ChangesPage | undefined | Promise<ChangesPage | undefined>
+    grown(ms: number): Promise<void>
+  }
+}
+
+/** `from` is the saved position of the first unpublished change. */
+export type PublishedShard = { stream: StreamRecord; shard: Shard; channel: Channel; from: bigint }
+
+export type PublisherDeps = {
+  bus: ChangeBus
+  /** Encrypts the messages. Without it they are in clear text. */
+  cipher?: Cipher
+  region: string
+  /** The bus keeps messages this long. */
+  retentionMs: number
+  clock: Clock
+  logger: Logger
+  /** Counts changes that are durable on the bus. */
+  published(changes: number): void
+}
+
+const PAGE = { limit: 500, maxBytes: 512 * 1024 }
+const FIRST = { limit: 1, maxBytes: 1 }
+/** New entries wake the publisher. This timeout covers a missed wake-up. */
+const IDLE_MS = 1000
+/** Appends of few changes start at least this far apart, because each costs the bus a disk sync. */
+const PACE_MS = 10
+const UNPACED_ROWS = 100
+const RETRY_MS = 250
+const MAX_RETRY_MS = 5000
+
+export class Publisher {
+  readonly leader: PublishedLeader
+  readonly #deps: PublisherDeps
+  readonly #stream: StreamRecord
+  readonly #channel: Channel
+  readonly #context: RecordContext
+  readonly #isRetired: boolean
+  /** The place of the last message on the bus, or undefined if it must be looked up. */
+  #place: number | undefined
+  #from: bigint
+  #waitingSince: number | undefined
+  #finished = false
+  #stopped = false
+  #failures = 0
+
+  constructor(deps: PublisherDeps, leader: PublishedLeader, { stream, shard, channel, from }: PublishedShard) {
+    this.#deps = deps
+    this.leader = leader
+    this.#stream = stream
+    this.#channel = channel
+    this.#from = from
+    this.#isRetired = isRetired(stream, shard)
+    const { key } = schemaOf(stream.table)
+    this.#context = { stream, key, names: changeNames(shard.partition), region: deps.region }
+    void this.#run()
+  }
+
+  get table(): string {
+    return qualifiedName(this.#stream.table)
+  }
+
+  /** The first change that is not known to be published. */
+  get from(): bigint {
+    return this.#from
+  }
+
+  /** True when the shard is closed and fully published. */
+  get isFinished(): boolean {
+    return this.#finished
+  }
+
+  /** Epoch milliseconds of the oldest change that is known to wait; undefined for none. */
+  get waitingSince(): number | undefined {
+    return this.#waitingSince
+  }
+
+  stop(): void {
+    this.#stopped = true
+  }
+
+  async #run(): Promise<void> {
+    while (this.#isRunning()) {
+      try {
+        if (this.#place === undefined) await this.#locate()
+        await this.#publish()
+        this.#failures = 0
+      } catch (error) {
+        this.#place = undefined
+        await this.#failed(error as Error)
+      }
+    }
+  }
+
+  #isRunning(): boolean {
+    return !this.#stopped && !this.#finished && this.leader.leads
+  }
+
+  /** Continues after the last message on the bus. */
+  async #locate(): Promise<void> {
+    const { bus, logger } = this.#deps
+    const last = await bus.last(this.#channel)
+    const sequence = last && this.#context.names.sequenceOf(last.id)
+    if (sequence !== undefined) this.#from = sequence + 1n
+    else if (!last) this.#from = await this.#firstKept(await bus.since(this.#channel.stream))
+    else logger.error({ ...this.#channel, ...last }, 'skipping a foreign message on a Tavola subject')
+    this.#place = last?.place ?? 0
+  }
+
+  /**
+   * Finds the start for an empty channel. Published changes are sent again, unless they are older than the retention or
+   * were trimmed before `since`.
+   */
+  async #firstKept(since = 0): Promise<bigint> {
+    const { clock, retentionMs } = this.#deps
+    const expired = Math.max(clock.now() - retentionMs, since)
+    let [from, until] = [0n, this.#from]
+    while (from < until) {
+      const middle = (from + until) / 2n
+      const row = await this.#first(middle)
+      if (row && row.sequence < until && row.time <= expired) from = row.sequence + 1n
+      else until = middle
+    }
+    return from
+  }
+
+  async #publish(): Promise<void> {
+    const { clock } = this.#deps
+    const begin = clock.now()
+    const page = await this.leader.changes.read({ label: this.#stream.label, from: this.#from, ...PAGE })
+    if (!this.#isRunning()) return
+    const rows = page?.rows ?? []
+    this.#waitingSince = rows[0]?.time
+    if (rows.length > 0) {
+      const messages = rows.map(row => this.#messageOf(row))
+      // The expected place fences an append that arrives after a new leader's (INV-S4).
+      this.#place = await this.#deps.bus.append(this.#channel, messages, this.#place!)
+      this.#deps.published(rows.length)
+      this.#waitingSince = undefined
+      this.#from = rows.at(-1)!.sequence + 1n
+    }
+    if (page?.resume !== undefined) this.#from = page.resume
+    else if (page || this.#isRetired) this.#finished = true
+    if (this.#finished) return
+    if (rows.length === 0) await this.leader.changes.grown(IDLE_MS)
+    else if (rows.length < UNPACED_ROWS) await sleep(clock, Math.max(0, begin + PACE_MS - clock.now()))
+  }
+
+  #messageOf(row: ChangeRow): BusMessage {
+    const { bus, cipher } = this.#deps
+    const { names } = this.#context
+    const headers: Record<string, string> = {
+      'Tavola-Event-Name': eventNameOf(row),
+      'Tavola-Sequence-Number': names.sequence(row.sequence),
+      'Tavola-Time': String(row.time),
+    }
+    if (row.trace !== undefined) headers.traceparent = row.trace
+    if (cipher) headers['Tavola-Encryption'] = 'AES-256-GCM'
+    const id = names.eventId(row.sequence)
+    const encoded = (text: string) => cipher?.encrypt(text, id).toString('base64') ?? text
+    const message = { id, headers, text: encoded(recordText(row, this.#context)) }
+    if (bus.maxBytes === undefined || message.text.length * 3 < bus.maxBytes) return message
+    if (Buffer.byteLength(message.text) <= bus.maxBytes) return message
+    headers['Tavola-Images'] = 'omitted'
+    return { ...message, text: encoded(recordText(row, this.#context, false)) }
+  }
+
+  /** Returns the first change at or after `from`. */
+  async #first(from: bigint): Promise<ChangeRow | undefined> {
+    return (await this.leader.changes.read({ label: this.#stream.label, from, ...FIRST }))?.rows[0]
+  }
+
+  async #noteWaiting(): Promise<void> {
+    try {
+      this.#waitingSince = (await this.#first(this.#from))?.time
+    } catch {
+      // Leadership was lost, and the new leader reports the lag.
+    }
+  }
+
+  async #failed(error: Error): Promise<void> {
+    const { clock, logger } = this.#deps
+    if (!this.#isRunning()) return
+    this.#failures += 1
+    await this.#noteWaiting()
+    const fields = { err: error, stream: this.#channel.stream }
+    if (this.#failures === 10) logger.warn(fields, 'cannot publish changes to NATS; keeping them and retrying')
+    await sleep(clock, Math.min(RETRY_MS * this.#failures, MAX_RETRY_MS))
+  }
+}

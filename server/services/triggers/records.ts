@@ -1,0 +1,119 @@
+/** Metadata records of triggers, their checkpoints, and the owners of their shards. */
+import { type Realm, RUNNERS } from '../../cluster/state/records.ts'
+import type { Tag } from '../../data/model/table.ts'
+import { targetKey } from './targets.ts'
+
+export type TriggerState = 'Creating' | 'Enabling' | 'Enabled' | 'Disabling' | 'Disabled' | 'Updating' | 'Deleting'
+
+/** The settings of a Lambda event source mapping. A value of -1 means no limit. */
+export type TriggerSettings = {
+  startingPosition: 'TRIM_HORIZON' | 'LATEST'
+  batchSize: number
+  batchingWindowSeconds: number
+  /** The number of lanes per shard. */
+  parallelization: number
+  maximumAgeSeconds: number
+  maximumRetries: number
+  bisect: boolean
+  /** Zero disables tumbling windows. */
+  tumblingSeconds: number
+  reportsFailures: boolean
+  /** A record is delivered if it matches any of these patterns, or if there are none. */
+  filters: string[]
+  /** The target that is notified of discarded records. */
+  onFailure?: string
+  limits: TriggerLimits
+  /** These credentials replace the server's default ones. */
+  signing?: Signing
+}
+
+export type Signing = { keyId: string; secret: string }
+
+export type TriggerLimits = {
+  /** Both rate limits apply to all processes together. */
+  concurrency?: number
+  perSecond?: number
+  timeoutSeconds?: number
+}
+
+export type TriggerRecord = {
+  /** UUID. */
+  id: string
+  /** The table name and the label identify the stream. */
+  table: string
+  label: string
+  /** The target as the user gave it; see targets.ts. */
+  functionName: string
+  enabled: boolean
+  state: TriggerState
+  /** Epoch milliseconds. */
+  changedAt: number
+  settings: TriggerSettings
+  tags?: Tag[]
+}
+
+/** A tumbling window that has begun. */
+export type OpenWindow = {
+  /** Epoch milliseconds. */
+  start: number
+  /** The window's length and first sequence number are absent in older checkpoints. */
+  seconds?: number
+  first?: string
+  /** JSON text, as the function returned it. */
+  state: string
+}
+
+/** All changes before the decimal sequence number `from` have been processed. */
+export type LaneCheckpoint = {
+  from: string
+  window?: OpenWindow
+  /** These windows were ended by a change of settings and await their final invocation. */
+  over?: OpenWindow[]
+  /** True when the shard is closed and the lane has processed all its changes. */
+  ended?: boolean
+  /** The creation time of the oldest change being delivered, in epoch milliseconds. */
+  waitingSince?: number
+}
+
+/** The progress of one shard, with the number of lanes that was configured when it was saved. */
+export type Checkpoint = {
+  lanes: LaneCheckpoint[]
+  /** The result of the last invocation. */
+  result?: { text: string; time: number }
+}
+
+/** Leased keys under this prefix name the owner of each shard. */
+export const RUNNING = 'running/'
+export const TRIGGERS = 'triggers/'
+const CHECKPOINTS = 'checkpoints/'
+
+export function triggersPrefix({ account, region }: Realm): string {
+  return `${TRIGGERS}${account}/${region}/`
+}
+
+export function triggerKey(realm: Realm, id: string): string {
+  return triggersPrefix(realm) + id
+}
+
+/** This key holds a trigger's id, and ensures that a target has only one trigger per stream. */
+export function triggerNameKey(
+  { account, region }: Realm,
+  trigger: Pick<TriggerRecord, 'table' | 'label' | 'functionName'>,
+): string {
+  const { table, label, functionName } = trigger
+  return `trigger-names/${account}/${region}/${table}/${label}/${targetKey(functionName)}`
+}
+
+export function runnerKey(lease: string): string {
+  return RUNNERS + lease
+}
+
+/** Without `shard`, the result is the prefix for all shards. */
+export function runningKey(trigger: string, shard = ''): string {
+  return `${RUNNING}${trigger}/${shard}`
+}
+
+/** Without `shard`, the result is the prefix for all shards. */
+export function checkpointKey(trigger: string, shard = ''): string {
+  return `${CHECKPOINTS}${trigger}/${shard}`
+}

@@ -1,0 +1,111 @@
+/** Invokes a lane's target within the trigger's rate limits, and counts and interprets the results. */
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Caller } from '../call/caller.ts'
+import type { TriggerCounters } from '../counters.ts'
+import { batchResultOf, type Delivered, eventId, eventText, type WindowPart } from '../event.ts'
+import { failureText, type GivenUp } from '../failures.ts'
+import type { TriggerSettings } from '../records.ts'
+import type { Target } from '../targets.ts'
+import { needsSplit, type Reply } from './delivery.ts'
+import type { Limiter } from './limiter.ts'
+import type { StopSignal } from './stop-signal.ts'
+
+export type InvokerDeps = {
+  caller: Caller
+  limiter: Limiter
+  counters: TriggerCounters
+  stopping: StopSignal
+  clock: Clock
+  logger: Logger
+  uuid(): string
+  /** Records the result of the last invocation. */
+  result(text: string): void
+}
+
+export type InvokedTrigger = {
+  target: Target
+  onFailure: Target | undefined
+  functionArn: string
+  streamArn: string
+  shard: string
+  settings: TriggerSettings
+}
+
+/** A reply with the state of a tumbling window. */
+export type StateReply = Reply & { state?: string; isStateTooLarge?: boolean }
+
+const TIMEOUT_SECONDS = 60
+const RETRY_MS = 500
+const MAX_RETRY_MS = 10_000
+
+export class Invoker {
+  readonly #trigger: InvokedTrigger
+  readonly #deps: InvokerDeps
+
+  constructor(trigger: InvokedTrigger, deps: InvokerDeps) {
+    this.#trigger = trigger
+    this.#deps = deps
+  }
+
+  /** Errors: Stopped, after which the outcome is unknown. */
+  async invoke(records: Delivered[], window?: WindowPart): Promise<StateReply> {
+    const { stopping, limiter, counters, result } = this.#deps
+    const leave = await limiter.enter(ms => stopping.wait(ms))
+    try {
+      stopping.check()
+      counters.invocations += 1
+      const reply = await this.#call(records, window)
+      if (needsSplit(reply, records)) return reply
+      if (reply.kind === 'failed') counters.errors += 1
+      result(reply.kind === 'answered' ? 'OK' : `PROBLEM: ${reply.reason}`)
+      return reply
+    } finally {
+      leave()
+    }
+  }
+
+  async #call(records: Delivered[], window: WindowPart | undefined): Promise<StateReply> {
+    const { target, streamArn: source, shard: subject, settings } = this.#trigger
+    const { caller, stopping, counters } = this.#deps
+    const timeoutMs = (settings.limits.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000
+    const { signing } = settings
+    const request = { target, source, subject, timeoutMs, signing, signal: stopping.signal }
+    // A request belongs to only one trace, so the first traced change supplies it.
+    const traceparent = records.find(({ trace }) => trace !== undefined)?.trace
+    const id = eventId(subject, records, window)
+    const outcome = await caller.invoke({ ...request, id, traceparent, body: eventText(records, window) })
+    if (stopping.signal.aborted) stopping.check()
+    if (outcome.kind === 'busy') {
+      if (outcome.isThrottled) counters.throttles += 1
+      return { kind: 'busy', reason: outcome.reason }
+    }
+    if (outcome.kind === 'failed') return { ...outcome, reason: `Function call failed: ${outcome.reason}` }
+    const wants = { failures: settings.reportsFailures, state: window !== undefined }
+    const verdict = batchResultOf(outcome.body, records, wants)
+    if ('problem' in verdict) return { kind: 'failed', reason: verdict.problem, status: outcome.status }
+    return { kind: 'answered', ...verdict }
+  }
+
+  /** Notifies the on-failure destination, and retries until it accepts. Errors: Stopped. */
+  async giveUp(records: Delivered[], givenUp: GivenUp): Promise<void> {
+    const { onFailure: target, streamArn, shard, functionArn, settings } = this.#trigger
+    const { caller, stopping, counters, clock, logger, uuid } = this.#deps
+    const requestId = uuid()
+    const text = failureText(records, givenUp, { functionArn, streamArn, shard, requestId, now: clock.now() })
+    const { signing } = settings
+    const shared = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
+    for (let retryMs = RETRY_MS; target; retryMs = Math.min(retryMs * 2, MAX_RETRY_MS)) {
+      stopping.check()
+      const outcome = await caller.invoke({ ...shared, target, body: text, signal: stopping.signal })
+      if (outcome.kind === 'answered') break
+      logger.warn(
+        { functionArn, shard, reason: outcome.reason },
+        'an on-failure destination did not accept a message; retrying',
+      )
+      await stopping.wait(retryMs)
+    }
+    counters.deadLetters += records.length
+    logger.warn({ functionArn, shard, records: records.length, condition: givenUp.condition }, 'records were given up')
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * A lane delivers the changes of a subset of a shard's partition keys, one batch at a time. Lanes read independently.
+ */
+import type { Clock } from '../../../base/clock.ts'
+import { RETENTION_MS } from '../../../cluster/state/table-streams.ts'
+import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
+import type { TriggerCounters } from '../counters.ts'
+import type { Delivered } from '../event.ts'
+import type { LaneCheckpoint, OpenWindow, TriggerSettings } from '../records.ts'
+import { gather } from './batches.ts'
+import { type DeliveryPolicy, deliver } from './delivery.ts'
+import type { Invoker, StateReply } from './invoker.ts'
+import { Stopped, type StopSignal } from './stop-signal.ts'
+import { TumblingWindow } from './window.ts'
+
+export type LaneDeps = {
+  /** `number` is this lane's index, and `of` is the number of lanes in the shard. */
+  number: number
+  of: number
+  settings: TriggerSettings
+  source: { shard: string; streamArn: string }
+  isRetired: boolean
+  read(from: bigint): Promise<ChangesPage | undefined>
+  /** Returns undefined for changes that are filtered out. */
+  recordOf(row: ChangeRow): Delivered | undefined
+  invoker: Invoker
+  counters: TriggerCounters
+  stopping: StopSignal
+  clock: Clock
+  /** Reports that the checkpoint has changed. */
+  moved(): void
+}
+
+const RETRY_MS = 200
+const MAX_RETRY_MS = 10_000
+const MIN_POLL_MS = 20
+const MAX_POLL_MS = 200
+
+export class Lane {
+  readonly #deps: LaneDeps
+  readonly #policy: DeliveryPolicy
+  readonly #window: TumblingWindow | undefined
+  readonly #over: TumblingWindow[]
+  #from: bigint
+  #ended: boolean
+  #waitingSince: number | undefined
+
+  constructor(deps: LaneDeps, { from, window, over = [], ended = false }: LaneCheckpoint) {
+    const { settings, source } = deps
+    const { maximumAgeSeconds, maximumRetries, bisect, tumblingSeconds } = settings
+    const maximumAgeMs = maximumAgeSeconds < 0 ? RETENTION_MS : Math.min(maximumAgeSeconds * 1000, RETENTION_MS)
+    this.#deps = deps
+    this.#policy = { maximumRetries, bisect, maximumAgeMs, retryMs: RETRY_MS, maxRetryMs: MAX_RETRY_MS }
+    const windowOf = (open?: OpenWindow) => new TumblingWindow({ seconds: tumblingSeconds, ...source }, open)
+    this.#window = tumblingSeconds > 0 ? windowOf(window) : undefined
+    this.#over = over.map(windowOf)
+    this.#from = BigInt(from)
+    this.#ended = ended
+  }
+
+  get checkpoint(): LaneCheckpoint {
+    const window = this.#window?.open
+    const over = this.#over.flatMap(({ open }) => open ?? [])
+    const waitingSince = this.#waitingSince
+    return {
+      from: String(this.#from),
+      ...(window && { window }),
+      ...(over.length > 0 && { over }),
+      ...(this.#ended && { ended: true }),
+      ...(waitingSince !== undefined && { waitingSince }),
+    }
+  }
+
+  /** Runs until the lane is stopped or the shard ends. After a read error, it can be run again. */
+  async run(): Promise<void> {
+    const { stopping } = this.#deps
+    try {
+      for (const window of this.#over) await this.#endWindow(window, true)
+      for (let pollMs = MIN_POLL_MS; !this.#ended; ) {
+        const isDrained = await this.#step()
+        if (isDrained && !this.#ended) await stopping.wait(pollMs)
+        pollMs = isDrained ? Math.min(pollMs * 1.5, MAX_POLL_MS) : MIN_POLL_MS
+      }
+    } catch (error) {
+      if (!(error instanceof Stopped)) throw error
+    }
+    this.#deps.counters.forget(this.#name)
+  }
+
+  /** Processes one batch, and returns true if the lane is idle. */
+  async #step(): Promise<boolean> {
+    const { settings, stopping, clock, counters } = this.#deps
+    stopping.check()
+    const limits = {
+      records: settings.batchSize,
+      waitMs: settings.batchingWindowSeconds * 1000,
+      windowOf: this.#window?.startOf,
+    }
+    const deps = {
+      isRetired: this.#deps.isRetired,
+      read: (from: bigint) => this.#deps.read(from),
+      recordOf: (row: ChangeRow) => (this.#isMine(row) ? this.#deps.recordOf(row) : undefined),
+      wait: (ms: number) => stopping.wait(ms),
+      now: () => clock.now(),
+    }
+    const { records, next, isDrained, isLast } = await gather(this.#from, limits, deps)
+    const last = records.at(-1)
+    // While a backlog exists, record times end a window, and the clock does not.
+    if ((last || isDrained) && this.#window?.isOver(records[0], clock.now())) await this.#endWindow(this.#window, false)
+    if (last) {
+      this.#wait(records[0]!.time)
+      await this.#deliver(records)
+      this.#wait(undefined)
+      counters.done(this.#name, clock.now() - last.time)
+    } else if (isDrained) counters.done(this.#name, 0)
+    if (isLast) await this.#endWindow(this.#window, true)
+    this.#ended = isLast
+    if (isLast) this.#deps.moved()
+    this.#moveTo(next)
+    return !last && isDrained
+  }
+
+  get #name(): string {
+    return `${this.#deps.source.shard}/${this.#deps.number}`
+  }
+
+  /** Records the pending batch in the checkpoint, so that its lag is visible during a slow call. */
+  #wait(since: number | undefined): void {
+    this.#waitingSince = since
+    if (since !== undefined) this.#deps.counters.began(this.#name, since)
+    this.#deps.moved()
+  }
+
+  /** Keys begin with the hash of the partition key. */
+  #isMine({ key }: ChangeRow): boolean {
+    const { number, of } = this.#deps
+    return of === 1 || (((key[0]! << 24) | (key[1]! << 16) | (key[2]! << 8) | key[3]!) >>> 0) % of === number
+  }
+
+  #deliver(records: Delivered[]): Promise<void> {
+    const { invoker, stopping, clock } = this.#deps
+    return deliver(records, this.#policy, {
+      invoke: part => this.#invoke(part),
+      giveUp: (part, why) => invoker.giveUp(part, why),
+      done: ({ sequence }) => this.#moveTo(sequence + 1n),
+      wait: ms => stopping.wait(ms),
+      now: () => clock.now(),
+    })
+  }
+
+  async #invoke(records: Delivered[]): Promise<StateReply> {
+    const { invoker } = this.#deps
+    if (!this.#window) return invoker.invoke(records)
+    const reply = await this.#window.invoke(records, invoker)
+    if (reply.isStateTooLarge) await this.#endWindow(this.#window, true)
+    return reply
+  }
+
+  /** Makes the final invocation of an open window. The window is dropped when the retries are exhausted. */
+  async #endWindow(window: TumblingWindow | undefined, isEarly: boolean): Promise<void> {
+    if (!window?.open) return
+    const { invoker, stopping } = this.#deps
+    const { maximumRetries, retryMs, maxRetryMs } = this.#policy
+    for (let attempts = 0, waitMs = retryMs; ; waitMs = Math.min(waitMs * 2, maxRetryMs)) {
+      const reply = await window.end(invoker, isEarly)
+      if (reply.kind === 'answered') break
+      if (reply.kind === 'failed' && maximumRetries >= 0 && ++attempts > maximumRetries) break
+      await stopping.wait(waitMs)
+    }
+    window.drop()
+    this.#deps.moved()
+  }
+
+  #moveTo(from: bigint): void {
+    if (from <= this.#from) return
+    this.#from = from
+    this.#deps.moved()
+  }
+}

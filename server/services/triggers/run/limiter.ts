@@ -1,0 +1,70 @@
+/** Limits the concurrency and the rate of a trigger's invocations. */
+import type { Clock } from '../../../base/clock.ts'
+
+export type Rates = { concurrency?: number; perSecond?: number }
+
+/** Waiters check at this interval whether the limits have changed. */
+const CHECK_MS = 100
+/** Timer delays up to this length do not reduce the rate. */
+const LATE_MS = 10
+
+export class Limiter {
+  readonly #rates: () => Rates
+  readonly #clock: Clock
+  /** Waiters start in arrival order. */
+  readonly #waiting = new Set<{ wake(): void }>()
+  #running = 0
+  /** The monotonic time for which the last invocation was scheduled. */
+  #last = Number.NEGATIVE_INFINITY
+
+  /** `rates` may change. */
+  constructor(rates: () => Rates, clock: Clock) {
+    this.#rates = rates
+    this.#clock = clock
+  }
+
+  /** Waits for a slot, and returns a function that releases it. */
+  async enter(wait: (ms: number) => Promise<void>): Promise<() => void> {
+    const own = { wake: () => {} }
+    let late = 0
+    this.#waiting.add(own)
+    try {
+      for (let ms = this.#delayOf(own); ms > 0; ms = this.#delayOf(own)) {
+        const woken = new Promise<void>(resolve => (own.wake = resolve))
+        await Promise.race([woken, wait(Math.min(ms, CHECK_MS))])
+        late = LATE_MS
+      }
+      this.#last = Math.max(this.#due, this.#clock.monotonic() - late)
+      this.#running += 1
+    } finally {
+      this.#waiting.delete(own)
+      this.#wakeFirst()
+    }
+    let isOver = false
+    return () => {
+      if (isOver) return
+      isOver = true
+      this.#running -= 1
+      this.#wakeFirst()
+    }
+  }
+
+  /** Returns the milliseconds until the next check. At zero or less, the waiter may start. */
+  #delayOf(waiter: { wake(): void }): number {
+    const { concurrency = Number.POSITIVE_INFINITY } = this.#rates()
+    const [first] = this.#waiting
+    if (first !== waiter || this.#running >= concurrency) return CHECK_MS
+    return this.#due - this.#clock.monotonic()
+  }
+
+  /** The earliest start of the next invocation under the current limit. */
+  get #due(): number {
+    const { perSecond = Number.POSITIVE_INFINITY } = this.#rates()
+    return this.#last + 1000 / perSecond
+  }
+
+  #wakeFirst(): void {
+    const [first] = this.#waiting
+    first?.wake()
+  }
+}

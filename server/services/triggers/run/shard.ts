@@ -1,0 +1,211 @@
+/** Runs the lanes of one shard and saves their checkpoint, while this process holds the shard's owner key. */
+
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import { schemaOf } from '../../../data/model/table.ts'
+import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
+import { LeaderError } from '../../../engine/replica/errors.ts'
+import type { Lease, Metadata } from '../../../ports/metadata/metadata.ts'
+import { eventRecordText, type RecordContext } from '../../streams/record.ts'
+import { changeNames, isRetired, type Shard } from '../../streams/shards.ts'
+import type { Streams } from '../../streams/streams.ts'
+import type { Caller } from '../call/caller.ts'
+import type { TriggerCounters } from '../counters.ts'
+import type { Delivered } from '../event.ts'
+import { matches } from '../filter/match.ts'
+import { parsePattern } from '../filter/pattern.ts'
+import { reportedResult } from '../progress.ts'
+import { type Checkpoint, checkpointKey, type LaneCheckpoint, runningKey, type TriggerRecord } from '../records.ts'
+import { parseTarget } from '../targets.ts'
+import type { Checkpoints } from './checkpoints.ts'
+import { Invoker } from './invoker.ts'
+import { Lane } from './lane.ts'
+import { lanesFor } from './lanes.ts'
+import type { Limiter } from './limiter.ts'
+import { StopSignal } from './stop-signal.ts'
+
+export type ShardDeps = {
+  metadata: Metadata
+  checkpoints: Checkpoints
+  streams: Streams
+  caller: Caller
+  limiter: Limiter
+  counters: TriggerCounters
+  region: string
+  clock: Clock
+  logger: Logger
+  uuid(): string
+}
+
+export type ShardTask = {
+  trigger: TriggerRecord
+  stream: StreamRecord
+  shard: Shard
+  streamArn: string
+  functionArn: string
+  /** The version of the shard's owner key, which is bound to `lease`. */
+  held: number
+  lease: Pick<Lease, 'validUntil'>
+}
+
+const PAGE = { limit: 1000, maxBytes: 1024 * 1024 }
+const RETRY_MS = 500
+
+export class ShardRun {
+  readonly task: ShardTask
+  readonly #deps: ShardDeps
+  readonly #stopping: StopSignal
+  readonly #context: RecordContext
+  readonly #running: Promise<void>
+  #lanes: Lane[] = []
+  /** The last result of each lane. */
+  readonly #results: Checkpoint['result'][] = []
+  #isChanged = false
+  #saving: Promise<void> | undefined
+
+  constructor(task: ShardTask, deps: ShardDeps) {
+    const { stream, shard } = task
+    this.task = task
+    this.#deps = deps
+    this.#stopping = new StopSignal(deps.clock, task.lease)
+    const { key } = schemaOf(stream.table)
+    this.#context = { stream, key, names: changeNames(shard.partition), region: deps.region }
+    this.#running = this.#run()
+  }
+
+  /** True once another process may own the shard. */
+  get isLost(): boolean {
+    return this.#stopping.isLost
+  }
+
+  /** Stops the lanes and saves the checkpoint. Pending calls are aborted after `graceMs`. */
+  async stop(graceMs: number): Promise<void> {
+    this.#stopping.begin(graceMs)
+    await this.#running
+    await this.#saving
+    if (graceMs > 0) await this.#save().catch(() => {})
+  }
+
+  async #run(): Promise<void> {
+    const checkpoint = await this.#retry(() => this.#load())
+    if (!checkpoint) return
+    this.#lanes = this.#lanesFrom(checkpoint)
+    await Promise.all(this.#lanes.map(lane => this.#runLane(lane)))
+  }
+
+  async #runLane(lane: Lane): Promise<void> {
+    await this.#retry(() => lane.run())
+  }
+
+  /** Retries `work` until it succeeds. Returns undefined if the run is stopped first. */
+  async #retry<T>(work: () => Promise<T>): Promise<T | undefined> {
+    const { clock, logger } = this.#deps
+    while (!this.#stopping.isStopped) {
+      try {
+        return await work()
+      } catch (error) {
+        const level = error instanceof LeaderError ? 'debug' : 'warn'
+        logger[level]({ err: error, shard: this.task.shard.id }, 'a trigger cannot read its shard; retrying')
+        await sleep(clock, RETRY_MS)
+      }
+    }
+    return undefined
+  }
+
+  /** A shard without a checkpoint is newer than the trigger and is delivered from its start. */
+  async #load(): Promise<Checkpoint> {
+    const { trigger, shard } = this.task
+    const entry = await this.#deps.metadata.get(checkpointKey(trigger.id, shard.id))
+    return entry ? (JSON.parse(entry.value) as Checkpoint) : { lanes: [{ from: '0' }] }
+  }
+
+  #lanesFrom({ lanes, result }: Checkpoint): Lane[] {
+    this.#results[0] = result
+    const { settings } = this.task.trigger
+    const { parallelization } = settings
+    return lanesFor(lanes, settings).map((checkpoint, number) => this.#lane(number, parallelization, checkpoint))
+  }
+
+  #lane(number: number, of: number, checkpoint: LaneCheckpoint): Lane {
+    const { trigger, stream, shard, streamArn, functionArn } = this.task
+    const { settings, functionName } = trigger
+    const { clock, logger, counters } = this.#deps
+    const stopping = this.#stopping
+    const onFailure = settings.onFailure === undefined ? undefined : parseTarget(settings.onFailure)
+    const called = { target: parseTarget(functionName)!, onFailure, functionArn, streamArn, shard: shard.id, settings }
+    const result = (text: string) => {
+      this.#results[number] = { text, time: clock.now() }
+      this.#changed()
+    }
+    const filters = settings.filters.map(parsePattern)
+    const recordOf = (row: ChangeRow): Delivered | undefined => {
+      const record = this.#recordOf(row)
+      if (filters.length === 0) return record
+      const parsed = parseJson(record.text)
+      return filters.some(filter => matches(filter, parsed)) ? record : undefined
+    }
+    const deps = {
+      ...{ number, of, settings, stopping, counters, clock, recordOf },
+      source: { shard: shard.id, streamArn },
+      isRetired: isRetired(stream, shard),
+      read: (from: bigint) => this.#read(from),
+      invoker: new Invoker(called, { ...this.#deps, stopping, logger, result }),
+      moved: () => this.#changed(),
+    }
+    return new Lane(deps, checkpoint)
+  }
+
+  /** Reads a page, and reports changes that expired before the trigger reached them. */
+  async #read(from: bigint): Promise<ChangesPage | undefined> {
+    const { trigger, stream, shard } = this.task
+    const { streams, counters, logger } = this.#deps
+    const page = await streams.read(shard.partition, { label: stream.label, from, ...PAGE })
+    // Position 0 means the oldest available change, so it cannot have a gap.
+    if (page && from > 0n && from <= page.trimmed) {
+      counters.gaps += 1
+      logger.warn({ trigger: trigger.id, shard: shard.id }, 'changes were dropped before a trigger read them')
+    }
+    return page
+  }
+
+  #recordOf(row: ChangeRow): Delivered {
+    const { sequence, time, trace } = row
+    const text = eventRecordText(row, this.#context, this.task.streamArn)
+    return { sequence, number: this.#context.names.sequence(sequence), time, text, trace }
+  }
+
+  #changed(): void {
+    this.#isChanged = true
+    if (this.#saving || this.#stopping.isStopped) return
+    const { checkpoints, clock, logger } = this.#deps
+    this.#saving = checkpoints
+      .beat(ms => this.#stopping.wait(ms))
+      .catch(() => {})
+      .then(() => this.#save())
+      .catch(error => logger.debug({ err: error }, 'a checkpoint of a trigger could not be saved yet'))
+      .finally(() => {
+        this.#saving = undefined
+        if (this.#isChanged && !this.isLost) clock.soon(() => this.#changed())
+      })
+  }
+
+  /** The commit is guarded by the owner key, so a former owner cannot move the checkpoint. */
+  async #save(): Promise<void> {
+    if (!this.#isChanged || this.isLost) return
+    this.#isChanged = false
+    const { trigger, shard, held } = this.task
+    const lanes = this.#lanes.map(lane => lane.checkpoint)
+    const result = reportedResult(lanes.map((lane, number) => ({ lanes: [lane], result: this.#results[number] })))
+    const checkpoint: Checkpoint = { lanes, result }
+    const guard = { key: runningKey(trigger.id, shard.id), version: held }
+    const put = { key: checkpointKey(trigger.id, shard.id), value: JSON.stringify(checkpoint) }
+    try {
+      if (!(await this.#deps.checkpoints.save(guard, put))) this.#stopping.lose()
+    } catch (error) {
+      this.#isChanged = true
+      throw error
+    }
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * Runs this process's share of the trigger shards, assigned by rendezvous hashing. The owner of a shard holds a leased
+ * key. If the lease ends, another process continues from the checkpoint, so delivery is at least once.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { Random } from '../../base/random.ts'
+import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
+import { PROTOCOL } from '../../cluster/state/protocol.ts'
+import { RUNNERS } from '../../cluster/state/records.ts'
+import { hashKey } from '../../data/codec/hash.ts'
+import { accountOf, qualifiedName } from '../../data/model/account.ts'
+import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import { parentsOf, shardsOf } from '../streams/shards.ts'
+import type { Streams } from '../streams/streams.ts'
+import type { Caller } from './call/caller.ts'
+import { TriggerCounters } from './counters.ts'
+import { functionArnOf, streamArnOf } from './names.ts'
+import { type Checkpoint, checkpointKey, RUNNING, runnerKey, runningKey, type TriggerRecord } from './records.ts'
+import { Checkpoints } from './run/checkpoints.ts'
+import { Limiter } from './run/limiter.ts'
+import { ShardRun, type ShardTask } from './run/shard.ts'
+import { advanceTriggerState } from './state-transitions.ts'
+import type { CachedTrigger, TriggerCache } from './trigger-cache.ts'
+
+export type RunnerDeps = {
+  metadata: Metadata
+  leaseKeeper: LeaseKeeper
+  triggers: TriggerCache
+  streamsOf(account: string): Streams
+  callerOf(account: string): Caller
+  region: string
+  clock: Clock
+  random: Random
+  logger: Logger
+}
+
+const INTERVAL_MS = 500
+/** Pending calls get this long when a trigger is changed or disabled, or the process stops. */
+const GRACE_MS = 3000
+
+/** The state that the local shards of one trigger share. */
+type Shared = { limiter: Limiter; counters: TriggerCounters; trigger: TriggerRecord }
+
+/** A shard that is assigned to this process. */
+type Assignment = Omit<ShardTask, 'held' | 'lease'>
+
+export class Runner {
+  readonly #deps: RunnerDeps
+  readonly #checkpoints: Checkpoints
+  /** The running shards, by owner key. */
+  readonly #runs = new Map<string, ShardRun>()
+  readonly #ending = new Map<string, Promise<void>>()
+  readonly #shared = new Map<string, Shared>()
+  /** The pending state transitions, by trigger id. */
+  readonly #transitions = new Map<string, Promise<void>>()
+  /** The owner keys of all processes. */
+  readonly #keys = new WatchedMap(RUNNING, entry => entry)
+  #lease: Lease | undefined
+  #runners: string[] = []
+  #unwatch: (() => void)[] = []
+  readonly #periodic: Periodic
+  #stopped = false
+  #round: Promise<void> | undefined
+  #again = false
+
+  constructor(deps: RunnerDeps) {
+    this.#deps = deps
+    this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
+    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#requestReconcile())
+  }
+
+  async start(): Promise<void> {
+    const { metadata, leaseKeeper, triggers } = this.#deps
+    triggers.listen(() => this.#requestReconcile())
+    this.#unwatch = [
+      leaseKeeper.watch(() => this.#leaseChanged()),
+      await metadata.watch(RUNNERS, () => this.#requestReconcile()),
+    ]
+    await this.#keys.start(metadata, () => this.#requestReconcile())
+    this.#periodic.start()
+  }
+
+  /** Resolves when other processes can take over the shards. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#periodic.stop()
+    this.#keys.stop()
+    for (const unwatch of this.#unwatch) unwatch()
+    await this.#round
+    await Promise.all([...this.#transitions.values(), ...[...this.#runs.keys()].map(key => this.#end(key, GRACE_MS))])
+    if (this.#lease)
+      await this.#deps.metadata.commit({ guards: [], deletes: [runnerKey(this.#lease.id)] }).catch(() => {})
+  }
+
+  /** Returns the counters of the triggers that have run in this process. */
+  counters(): TriggerCounters[] {
+    return [...this.#shared.values()].map(({ counters }) => counters)
+  }
+
+  #leaseChanged(): void {
+    if (this.#deps.leaseKeeper.lease === this.#lease) return
+    this.#lease = undefined
+    for (const key of this.#runs.keys()) void this.#end(key, 0)
+    this.#requestReconcile()
+  }
+
+  #requestReconcile(): void {
+    this.#again = true
+    this.#round ??= this.#rounds().finally(() => (this.#round = undefined))
+  }
+
+  async #rounds(): Promise<void> {
+    while (this.#again && !this.#stopped) {
+      this.#again = false
+      await this.#reconcile().catch(error =>
+        this.#deps.logger.debug({ err: error }, 'cannot assign trigger shards; retrying'),
+      )
+    }
+  }
+
+  async #reconcile(): Promise<void> {
+    const { triggers, leaseKeeper } = this.#deps
+    if (!this.#lease) await this.#join(leaseKeeper.lease)
+    if (!this.#lease) return
+    const all = triggers.list()
+    if (all.length > 0 || this.#runs.size > 0) await this.#countRunners()
+    const tasks = all.flatMap(trigger => this.#tasksOf(trigger))
+    const wanted = new Map(tasks.map(task => [runningKey(task.trigger.id, task.shard.id), task]))
+    for (const [key, run] of this.#runs) {
+      const now = wanted.get(key)?.trigger
+      if (!now || run.isLost || !isSame(now, run.task.trigger)) void this.#end(key, run.isLost ? 0 : GRACE_MS)
+    }
+    for (const trigger of all) if (this.#isOwn(trigger.record.id)) this.#advanceState(trigger)
+    await this.#releaseUnused(wanted)
+    for (const [key, task] of wanted) await this.#begin(key, task)
+    this.#forget(all)
+  }
+
+  /** Transitions run independently, so that a table without leaders does not block other triggers. */
+  #advanceState(trigger: CachedTrigger): void {
+    const { id } = trigger.record
+    if (this.#transitions.has(id)) return
+    const { metadata, streamsOf, clock, logger } = this.#deps
+    const work = advanceTriggerState(trigger, { metadata, streams: streamsOf(trigger.account), now: () => clock.now() })
+      .catch(error => logger.debug({ err: error, trigger: id }, 'cannot change the state of a trigger; retrying'))
+      .finally(() => this.#transitions.delete(id))
+    this.#transitions.set(id, work)
+  }
+
+  async #join(lease: Lease | undefined): Promise<void> {
+    if (!lease) return
+    const value = JSON.stringify({ protocol: PROTOCOL })
+    await this.#deps.metadata.commit({ guards: [], puts: [{ key: runnerKey(lease.id), value, lease }] })
+    if (this.#deps.leaseKeeper.lease === lease) this.#lease = lease
+  }
+
+  async #countRunners(): Promise<void> {
+    const entries = await this.#deps.metadata.list(RUNNERS)
+    this.#runners = entries.map(({ key }) => key.slice(RUNNERS.length))
+  }
+
+  /** Returns this process's shards of a trigger. A trigger with rate limits runs entirely in one process. */
+  #tasksOf({ record: trigger, account }: CachedTrigger): Assignment[] {
+    const isRunnable = trigger.enabled && (trigger.state === 'Enabled' || trigger.state === 'Updating')
+    const stream = isRunnable ? this.#deps.streamsOf(account).find(trigger.table, trigger.label) : undefined
+    if (!stream) return []
+    const place = { account, region: this.#deps.region }
+    const names = { streamArn: streamArnOf(place, trigger), functionArn: functionArnOf(place, trigger.functionName) }
+    return shardsOf(stream)
+      .filter(({ id }) => this.#isOwn(isLimited(trigger) ? trigger.id : `${trigger.id}/${id}`))
+      .map(shard => ({ trigger, stream, shard, ...names }))
+  }
+
+  /** A name belongs to the runner with the highest hash of runner and name. */
+  #isOwn(name: string): boolean {
+    const weight = (runner: string) => hashKey(Buffer.from(`${runner}/${name}`))
+    const own = weight(this.#lease!.id)
+    return this.#runners.every(runner => runner === this.#lease!.id || weight(runner) < own)
+  }
+
+  async #begin(key: string, task: Assignment): Promise<void> {
+    if (this.#runs.has(key) || this.#stopped || !(await this.#areParentsDone(task))) return
+    const { metadata, streamsOf, callerOf, random } = this.#deps
+    const lease = this.#lease
+    if (!lease) return
+    const put = { key, value: JSON.stringify(lease.id), lease }
+    // This process may already own the key, after a lost response or a failed release.
+    if (!(await metadata.get(key))) await metadata.commit({ guards: [{ key, version: 0 }], puts: [put] })
+    const entry = await metadata.get(key)
+    if (entry?.value !== put.value || this.#lease !== lease || this.#stopped) return
+    const account = accountOf(task.stream.table)
+    const ofAccount = { streams: streamsOf(account), caller: callerOf(account) }
+    const deps = { ...this.#deps, ...ofAccount, ...this.#share(task), checkpoints: this.#checkpoints }
+    this.#runs.set(key, new ShardRun({ ...task, held: entry.version, lease }, { ...deps, uuid: () => random.uuid() }))
+  }
+
+  /** INV-S5: a shard starts only after its parents are fully processed. */
+  async #areParentsDone({ trigger, stream, shard }: Assignment): Promise<boolean> {
+    for (const { id } of parentsOf(stream, shard, shardsOf(stream))) {
+      const entry = await this.#deps.metadata.get(checkpointKey(trigger.id, id))
+      const lanes = entry ? (JSON.parse(entry.value) as Checkpoint).lanes : [{ ended: false }]
+      if (!lanes.every(({ ended }) => ended)) return false
+    }
+    return true
+  }
+
+  /** Stops a run. Repeated calls share one promise. */
+  #end(key: string, graceMs: number): Promise<void> | undefined {
+    const run = this.#runs.get(key)
+    if (run && !this.#ending.has(key)) this.#ending.set(key, this.#finish(key, run, graceMs))
+    return this.#ending.get(key)
+  }
+
+  async #finish(key: string, run: ShardRun, graceMs: number): Promise<void> {
+    await run.stop(graceMs)
+    if (!run.isLost) await this.#release(key, run.task.held).catch(() => {})
+    this.#runs.delete(key)
+    this.#ending.delete(key)
+    this.#requestReconcile()
+  }
+
+  async #release(key: string, version: number): Promise<void> {
+    await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
+  }
+
+  /** Retries failed releases, which would otherwise block their shards for the life of the lease. */
+  async #releaseUnused(wanted: ReadonlyMap<string, Assignment>): Promise<void> {
+    const own = JSON.stringify(this.#lease?.id)
+    for (const { key, value, version } of [...this.#keys.values()])
+      if (value === own && !this.#runs.has(key) && !wanted.has(key)) await this.#release(key, version)
+  }
+
+  #share({ trigger, stream }: Assignment): Shared {
+    const known = this.#shared.get(trigger.id)
+    if (known) {
+      known.trigger = trigger
+      return known
+    }
+    const shared: Shared = {
+      trigger,
+      counters: new TriggerCounters(qualifiedName(stream.table), trigger.functionName, () => this.#deps.clock.now()),
+      limiter: new Limiter(() => shared.trigger.settings.limits, this.#deps.clock),
+    }
+    this.#shared.set(trigger.id, shared)
+    return shared
+  }
+
+  #forget(triggers: CachedTrigger[]): void {
+    const ids = new Set(triggers.map(({ record }) => record.id))
+    for (const id of this.#shared.keys()) if (!ids.has(id)) this.#shared.delete(id)
+  }
+}
+
+function isLimited({ settings }: TriggerRecord): boolean {
+  const { concurrency, perSecond } = settings.limits
+  return concurrency !== undefined || perSecond !== undefined
+}
+
+/** Compares the fields whose change requires a restart of the shards. */
+function isSame(a: TriggerRecord, b: TriggerRecord): boolean {
+  const facts = ({ functionName, settings }: TriggerRecord) => JSON.stringify([functionName, settings])
+  return facts(a) === facts(b)
+}

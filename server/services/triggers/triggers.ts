@@ -1,0 +1,112 @@
+/** Reads and changes one account's trigger records on behalf of requests. Runners act on the records. */
+import type { Clock } from '../../base/clock.ts'
+import type { Random } from '../../base/random.ts'
+import type { Realm } from '../../cluster/state/records.ts'
+import type { Guard, Metadata } from '../../ports/metadata/metadata.ts'
+import { readProgress } from './progress.ts'
+import { type TriggerRecord, triggerKey, triggerNameKey } from './records.ts'
+import type { TriggerCache } from './trigger-cache.ts'
+
+export type NewTrigger = Pick<TriggerRecord, 'table' | 'label' | 'functionName' | 'enabled' | 'settings' | 'tags'>
+
+/** The id of the trigger that already connects the target to the stream. */
+export type Existing = { existing: string }
+
+/** Returns the new record, or throws to refuse the change. It runs again after a conflict. */
+export type TriggerChange = (current: TriggerRecord) => TriggerRecord
+
+export interface Triggers {
+  /** Returns the triggers ordered by id, including those being deleted. */
+  list(): TriggerRecord[]
+  find(id: string): TriggerRecord | undefined
+  /** Works like `find`, but bypasses the cache, which may not have another server's change yet. */
+  read(id: string): Promise<TriggerRecord | undefined>
+  create(trigger: NewTrigger): Promise<TriggerRecord | Existing>
+  /** Returns undefined if the trigger does not exist. Errors: those of `change`. */
+  change(id: string, change: TriggerChange): Promise<TriggerRecord | Existing | undefined>
+  /** Returns the failure of a shard that is stuck, or else the latest result, or undefined before the first call. */
+  lastResult(id: string): Promise<string | undefined>
+}
+
+export type TriggerDeps = { metadata: Metadata; known: TriggerCache; realm: Realm; clock: Clock; random: Random }
+
+const CACHE_WAIT_MS = 1000
+
+export class ClusterTriggers implements Triggers {
+  readonly #deps: TriggerDeps
+
+  constructor(deps: TriggerDeps) {
+    this.#deps = deps
+  }
+
+  list(): TriggerRecord[] {
+    const { known, realm } = this.#deps
+    return known.list().flatMap(({ account, record }) => (account === realm.account ? record : []))
+  }
+
+  find(id: string): TriggerRecord | undefined {
+    return this.#deps.known.find(id, this.#deps.realm.account)?.record
+  }
+
+  async read(id: string): Promise<TriggerRecord | undefined> {
+    const entry = await this.#deps.metadata.get(triggerKey(this.#deps.realm, id))
+    return entry && (JSON.parse(entry.value) as TriggerRecord)
+  }
+
+  async create(trigger: NewTrigger): Promise<TriggerRecord | Existing> {
+    const { metadata, realm, random, clock } = this.#deps
+    const record: TriggerRecord = { id: random.uuid(), ...trigger, state: 'Creating', changedAt: clock.now() }
+    while (true) {
+      const name = await this.#claim(record)
+      if ('existing' in name) return name
+      const puts = [...name.puts, { key: triggerKey(realm, record.id), value: JSON.stringify(record) }]
+      if (!(await metadata.commit({ guards: name.guards, puts }))) continue
+      await this.#waitForCache(() => this.find(record.id) !== undefined)
+      return record
+    }
+  }
+
+  async change(id: string, change: TriggerChange): Promise<TriggerRecord | Existing | undefined> {
+    const { metadata, known, realm } = this.#deps
+    const key = triggerKey(realm, id)
+    while (true) {
+      const entry = await metadata.get(key)
+      if (!entry) return undefined
+      const before = JSON.parse(entry.value) as TriggerRecord
+      const record = change(before)
+      const nameBefore = triggerNameKey(realm, before)
+      const isRenamed = triggerNameKey(realm, record) !== nameBefore
+      const name = isRenamed ? await this.#claim(record) : { guards: [], puts: [] }
+      if ('existing' in name) return name
+      const guards = [{ key, version: entry.version }, ...name.guards]
+      const puts = [...name.puts, { key, value: JSON.stringify(record) }]
+      const deletes = isRenamed ? [nameBefore] : []
+      if (!(await metadata.commit({ guards, puts, deletes }))) continue
+      await this.#waitForCache(
+        () => (known.find(id, realm.account)?.version ?? Number.POSITIVE_INFINITY) > entry.version,
+      )
+      return record
+    }
+  }
+
+  /** Returns the guard and the write that reserve the pair of target and stream. */
+  async #claim(record: TriggerRecord): Promise<Existing | { guards: Guard[]; puts: { key: string; value: string }[] }> {
+    const { metadata, realm } = this.#deps
+    const key = triggerNameKey(realm, record)
+    const entry = await metadata.get(key)
+    const existing = entry && (JSON.parse(entry.value) as string)
+    if (existing !== undefined && (await metadata.get(triggerKey(realm, existing)))) return { existing }
+    return { guards: [{ key, version: entry?.version ?? 0 }], puts: [{ key, value: JSON.stringify(record.id) }] }
+  }
+
+  async lastResult(id: string): Promise<string | undefined> {
+    return (await readProgress(this.#deps.metadata, id)).result
+  }
+
+  /** Waits briefly for the cache, so that the client's next request sees its change. */
+  async #waitForCache(isSeen: () => boolean): Promise<void> {
+    const { clock } = this.#deps
+    for (let waited = 0; !isSeen() && waited < CACHE_WAIT_MS; waited += 5)
+      await new Promise<void>(resolve => clock.after(5, resolve))
+  }
+}

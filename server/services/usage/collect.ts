@@ -1,0 +1,52 @@
+/** The controller's part of usage: it samples what is charged by time, and books all reports. */
+
+import type { AllTables } from '../../cluster/router/all-tables.ts'
+import { qualifiedName } from '../../data/model/account.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import { bookReports, type Ledger, pruneLedger } from './ledger.ts'
+import { chunksOf, reportEntries, type UsageLine, usageKeys } from './records.ts'
+
+type Catalog = Pick<AllTables, 'records' | 'statistics'>
+
+const HOUR_MS = 3_600_000
+const SAMPLE_MS = 300_000
+/** A longer gap between samples means that the service was not running, which is not charged. */
+const MAX_GAP_MS = 3 * SAMPLE_MS
+const CONCURRENT_TABLES = 16
+
+/** Errors: MetadataUnavailable. */
+export async function collectUsage(ledger: Ledger, tables: Catalog, now: number): Promise<void> {
+  const { metadata, region } = ledger
+  const key = usageKeys(region).sampled
+  const entry = await metadata.get(key)
+  const [last, to] = [Number(entry?.value ?? 0), now - (now % SAMPLE_MS)]
+  if (to > last) {
+    const from = to - last > MAX_GAP_MS ? to - SAMPLE_MS : last
+    const lines: UsageLine[] = []
+    const existing = ledger.months === 0 ? [] : tables.records().filter(({ createdAt }) => createdAt < to)
+    for (const chunk of chunksOf(existing, CONCURRENT_TABLES))
+      lines.push(
+        ...(await Promise.all(chunk.map(table => sample(table, tables, to - Math.max(from, table.createdAt))))),
+      )
+    await metadata.commit({
+      guards: [{ key, version: entry?.version ?? 0 }],
+      puts: [{ key, value: String(to) }, ...reportEntries(region, `sample/${to}`, { from, to, lines })],
+    })
+    await pruneLedger(ledger, now)
+  }
+  await bookReports(ledger)
+}
+
+async function sample(table: TableRecord, tables: Catalog, ms: number): Promise<UsageLine> {
+  const statistics = await tables.statistics(table)
+  const bytes = [statistics.table, ...Object.values(statistics.indexes)].reduce((sum, rows) => sum + rows.bytes, 0)
+  const units = (access: 'read' | 'write') =>
+    [table, ...table.globalIndexes].reduce((sum, { throughput }) => sum + throughput[access], 0)
+  const hours = ms / HOUR_MS
+  return {
+    table: qualifiedName(table),
+    provisionedReadUnitHours: units('read') * hours,
+    provisionedWriteUnitHours: units('write') * hours,
+    storageGibHours: (bytes / 2 ** 30) * hours,
+  }
+}
