@@ -7,8 +7,8 @@ import { hashRange } from '../../data/codec/range.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { schemaOf, type TableRecord } from '../../data/model/table.ts'
-import { type FillDeps, withRetries } from './fill.ts'
-import type { Stopped } from './job-runner.ts'
+import { type FillDeps, withRetries } from '../../cluster/jobs/fill.ts'
+import type { Stopped } from '../../cluster/jobs/job-runner.ts'
 
 /** Pages are small, because requests wait while one is read and hashed. */
 const PAGE = { limit: 500, maxBytes: 256 * 1024 }

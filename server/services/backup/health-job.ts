@@ -14,7 +14,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { deleteAll, getWhole, type ObjectStore } from '../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../telemetry/service-metrics.ts'
 import { isArchived } from './archives.ts'
-import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from './job-runner.ts'
+import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
 import { ARCHIVES, type ArchiveRecord, archiveKey } from './records.ts'
 
 export type HealthJobDeps = {

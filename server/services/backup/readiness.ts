@@ -3,7 +3,7 @@ import { type Clock, sleep } from '../../base/clock.ts'
 import type { Tables } from '../../cluster/state/database.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import { type Stopped, throwIfStopped } from './job-runner.ts'
+import { type Stopped, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
 
 type ReadinessDeps = { tables: Tables; clock: Clock }
 

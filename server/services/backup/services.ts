@@ -26,7 +26,7 @@ import { EXPORT_ROOTS, Exports } from './exports.ts'
 import { HealthJob } from './health-job.ts'
 import { ImportJob } from './import-job.ts'
 import { IMPORTS, Imports } from './imports.ts'
-import { JobRunner } from './job-runner.ts'
+import { JobRunner } from '../../cluster/jobs/job-runner.ts'
 import { BACKUPS } from './records.ts'
 import { RestoreJob } from './restore-job.ts'
 

@@ -14,7 +14,7 @@ import {
   Exports,
   exportsPrefix,
 } from '../../../server/services/backup/exports.ts'
-import { JobRecord } from '../../../server/services/backup/job-record.ts'
+import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
 import { all } from './fixtures.ts'

@@ -19,8 +19,8 @@ import {
   writtenRecords,
 } from '../../../engine/partition/bulk-put.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
-import { withRetries } from '../fill.ts'
-import { type Stopped, throwIfStopped } from '../job-runner.ts'
+import { withRetries } from '../../../cluster/jobs/fill.ts'
+import { type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
 import type { Attempt } from './attempt.ts'
 import { BulkFailure, DAY_MS, type IndexUsage, MAX_DURATION_MS } from './records.ts'
 

@@ -2,7 +2,7 @@ import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { JobRunner, type JobSource, throwIfStopped } from '../../../server/services/backup/job-runner.ts'
+import { JobRunner, type JobSource, throwIfStopped } from '../../../server/cluster/jobs/job-runner.ts'
 import { clock, settled, until } from '../replica/fakes.ts'
 
 function world(source: JobSource) {

@@ -1,6 +1,6 @@
 /** Writes restored or imported items concurrently through the normal write path. */
 import { type Clock, sleep } from '../../base/clock.ts'
-import type { Items } from '../../cluster/state/database.ts'
+import type { Items } from '../state/database.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
