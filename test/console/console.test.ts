@@ -3,7 +3,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
-import { ExportFiles } from '../../server/services/backup/export-files.ts'
+import { ExportFiles } from '../../server/services/backup/exports/export-files.ts'
 import { Receiver } from '../helpers/receiver.ts'
 import { makeWorld } from '../helpers/world.ts'
 import { PHONE, textOf } from './browser.ts'

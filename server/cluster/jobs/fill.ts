@@ -1,6 +1,5 @@
 /** Writes restored or imported items concurrently through the normal write path. */
 import { type Clock, sleep } from '../../base/clock.ts'
-import type { Items } from '../state/database.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
@@ -10,6 +9,7 @@ import { schemaOf, type TableRecord } from '../../data/model/table.ts'
 import type { WriteCommand } from '../../engine/partition/command.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import { LogUnavailable } from '../../ports/log/log.ts'
+import type { Items } from '../state/database.ts'
 import { type Stopped, throwIfStopped } from './job-runner.ts'
 
 export type FillDeps = { items: Items; clock: Clock }

@@ -2,7 +2,7 @@
 import type { Realm } from '../../cluster/state/records.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
-import type { Sealed } from './sealed.ts'
+import type { Sealed } from './snapshots/sealed.ts'
 
 export type BackupRecord = {
   /** The last part of its ARN. */

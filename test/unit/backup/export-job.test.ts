@@ -3,18 +3,18 @@ import { type AddressInfo, createServer } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
+import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/ports/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/ports/objects/s3/s3.ts'
-import { ExportJob } from '../../../server/services/backup/export-job.ts'
+import { ExportJob } from '../../../server/services/backup/exports/export-job.ts'
 import {
   type ExportRecord,
   type ExportRequest,
   Exports,
   exportsPrefix,
-} from '../../../server/services/backup/exports.ts'
-import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
+} from '../../../server/services/backup/exports/exports.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
 import { all } from './fixtures.ts'

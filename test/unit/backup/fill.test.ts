@@ -1,10 +1,10 @@
 import test from 'ava'
+import { Fill } from '../../../server/cluster/jobs/fill.ts'
 import type { Items } from '../../../server/cluster/state/database.ts'
 import { validation } from '../../../server/data/model/errors.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
-import { Fill } from '../../../server/cluster/jobs/fill.ts'
 import { item } from '../partition/fixtures.ts'
 import { given, tableRecord } from './fixtures.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { HOLD_MS } from '../../../server/engine/replica/history.ts'
-import { LogRetention } from '../../../server/services/backup/log-retention.ts'
+import { LogRetention } from '../../../server/services/backup/snapshots/log-retention.ts'
 import { given } from './fixtures.ts'
 
 test('a log is retained until it is released, however long the copy takes', async t => {

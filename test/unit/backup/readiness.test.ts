@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
-import { untilIndexed } from '../../../server/services/backup/readiness.ts'
+import { untilIndexed } from '../../../server/services/backup/restores/readiness.ts'
 import { table } from '../api-data/world.ts'
 
 const INDEXED = table('T', 'pk', { global: { byG: { key: 'g' } } })

@@ -7,11 +7,16 @@ import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { getWhole } from '../../../server/ports/objects/objects.ts'
-import { changesOfPart } from '../../../server/services/backup/changes.ts'
-import { Damaged, putSealed } from '../../../server/services/backup/sealed.ts'
-import { packEntries } from '../../../server/services/backup/segment.ts'
-import { type Manifest, objectsOf, readManifest, takeSnapshot } from '../../../server/services/backup/snapshot.ts'
-import { itemsAt, type Later } from '../../../server/services/backup/state.ts'
+import { changesOfPart } from '../../../server/services/backup/snapshots/changes.ts'
+import { Damaged, putSealed } from '../../../server/services/backup/snapshots/sealed.ts'
+import { packEntries } from '../../../server/services/backup/snapshots/segment.ts'
+import {
+  type Manifest,
+  objectsOf,
+  readManifest,
+  takeSnapshot,
+} from '../../../server/services/backup/snapshots/snapshot.ts'
+import { itemsAt, type Later } from '../../../server/services/backup/snapshots/state.ts'
 import fc from '../../helpers/fast-check.ts'
 import { command } from '../partition/arbitraries.ts'
 import { item, N, PLAIN, put, S } from '../partition/fixtures.ts'

@@ -1,8 +1,8 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { JobRunner, type JobSource, throwIfStopped } from '../../../server/cluster/jobs/job-runner.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { clock, settled, until } from '../replica/fakes.ts'
 
 function world(source: JobSource) {

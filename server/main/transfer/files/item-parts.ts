@@ -10,9 +10,9 @@ import {
   FileProblem,
   type ReadOptions,
 } from '../../../data/item-files/options.ts'
-import { RowRefused } from '../../../services/backup/csv.ts'
-import { loadIon } from '../../../services/backup/ion-reader.ts'
-import { FileRefused, linesOf } from '../../../services/backup/lines.ts'
+import { RowRefused } from '../../../services/backup/formats/csv.ts'
+import { loadIon } from '../../../services/backup/formats/ion-reader.ts'
+import { FileRefused, linesOf } from '../../../services/backup/formats/lines.ts'
 import { bytesOf } from './bytes.ts'
 import type { Part } from './source.ts'
 

@@ -14,7 +14,7 @@ import {
 import { enumeration, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { defineTable } from '../../dynamodb/tables/define.ts'
 import { refuse, vectorIndexes } from '../../dynamodb/tables/unsupported.ts'
-import type { ImportRequest } from '../imports.ts'
+import type { ImportRequest } from '../imports/imports.ts'
 import { jobArn } from './arn.ts'
 import { describeImport } from './import.ts'
 import { bucketName, clientToken } from './transfer.ts'

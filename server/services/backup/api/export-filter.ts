@@ -10,7 +10,7 @@ import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { expressionNames, expressionValues } from '../../../gateway/shape/common.ts'
 import { string, structure } from '../../../gateway/shape/shape.ts'
-import type { FilterSpecification } from '../export-filter.ts'
+import type { FilterSpecification } from '../exports/export-filter.ts'
 
 /** The specification is stored in the metadata, and written again with every progress report. */
 const MAX_BYTES = 64 * 1024

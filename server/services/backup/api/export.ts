@@ -5,7 +5,7 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { enumeration, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
-import type { ExportRecord, ExportRequest } from '../exports.ts'
+import type { ExportRecord, ExportRequest } from '../exports/exports.ts'
 import { parseJobArn } from './arn.ts'
 
 export const exportType = enumeration(['INCREMENTAL_EXPORT', 'FULL_EXPORT'])

@@ -3,7 +3,7 @@
 import { tableArn } from '../../../data/model/arn.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
-import type { ImportRecord } from '../imports.ts'
+import type { ImportRecord } from '../imports/imports.ts'
 
 export function importSummary({ request, ...record }: ImportRecord, call: Call): object {
   return {

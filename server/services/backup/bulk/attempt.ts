@@ -1,6 +1,7 @@
 /** Gives one run of a bulk job the sole right to change the operation's records in the metadata. */
-import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
+
 import { JobSuspended } from '../../../cluster/jobs/job-runner.ts'
+import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { type BulkRecord, type Checkpoint, isRunning } from './records.ts'
 
 /** The number of records that were read from an input object, and whether that was all of them. */

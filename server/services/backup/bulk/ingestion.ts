@@ -1,9 +1,9 @@
 /** Takes a bulk operation from its last checkpoint to the end of its input, one batch after the other. */
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { type Count, type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
 import { schemaOf } from '../../../data/model/table.ts'
 import { type BulkPut, billedBytes } from '../../../engine/partition/bulk-put.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import { type Count, type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
 import type { Attempt } from './attempt.ts'
 import type { Batch, BulkInput } from './input.ts'
 import { BulkOutput, type BulkOutputDeps } from './output.ts'

@@ -1,11 +1,18 @@
 /** Runs pending bulk operations on the controller, and removes the records of old ones. */
+
+import { isTransient } from '../../../cluster/jobs/fill.ts'
+import {
+  type Count,
+  type JobSource,
+  type Stopped,
+  type Task,
+  throwIfStopped,
+} from '../../../cluster/jobs/job-runner.ts'
+import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { ObjectMissing, openExisting } from '../../../ports/objects/objects.ts'
-import { isTransient } from '../../../cluster/jobs/fill.ts'
-import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
-import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { storageFailure } from '../storage-failure.ts'
 import { Attempt } from './attempt.ts'
 import { Ingestion, type IngestionDeps, type JobParts } from './ingestion.ts'

@@ -1,6 +1,6 @@
 /** The metadata records of bulk operations. */
 import type { Realm } from '../../../cluster/state/records.ts'
-import type { Compression } from '../lines.ts'
+import type { Compression } from '../formats/lines.ts'
 
 export type OutputType = 'ERROR' | 'CONDITION_CHECK_FAILURE'
 

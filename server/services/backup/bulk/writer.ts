@@ -5,6 +5,8 @@
  * and retired partitions have fenced earlier calls and shown their receipts.
  */
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { withRetries } from '../../../cluster/jobs/fill.ts'
+import { type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
 import { sliceOf } from '../../../cluster/router/leader-client.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { Leaders } from '../../../cluster/state/leaders.ts'
@@ -19,8 +21,6 @@ import {
   writtenRecords,
 } from '../../../engine/partition/bulk-put.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
-import { withRetries } from '../../../cluster/jobs/fill.ts'
-import { type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
 import type { Attempt } from './attempt.ts'
 import { BulkFailure, DAY_MS, type IndexUsage, MAX_DURATION_MS } from './records.ts'
 

@@ -1,10 +1,10 @@
 /** Computes the net change of each item between two times, for incremental exports. */
 
-import { rowKey } from '../../data/codec/key.ts'
-import type { Item } from '../../data/model/item.ts'
-import { parseJson } from '../../data/model/json.ts'
-import type { KeySchema } from '../../data/model/schema.ts'
-import { TempRows } from '../../engine/store/temp-rows.ts'
+import { rowKey } from '../../../data/codec/key.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import type { KeySchema } from '../../../data/model/schema.ts'
+import { TempRows } from '../../../engine/store/temp-rows.ts'
 import type { SnapshotPart } from './snapshot.ts'
 import { effectsOf, type Moment, rowsOf } from './state.ts'
 

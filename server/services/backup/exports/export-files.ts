@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { gzip as gzipSync } from 'node:zlib'
-import type { ObjectStore } from '../../ports/objects/objects.ts'
-import type { PutDataFile } from './encryption.ts'
+import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import type { PutDataFile } from '../encryption.ts'
 import { type ExportRecord, exportsFolder } from './exports.ts'
 
 /** What the manifests say about an export. */

@@ -1,6 +1,6 @@
 /** Waits for a metadata change made by another process. */
-import type { Clock } from '../../base/clock.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
 
 /** Resolves when `isThere` accepts the value at `key` (undefined if absent), or after `ms`. */
 export async function waitForKey(

@@ -1,18 +1,18 @@
 /** Reads and changes backup records on behalf of requests. */
 
-import type { Clock } from '../../base/clock.ts'
-import type { Random } from '../../base/random.ts'
-import type { Tables } from '../../cluster/state/database.ts'
-import { type Realm, stampedId } from '../../cluster/state/records.ts'
-import { refuseKey } from '../../cluster/state/table-encryption.ts'
-import { validation } from '../../data/model/errors.ts'
-import type { TableRecord } from '../../data/model/table.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { NO_STORE, NO_STORE_MESSAGE, type ObjectStore } from '../../ports/objects/objects.ts'
-import { type BackupRecord, backupKey, backupsPrefix } from './records.ts'
-import { Damaged, getIntact } from './sealed.ts'
-import { objectsOf, readManifest } from './snapshot.ts'
-import { waitForKey } from './wait-for-key.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Random } from '../../../base/random.ts'
+import type { Tables } from '../../../cluster/state/database.ts'
+import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import { refuseKey } from '../../../cluster/state/table-encryption.ts'
+import { validation } from '../../../data/model/errors.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { NO_STORE, NO_STORE_MESSAGE, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { type BackupRecord, backupKey, backupsPrefix } from '../records.ts'
+import { Damaged, getIntact } from '../snapshots/sealed.ts'
+import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
+import { waitForKey } from '../snapshots/wait-for-key.ts'
 
 export type BackupDeps = {
   metadata: Metadata

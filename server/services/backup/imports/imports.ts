@@ -1,9 +1,9 @@
 /** Reads and creates import records on behalf of requests. */
-import type { Clock } from '../../base/clock.ts'
-import type { Random } from '../../base/random.ts'
-import { type Realm, stampedId } from '../../cluster/state/records.ts'
-import type { TableRecord } from '../../data/model/table.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Random } from '../../../base/random.ts'
+import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
 
 export type ImportRequest = {
   bucket: string

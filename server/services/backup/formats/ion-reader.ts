@@ -1,7 +1,7 @@
 /** Parses lines of Amazon Ion text into items. The ion-js library is loaded on first use. */
 import type { makeReader, Reader } from 'ion-js'
-import { type AttributeValue, getOwn, type Item, setOwn } from '../../data/model/item.ts'
-import { MAX_ITEM_SIZE } from '../../data/model/value.ts'
+import { type AttributeValue, getOwn, type Item, setOwn } from '../../../data/model/item.ts'
+import { MAX_ITEM_SIZE } from '../../../data/model/value.ts'
 import { RowRefused } from './csv.ts'
 
 /** An optional version marker, then a struct. Symbol tables are not read: a deep one keeps the library busy for minutes. */

@@ -1,14 +1,14 @@
 /** The digest of a set of items is the sum of their hashes, so it does not depend on their order or partitions. */
 
 import { hash } from 'node:crypto'
-import type { RangePage } from '../../cluster/state/database.ts'
-import { rowKey } from '../../data/codec/key.ts'
-import { hashRange } from '../../data/codec/range.ts'
-import type { Item } from '../../data/model/item.ts'
-import { parseJson } from '../../data/model/json.ts'
-import { schemaOf, type TableRecord } from '../../data/model/table.ts'
-import { type FillDeps, withRetries } from '../../cluster/jobs/fill.ts'
-import type { Stopped } from '../../cluster/jobs/job-runner.ts'
+import { type FillDeps, withRetries } from '../../../cluster/jobs/fill.ts'
+import type { Stopped } from '../../../cluster/jobs/job-runner.ts'
+import type { RangePage } from '../../../cluster/state/database.ts'
+import { rowKey } from '../../../data/codec/key.ts'
+import { hashRange } from '../../../data/codec/range.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
 
 /** Pages are small, because requests wait while one is read and hashed. */
 const PAGE = { limit: 500, maxBytes: 256 * 1024 }

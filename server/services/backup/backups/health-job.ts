@@ -1,21 +1,21 @@
 /** Probes the backup store, measures the lag of archives, and keeps their problem records up to date. */
-import type { Clock } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Random } from '../../base/random.ts'
-import { withTimeout } from '../../base/timeout.ts'
-import type { Tables } from '../../cluster/state/database.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Random } from '../../../base/random.ts'
+import { withTimeout } from '../../../base/timeout.ts'
+import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Tables } from '../../../cluster/state/database.ts'
 import {
   ENCRYPTION_PROBLEMS,
   PROBLEMS,
   type ProblemRecord,
   problemEntry,
-} from '../../cluster/state/service-problems.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { deleteAll, getWhole, type ObjectStore } from '../../ports/objects/objects.ts'
-import type { BackupHealth } from '../../telemetry/service-metrics.ts'
-import { isArchived } from './archives.ts'
-import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
-import { ARCHIVES, type ArchiveRecord, archiveKey } from './records.ts'
+} from '../../../cluster/state/service-problems.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
+import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
+import { isArchived } from '../archives/archives.ts'
+import { ARCHIVES, type ArchiveRecord, archiveKey } from '../records.ts'
 
 export type HealthJobDeps = {
   metadata: Metadata

@@ -1,31 +1,37 @@
 /** Writes pending exports to their buckets. An interrupted export starts again. */
 
-import type { Clock } from '../../base/clock.ts'
-import { inRegion, type Realm } from '../../cluster/state/records.ts'
-import type { Item } from '../../data/model/item.ts'
-import { parseJson } from '../../data/model/json.ts'
-import { keyOf } from '../../data/model/key.ts'
-import type { KeySchema } from '../../data/model/schema.ts'
-import { itemSize } from '../../data/model/size.ts'
-import { schemaOf } from '../../data/model/table.ts'
-import type { TableKeys } from '../../ports/encryption/table-keys.ts'
-import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
-import { type Buckets, type ObjectStore, openExisting } from '../../ports/objects/objects.ts'
-import { momentOfArchive } from './archives.ts'
-import { cancellableStore } from '../../cluster/jobs/cancellable-store.ts'
-import { type Change, changesOfPart } from './changes.ts'
-import { dataFileWriter } from './encryption.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
+import { JobRecord } from '../../../cluster/jobs/job-record.ts'
+import {
+  type Count,
+  type JobSource,
+  type Stopped,
+  type Task,
+  throwIfStopped,
+} from '../../../cluster/jobs/job-runner.ts'
+import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
+import { inRegion, type Realm } from '../../../cluster/state/records.ts'
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import { keyOf } from '../../../data/model/key.ts'
+import type { KeySchema } from '../../../data/model/schema.ts'
+import { itemSize } from '../../../data/model/size.ts'
+import { schemaOf } from '../../../data/model/table.ts'
+import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
+import { type Buckets, type ObjectStore, openExisting } from '../../../ports/objects/objects.ts'
+import { momentOfArchive } from '../archives/archives.ts'
+import { dataFileWriter } from '../encryption.ts'
+import { ionChange, ionItem } from '../formats/ion-writer.ts'
+import { type Change, changesOfPart } from '../snapshots/changes.ts'
+import { Damaged } from '../snapshots/sealed.ts'
+import type { SnapshotPart } from '../snapshots/snapshot.ts'
+import { itemsOfPart, type Moment, withKeyring } from '../snapshots/state.ts'
+import { storageFailure } from '../storage-failure.ts'
 import { ExportFiles } from './export-files.ts'
 import { ExportFilter } from './export-filter.ts'
 import { allExports, type ExportRecord, type ExportRequest, exportOf } from './exports.ts'
-import { ionChange, ionItem } from './ion-writer.ts'
-import { JobRecord } from '../../cluster/jobs/job-record.ts'
-import { type Count, type JobSource, type Stopped, type Task, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
-import { RetryLimit } from '../../cluster/jobs/retry-limit.ts'
-import { Damaged } from './sealed.ts'
-import type { SnapshotPart } from './snapshot.ts'
-import { itemsOfPart, type Moment, withKeyring } from './state.ts'
-import { storageFailure } from './storage-failure.ts'
 
 export type ExportJobDeps = {
   metadata: Metadata

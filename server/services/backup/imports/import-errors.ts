@@ -1,5 +1,5 @@
 /** Counts and logs the items that an import refuses, and remembers the first one for its FailureMessage. */
-import type { Logger } from '../../base/logger.ts'
+import type { Logger } from '../../../base/logger.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
 export type Failure = NonNullable<ImportRecord['failure']>

@@ -1,12 +1,12 @@
 /** A segment is an object with consecutive log entries, each preceded by its length. */
 
 import { setImmediate } from 'node:timers/promises'
-import { chainHash, decodeEntry, type Entry } from '../../engine/partition/entry.ts'
-import { FORMAT } from '../../engine/store/format.ts'
-import type { Cipher } from '../../ports/encryption/data-key.ts'
-import { NotAuthentic } from '../../ports/encryption/errors.ts'
-import type { LoggedEntry, Position } from '../../ports/log/log.ts'
-import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { chainHash, decodeEntry, type Entry } from '../../../engine/partition/entry.ts'
+import { FORMAT } from '../../../engine/store/format.ts'
+import type { Cipher } from '../../../ports/encryption/data-key.ts'
+import { NotAuthentic } from '../../../ports/encryption/errors.ts'
+import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
+import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { Damaged, getSealed, type Sealed } from './sealed.ts'
 
 export type Segment = Sealed & { first: Position; last: Position }

@@ -1,6 +1,6 @@
 /** Converts CSV rows to items. Columns without an attribute definition are strings. */
-import { type Item, type ScalarType, setOwn } from '../../data/model/item.ts'
-import type { AttributeDefinition } from '../../data/model/table.ts'
+import { type Item, type ScalarType, setOwn } from '../../../data/model/item.ts'
+import type { AttributeDefinition } from '../../../data/model/table.ts'
 
 /** A row cannot be converted to an item. */
 export class RowRefused extends Error {

@@ -2,7 +2,7 @@
  * Prints items and changes as lines of Amazon Ion text. Strings are written as in JSON, except that Ion requires valid
  * Unicode, so a lone surrogate becomes U+FFFD.
  */
-import { type AttributeValue, type Item, typeOf } from '../../data/model/item.ts'
+import { type AttributeValue, type Item, typeOf } from '../../../data/model/item.ts'
 
 /** `time` is epoch milliseconds. */
 export type IonChange = { keys: Item; time: number; before?: Item; after?: Item }

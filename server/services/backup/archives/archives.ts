@@ -1,16 +1,16 @@
 /** Reads archives: the restorable period of a table, and its state at a time within that period. */
-import type { Clock } from '../../base/clock.ts'
-import type { Tables } from '../../cluster/state/database.ts'
-import type { TableRecord } from '../../data/model/table.ts'
-import type { Position } from '../../ports/log/log.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
-import type { ObjectStore } from '../../ports/objects/objects.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects } from './records.ts'
-import { Damaged } from './sealed.ts'
-import type { Segment } from './segment.ts'
-import { readManifest } from './snapshot.ts'
-import type { Moment } from './state.ts'
-import { waitForKey } from './wait-for-key.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Tables } from '../../../cluster/state/database.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Position } from '../../../ports/log/log.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
+import { Damaged } from '../snapshots/sealed.ts'
+import type { Segment } from '../snapshots/segment.ts'
+import { readManifest } from '../snapshots/snapshot.ts'
+import type { Moment } from '../snapshots/state.ts'
+import { waitForKey } from '../snapshots/wait-for-key.ts'
 
 export type ArchiveDeps = {
   tables: Pick<Tables, 'find'>

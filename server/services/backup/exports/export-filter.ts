@@ -1,13 +1,13 @@
 /** Selects the items and attributes of a filtered export. */
-import { hashOfRow, rowKey } from '../../data/codec/key.ts'
-import { type KeyRange, queryRange } from '../../data/codec/range.ts'
-import { bindExpressions } from '../../data/expression/bind.ts'
-import { compileCondition } from '../../data/expression/condition.ts'
-import { resolveKeyCondition } from '../../data/expression/key-condition.ts'
-import { compileProjection } from '../../data/expression/projection.ts'
-import type { Item } from '../../data/model/item.ts'
-import type { KeySchema } from '../../data/model/schema.ts'
-import type { PartitionSlice } from '../../data/model/table.ts'
+import { hashOfRow, rowKey } from '../../../data/codec/key.ts'
+import { type KeyRange, queryRange } from '../../../data/codec/range.ts'
+import { bindExpressions } from '../../../data/expression/bind.ts'
+import { compileCondition } from '../../../data/expression/condition.ts'
+import { resolveKeyCondition } from '../../../data/expression/key-condition.ts'
+import { compileProjection } from '../../../data/expression/projection.ts'
+import type { Item } from '../../../data/model/item.ts'
+import type { KeySchema } from '../../../data/model/schema.ts'
+import type { PartitionSlice } from '../../../data/model/table.ts'
 
 /** The member of ExportTableToPointInTime, as on the wire. */
 export type FilterSpecification = {

@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { zstdCompress, zstdDecompress } from 'node:zlib'
-import { NotAuthentic } from '../../ports/encryption/errors.ts'
-import { getWhole, ObjectMissing, type ObjectStore } from '../../ports/objects/objects.ts'
+import { NotAuthentic } from '../../../ports/encryption/errors.ts'
+import { getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
 
 /** A reference to an object, with its size and checksum before any encryption. */
 export type Sealed = { name: string; size: number; sha256: string }

@@ -1,9 +1,9 @@
 /** Waits until a filled table can be used, so that no job reports its end before a client can read the result. */
-import { type Clock, sleep } from '../../base/clock.ts'
-import type { Tables } from '../../cluster/state/database.ts'
-import { qualifiedName } from '../../data/model/account.ts'
-import type { TableRecord } from '../../data/model/table.ts'
-import { type Stopped, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Tables } from '../../../cluster/state/database.ts'
+import { qualifiedName } from '../../../data/model/account.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
 
 type ReadinessDeps = { tables: Tables; clock: Clock }
 

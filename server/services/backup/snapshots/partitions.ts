@@ -1,7 +1,7 @@
 /** Finds the leader of a partition for jobs that copy its data. */
-import { type Clock, sleep } from '../../base/clock.ts'
-import type { Leaders, PartitionHistory } from '../../cluster/state/leaders.ts'
-import { NotLeading } from '../../engine/replica/errors.ts'
+import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Leaders, PartitionHistory } from '../../../cluster/state/leaders.ts'
+import { NotLeading } from '../../../engine/replica/errors.ts'
 
 export type Partitions = { leaders: Leaders; clock: Clock }
 

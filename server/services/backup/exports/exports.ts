@@ -1,11 +1,11 @@
 /** Reads and creates export records on behalf of requests. */
-import type { Clock } from '../../base/clock.ts'
-import type { Random } from '../../base/random.ts'
-import { requireEverywhere } from '../../cluster/state/protocol.ts'
-import { type Realm, stampedId } from '../../cluster/state/records.ts'
-import { parseJson } from '../../data/model/json.ts'
-import type { Filling } from '../../data/model/table.ts'
-import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Random } from '../../../base/random.ts'
+import { requireEverywhere } from '../../../cluster/state/protocol.ts'
+import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import type { Filling } from '../../../data/model/table.ts'
+import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import type { FilterSpecification } from './export-filter.ts'
 
 /** Times are epoch milliseconds. */

@@ -3,15 +3,15 @@
  * installation may delete or encrypt every backup that it has a record of.
  */
 import { hash } from 'node:crypto'
-import type { Logger } from '../../base/logger.ts'
-import { accountOf, qualifiedName } from '../../data/model/account.ts'
-import { getWhole, type ObjectStore } from '../../ports/objects/objects.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
+import { type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import { accountOf, qualifiedName } from '../../../data/model/account.ts'
+import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { BACKUPS, type BackupRecord, backupKey, backupObjects } from '../records.ts'
+import { Damaged, type Sealed } from '../snapshots/sealed.ts'
+import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
 import type { BackupDeps } from './backups.ts'
-import { cancellableStore } from '../../cluster/jobs/cancellable-store.ts'
-import { type JobSource, type Stopped, type Task, throwIfStopped } from '../../cluster/jobs/job-runner.ts'
-import { BACKUPS, type BackupRecord, backupKey, backupObjects } from './records.ts'
-import { Damaged, type Sealed } from './sealed.ts'
-import { objectsOf, readManifest } from './snapshot.ts'
 
 export type AdoptionJobDeps = Pick<BackupDeps, 'metadata' | 'objects' | 'clock' | 'realm'> & { logger: Logger }
 
