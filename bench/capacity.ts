@@ -1,4 +1,4 @@
-/** `npm run bench:capacity -- <measurement>` measures capacity enforcement and the fair queue. See docs/capacity.md. */
+/** `npm run bench:capacity -- <measurement>` measures capacity enforcement and the fair queue. See docs/use/capacity.md. */
 import { parseArgs } from 'node:util'
 
 const { values, positionals } = parseArgs({

@@ -1,4 +1,4 @@
-/** Simulates a day of each trace, prints the figures of docs/scaling.md and draws its plots. */
+/** Simulates a day of each trace, prints the figures of docs/operate/scaling.md and draws its plots. */
 import { writeFile } from 'node:fs/promises'
 import { chart, type Panel } from './chart.ts'
 import { type Minute, simulatePool, simulateTable, simulateVolume, summarize, TRACES } from './scaling/simulate.ts'
@@ -27,7 +27,7 @@ for (const { file, title, unit, simulate } of PLOTS) {
   console.log(title)
   console.table(Object.fromEntries(runs.map(({ name, day }) => [name, summarize(day)])))
   await writeFile(
-    new URL(`../docs/scaling/${file}.svg`, import.meta.url),
+    new URL(`../docs/images/scaling/${file}.svg`, import.meta.url),
     chart(
       title,
       runs.map(({ name, day }) => panelOf(name, unit, day)),

@@ -1,11 +1,11 @@
-/** Simulates three servers over each trace and draws the plots of docs/capacity.md. */
+/** Simulates three servers over each trace and draws the plots of docs/use/capacity.md. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { DEFAULT_BURST_SECONDS, provisionedLimit } from '../../server/data/capacity/limits.ts'
 import { chart, type Panel } from '../chart.ts'
 import { mean, simulate, type Trace } from './simulate.ts'
 import { DAY_SECONDS, daily, movingHotKey, spiky, steady } from './traces.ts'
 
-const FOLDER = new URL('../../docs/capacity/', import.meta.url)
+const FOLDER = new URL('../../docs/images/capacity/', import.meta.url)
 const POINTS = 120
 
 const THREE_SERVERS = { units: 1, weights: () => [3, 2, 1] }

@@ -1,9 +1,9 @@
-# The defaults run a service in three zones. Unknown values are refused. See docs/kubernetes.md.
+# The defaults run a service in three zones. Unknown values are refused. See docs/operate/kubernetes.md.
 
 # Chooses the settings that are `auto` below: `secure` turns them all on, and `compatible` leaves them off. The profile
 # is fixed at installation. With `auto`, Helm installs `secure` and keeps existing installations as they are.
 # `helm template` and Argo CD cannot tell the two apart and choose `compatible`: SET `secure` FOR A NEW INSTALLATION.
-# See docs/kubernetes-security.md.
+# See docs/operate/kubernetes-security.md.
 profile: auto
 
 # No image is published. Build it from the Dockerfile and push it to your registry.
@@ -76,7 +76,7 @@ operator:
   accessKeys: true
   pods: {}
 
-# The operator can adapt the cluster to its load. See docs/scaling.md.
+# The operator can adapt the cluster to its load. See docs/operate/scaling.md.
 scaling:
   # Reports decisions without acting on them.
   dryRun: false
@@ -115,7 +115,7 @@ triggers:
   # A Secret with the default signing key: `secret` and, for Signature Version 4, `keyId`.
   existingSecret: ''
 
-# The metadata store. To use your own etcd, disable this one; docs/kubernetes.md lists the required settings.
+# The metadata store. To use your own etcd, disable this one; docs/operate/kubernetes.md lists the required settings.
 etcd:
   enabled: true
   # The http:// or https:// URLs of your own etcd.
@@ -131,7 +131,7 @@ etcd:
     limits: { memory: 2Gi }
   pods: {}
 
-# The partition logs. To use your own NATS, disable this one; docs/kubernetes.md lists the required settings.
+# The partition logs. To use your own NATS, disable this one; docs/operate/kubernetes.md lists the required settings.
 nats:
   enabled: true
   # The nats:// or tls:// URLs of your own NATS.
@@ -201,7 +201,7 @@ certManager:
   # Another issuer for the API's certificate, such as { kind: ClusterIssuer, name: company }.
   httpsIssuerRef: {}
 
-# Encryption at rest. If the key is lost, all tables and backups are lost. See docs/encryption.md.
+# Encryption at rest. If the key is lost, all tables and backups are lost. See docs/operate/encryption.md.
 encryption:
   # auto, true or false. With auto, configuring a key below turns it on. It cannot be turned off again.
   enabled: auto
@@ -216,7 +216,7 @@ encryption:
   # A Secret with a separate `key` that encrypts the changes published to NATS.
   outputKeySecret: ''
 
-# See docs/capacity.md.
+# See docs/use/capacity.md.
 capacity:
   # Throttles requests above a table's capacity: auto, true or false.
   enforce: auto
@@ -253,7 +253,7 @@ networkPolicy:
 monitoring:
   # These two need the Prometheus operator.
   serviceMonitor: { enabled: false, interval: 15s, labels: {} }
-  # Each alert contains its instruction. With the address of docs/alerts.md in runbookUrl, it also links there.
+  # Each alert contains its instruction. With the address of docs/reference/alerts.md in runbookUrl, it also links there.
   rules: { enabled: false, labels: {}, runbookUrl: '' }
   # Creates a ConfigMap for Grafana's dashboard sidecar.
   dashboard: { enabled: false, labels: { grafana_dashboard: '1' } }

@@ -4,7 +4,7 @@
  * retain its data across a restart.
  */
 import { parseArgs } from 'node:util'
-import { OPERATIONS as ROWS } from '../../docs/operations.ts'
+import { OPERATIONS as ROWS } from '../../scripts/docs/operations.ts'
 import { FuzzFailure } from './fuzz/campaign.ts'
 import { OPERATIONS } from './fuzz/requests.ts'
 import { runSession, type Session, shown } from './fuzz/session.ts'

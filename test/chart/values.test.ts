@@ -4,10 +4,10 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { parse } from 'yaml'
-import { alertsPage } from '../../docs/alerts.ts'
 import { podSettingsOf } from '../../operator/specs/pod-settings.ts'
 import { poolOf } from '../../operator/specs/pool.ts'
 import { storageManifests } from '../../operator/specs/storage.ts'
+import { alertsPage } from '../../scripts/docs/alerts.ts'
 import { helmBinaryHere } from '../../scripts/kubernetes/binaries.ts'
 import { PROBLEM_REASONS } from '../../server/cluster/controller/problem-reasons.ts'
 import { groupUnless, whyMissing } from '../helpers/skipping.ts'
@@ -438,6 +438,6 @@ test('every field of the custom resources has a description', t => {
     check(parse(readFileSync(join(CRDS, file), 'utf8')).spec.versions[0].schema.openAPIV3Schema, file)
 })
 
-test('docs/alerts.md matches the rules', t => {
-  t.is(readFileSync(join(CHART, '../../docs/alerts.md'), 'utf8'), alertsPage())
+test('docs/reference/alerts.md matches the rules', t => {
+  t.is(readFileSync(join(CHART, '../../docs/reference/alerts.md'), 'utf8'), alertsPage())
 })

@@ -1,4 +1,4 @@
-/** The example in docs/proxies.md runs in a real nginx. Only its addresses and paths are replaced. */
+/** The example in docs/operate/proxies.md runs in a real nginx. Only its addresses and paths are replaced. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
@@ -19,7 +19,7 @@ import { tempFolder } from '../helpers/temp.ts'
 const test = testUnless(missingDebianTools('proxy'))
 
 async function startNginx(t: ExecutionContext, folder: string, upstream: string) {
-  const page = await readFile(new URL('../../docs/proxies.md', import.meta.url), 'utf8')
+  const page = await readFile(new URL('../../docs/operate/proxies.md', import.meta.url), 'utf8')
   const [port, { ca, certificate, key }] = await Promise.all([freePorts(1), issue(folder, 'proxy')])
   let example = /```nginx\n(.*?)```/s.exec(page)![1]!
   for (const [written, used] of [

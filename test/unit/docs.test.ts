@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import * as sdk from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { OPERATIONS } from '../../docs/operations.ts'
-import { REFERENCE_PAGES, regenerate } from '../../docs/reference.ts'
-import { apiPage } from '../../docs/table.ts'
+import { OPERATIONS } from '../../scripts/docs/operations.ts'
+import { REFERENCE_PAGES, regenerate } from '../../scripts/docs/reference.ts'
+import { apiPage } from '../../scripts/docs/table.ts'
 import { operations, streamsOperations } from '../../server/services/dynamodb/operations.ts'
 
 const all = [...operations, ...streamsOperations]
@@ -32,7 +32,7 @@ test('every operation has a file of its name', t => {
 })
 
 test('api.md is what the rows make', t => {
-  const page = readFileSync(new URL('../../docs/api.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/api.md', import.meta.url), 'utf8')
   t.is(page, apiPage(OPERATIONS), 'npm run docs')
 })
 

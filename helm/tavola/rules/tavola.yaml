@@ -1,4 +1,4 @@
-# Prometheus alerts. `npm run docs` generates docs/alerts.md from this file.
+# Prometheus alerts. `npm run docs` generates docs/reference/alerts.md from this file.
 # The annotation `problem` is the reason under which `tavola status` reports the same fault.
 groups:
   - name: tavola
@@ -229,7 +229,7 @@ groups:
           action: >-
             The affected processes change nothing, and the storage volumes are intact. Do not delete them. Check the
             etcd URLs and the prefix, or restore etcd from its volumes or a snapshot. The steps are under "When etcd is
-            lost" in docs/cluster.md.
+            lost" in docs/operate/cluster.md.
 
       - alert: TavolaBackupStoreDown
         expr: tavola_backup_store_up == 0
@@ -394,7 +394,7 @@ groups:
           summary: 'Replicas differ, and no majority shows which one is wrong.'
           action: >-
             Bring all nodes of the partition back, so that the wrong replica can be rebuilt. With only two replicas,
-            follow "Recover" in docs/kubernetes.md.
+            follow "Recover" in docs/operate/kubernetes.md.
 
       - alert: TavolaReplicasMissing
         expr: max(tavola_problems{reason="ReplicasMissing"}) > 0
@@ -474,7 +474,7 @@ groups:
         annotations:
           summary: '{{ $labels.kind }} {{ $labels.resource_namespace }}/{{ $labels.name }} is stalled.'
           action: >-
-            Run `kubectl describe` on the resource. Its Stalled condition has the cause, and docs/resources.md the
+            Run `kubectl describe` on the resource. Its Stalled condition has the cause, and docs/reference/resources.md the
             remedy. A stalled RestoreRehearsal means that the backup may not be restorable.
 
       - alert: TavolaResourceBackupsFailing
@@ -509,7 +509,7 @@ groups:
           summary: 'An encryption key is inaccessible, so its tables are unavailable.'
           action: >-
             Run `tavola status` for the key. Restore its Secret or file, or enable it again in Vault or KMS. Never
-            replace it with a new key, which cannot read the data. See "Status" in docs/encryption.md.
+            replace it with a new key, which cannot read the data. See "Status" in docs/operate/encryption.md.
 
       - alert: TavolaEncryptionKeyFailed
         expr: max(tavola_problems{reason="EncryptionKeyFailed"}) > 0

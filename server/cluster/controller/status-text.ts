@@ -51,7 +51,7 @@ function headline({ at, problems }: ClusterStatus): string {
 
 function authenticationWarning({ authentication }: ClusterStatus): string {
   if (authentication === undefined || authentication === 'required') return ''
-  return `Warning: authentication is ${authentication}, so anyone who reaches the API can read and change data. See docs/security.md.\n`
+  return `Warning: authentication is ${authentication}, so anyone who reaches the API can read and change data. See docs/operate/security.md.\n`
 }
 
 function summary(problems: ClusterStatus['problems']): string {

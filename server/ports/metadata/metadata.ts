@@ -82,7 +82,7 @@ export class MetadataFull extends MetadataUnavailable {
 }
 
 export const RESTORE_METADATA =
-  'check --etcd and --prefix, or restore etcd from its volumes or a snapshot (see "When etcd is lost" in docs/cluster.md)'
+  'check --etcd and --prefix, or restore etcd from its volumes or a snapshot (see "When etcd is lost" in docs/operate/cluster.md)'
 
 /** The store answers, but it is empty or belongs to another installation. The call has changed nothing. */
 export class MetadataLost extends MetadataUnavailable {

@@ -178,7 +178,7 @@ async function checkPublished(servers: string[], outputKey: string, items: numbe
   }).finally(() => reader.close())
 }
 
-/** This is the consumer's code from docs/encryption.md. */
+/** This is the consumer's code from docs/operate/encryption.md. */
 function decrypt(key: Buffer, data: Buffer, context: string): Buffer {
   const aesKey = createHmac('sha256', key).update(data.subarray(5, 21)).digest()
   const decipher = createDecipheriv('aes-256-gcm', aesKey, data.subarray(13, 25), { authTagLength: 16 })

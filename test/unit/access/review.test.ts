@@ -45,7 +45,7 @@ test('misspelled actions, condition keys and variables cause a warning', t => {
 })
 
 test('correct policies cause no warning', t => {
-  const manual = readFileSync(new URL('../../../docs/access.md', import.meta.url), 'utf8')
+  const manual = readFileSync(new URL('../../../docs/use/access.md', import.meta.url), 'utf8')
   const policies = [
     /```json\n(.*?)```/s.exec(manual)![1]!,
     policyOf({ Action: ['DynamoDB:getitem', 'dynamodb:Describe*', '*:Get*', 'kms:Decrypt', 'dax:GetItem', 's3:*'] }),

@@ -1,4 +1,4 @@
-/** The options of the commands and the parsers of their values. `npm run docs` lists them in docs/configuration.md. */
+/** The options of the commands and the parsers of their values. `npm run docs` lists them in docs/reference/configuration.md. */
 import { fileURLToPath } from 'node:url'
 import { type Command, Help, InvalidArgumentError, Option } from 'commander'
 import { LOG_LEVELS } from '../logger.ts'

@@ -1,4 +1,4 @@
-/** The options of `tavola copy`. docs/moving.md describes them. */
+/** The options of `tavola copy`. docs/use/moving.md describes them. */
 import type { EndpointOptions } from '../endpoint.ts'
 
 /** The settings of a table that can be left out, by their names on the command line. */

@@ -1,0 +1,100 @@
+/** Renders api.md. */
+import type { OperationRow, State } from './operations.ts'
+
+const STATES: Record<State, string> = {
+  works: 'works',
+  off: 'disabled',
+  refused: 'refused',
+}
+
+const HEAD = `# API reference
+
+Tavola serves the DynamoDB and DynamoDB Streams APIs with DynamoDB's limits, error texts and capacity units. This page
+lists the differences. \`npm run docs\` generates it from \`scripts/docs/operations.ts\` and \`scripts/docs/table.ts\`. A test fails when the
+installed AWS SDK has an operation, input member or enum value that the server does not know.
+
+## Settings that are not enforced
+
+- Signatures are verified and resource policies are enforced only when [authentication](../operate/security.md) is on.
+- Provisioned and on-demand throughput limit requests only if [capacity is enforced](../use/capacity.md).
+- S3 bucket owners are described but not used. KMS keys are used only with [encryption](../operate/encryption.md).
+- \`GlobalTableSettingsReplicationMode\` is stored, but has no effect without replicas.
+- \`Tags\` of an event source mapping are accepted but not stored.
+
+## Consistency
+
+A single process lets reads of a global index wait for earlier writes. A cluster does not, and neither does DynamoDB.
+[\`--index-lag-ms\`](configuration.md#consistency-on-a-laptop) makes a single process lag as well.
+
+## Unavailable features
+
+A request with one of these members fails with an error that names the cause.
+
+| feature | members |
+| --- | --- |
+| global tables | \`ReplicaUpdates\`, \`GlobalTableSourceArn\`, \`DisassociationProtectionEnabled\` |
+| multi-region consistency | \`MultiRegionConsistency\`, \`GlobalTableWitnessUpdates\` |
+| vector indexes | \`VectorIndexes\`, \`VectorIndexUpdates\`, \`VectorIndexOverride\` |
+| options of event source mappings | \`KMSKeyArn\`, \`MetricsConfig\`, \`LoggingConfig\`, members for other event sources |
+
+Backups and point-in-time recovery are refused in a cluster without a [backup store](../operate/backup.md).
+
+## Items and expressions
+
+- A value that is used only in the condition of a write may nest 100 levels deep.
+- As in DynamoDB, binary values may omit base64 padding, except in PartiQL parameters. URL-safe base64 is refused,
+  or is decoded to other bytes if its only \`-\` is in a padded last group.
+- As in DynamoDB, a Query page that ends on an inclusive bound of the table's sort key has no \`LastEvaluatedKey\`, and a
+  start key on that bound is refused. A table that an earlier version created accepts it and returns an empty page.
+- As in DynamoDB, an update with only REMOVE or DELETE creates no item, and \`list_append\` cannot be nested.
+- DynamoDB words the same error differently per operation. \`server/data/model/error-texts.ts\` contains these rules.
+
+## PartiQL
+
+- A SELECT looks up the keys that its WHERE clause names with \`=\`, \`IN\` or \`OR\`. Without a partition key, it scans.
+- Each sort key range of an \`OR\` is a read of its own. Overlapping ranges and repeated keys in an \`OR\` are refused.
+- It may name 50 partition keys. Above 100 combinations of partition and sort keys, the sort keys become a filter.
+- Conditions support \`begins_with\`, \`contains\`, \`size\`, \`attribute_type\`, \`attribute_exists\` and \`attribute_not_exists\`.
+  A function that yields a boolean can be compared with \`=\` and \`<>\`.
+- An update can also be written as \`FROM table WHERE ... SET ...\`.
+- \`IS [NOT]\` accepts \`MISSING\`, \`NULL\`, \`STRING\`, \`NUMBER\`, \`BINARY\` or \`BLOB\`, \`BOOL\` or \`BOOLEAN\`, \`LIST\`, and \`MAP\`,
+  \`STRUCT\` or \`TUPLE\`.
+- A statement can nest 128 levels deep, and a sum can have 128 terms.
+- As in DynamoDB, there are no aggregations, and an index with a multi-attribute key needs Query or Scan.
+
+## Reading a stream from a point in time
+
+An \`AT_TIMESTAMP\` iterator starts at the first record written in or after the given millisecond. A time before the
+oldest record acts as \`TRIM_HORIZON\`. A time more than one second in the future is refused. Records carry the time of
+their partition's leader, so around a change of leader the position is only as exact as the storage nodes' clocks.
+
+## Very wide requests
+
+The maps, sets and lists of a request may have 250,000 members in total, not counting the first 256 of each or the
+elements of \`L\` values. Each write of a batch and each action of a transaction has this limit to itself. An item of
+400 KB cannot reach it. A wider request is refused before its other checks, with DynamoDB's size error if the parameter
+has one. Checking it would delay other requests by seconds.
+
+## Changing several table settings
+
+As in DynamoDB, a change of deletion protection, encryption, table class or warm throughput must be alone in its
+UpdateTable request. Terraform's AWS provider 5.100 combines \`deletion_protection_enabled\` with other changes, such as
+\`on_demand_throughput\`. Apply the change of deletion protection separately.
+
+## Operations
+
+- **works**: the operation behaves as in DynamoDB, apart from the listed differences.
+- **disabled**: the feature is unavailable, and the response is the one DynamoDB gives when it is not in use.
+- **refused**: the feature is unavailable, and the request fails.
+
+| operation | state | limits | differences |
+| --- | --- | --- | --- |
+`
+
+export function apiPage(rows: OperationRow[]): string {
+  return HEAD + rows.map(line).join('')
+}
+
+function line({ name, state, limits = '', differences = '' }: OperationRow): string {
+  return `| ${name} | ${STATES[state]} | ${limits} | ${differences} |\n`
+}
