@@ -1,10 +1,10 @@
 /** An operation consists of its wire name, its input shape and its handler. Each operation has its own file. */
 
+import type { Streams } from '../cluster/router/streams.ts'
 import type { Database } from '../cluster/state/database.ts'
 import type { ExplainFailure } from '../cluster/state/full-etcd.ts'
 import type { DynamoError } from '../data/model/errors.ts'
 import type { BackupServices } from '../services/backup/services.ts'
-import type { Streams } from '../services/streams/streams.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
 import type { Part } from './access/permission.ts'
 import type { Infer, Structure } from './shape/shape.ts'

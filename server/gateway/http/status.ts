@@ -1,8 +1,8 @@
 /** The routes of a process without an API: health checks and metrics. */
 
 import type { Context } from 'koa'
-import { hasMetricsToken } from './access/metrics-token.ts'
 import { type App, isGetOrHead } from './message.ts'
+import { hasMetricsToken } from './metrics-token.ts'
 
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 

@@ -3,8 +3,8 @@
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AuthMode } from '../../gateway/access/access-control.ts'
 import type { AuditLevel } from '../../gateway/access/audit/audit-log.ts'
-import type { Gate, Gates } from '../../gateway/http/access/gate.ts'
-import type { GuardCatalog } from '../../gateway/permissions/guard.ts'
+import type { GuardCatalog } from '../../gateway/permissions/checker.ts'
+import type { Gate, Gates } from '../../gateway/request-auth.ts'
 import type { TriggerOptions } from '../../services/triggers/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import type { HttpsOptions } from '../adapters/http-listener.ts'
@@ -42,7 +42,9 @@ export async function startAccess(
   const auth = authMode(settings)
   let loading: Promise<Gate> | undefined
   const load = () =>
-    (loading ??= import('./gate.ts').then(({ openGate }) => openGate(base, { ...settings, auth }, services, shutdown)))
+    (loading ??= import('./open-auth.ts').then(({ openGate }) =>
+      openGate(base, { ...settings, auth }, services, shutdown),
+    ))
   const isOn = auth !== 'open' || settings.auditLog || settings.auditNats || settings.httpsClientCa
   return { active: isOn ? await load() : undefined, load }
 }

@@ -1,5 +1,5 @@
 /** Finds the position in a shard that corresponds to a point in time. */
-import type { Streams } from './streams.ts'
+import type { Streams } from '../../cluster/router/streams.ts'
 
 /**
  * Returns the sequence number of the first change at or after `time`, or the end of the shard if all are older.

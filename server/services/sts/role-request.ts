@@ -4,7 +4,7 @@ import { service } from '../../data/model/errors.ts'
 import { MAX_TAGS } from '../../gateway/access/identities.ts'
 import { checkExactValues } from '../../gateway/policy/exactness.ts'
 import { parsePolicy } from '../../gateway/policy/parse.ts'
-import { type Parameters, type TextRule, validationError } from './protocol.ts'
+import { type Parameters, type TextRule, validationError } from './parameters.ts'
 
 export type RoleRequest = {
   arn: string

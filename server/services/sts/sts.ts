@@ -10,7 +10,7 @@ import { newAccessKey } from '../../gateway/access/records.ts'
 import { MAX_TOKEN_LENGTH, type Session } from '../../gateway/access/session-tokens.ts'
 import { Budget, BudgetExceeded, type ContextValue } from '../../gateway/policy/context.ts'
 import { type Decision, decide, denialReason } from '../../gateway/policy/decide.ts'
-import { type Parameters, validationError, type XmlMembers } from './protocol.ts'
+import { type Parameters, validationError, type XmlMembers } from './parameters.ts'
 import { checkSupported, type RoleRequest, readRoleRequest, readTags, SESSION_NAME } from './role-request.ts'
 import type { WebIdentity } from './web-identity.ts'
 

@@ -1,11 +1,11 @@
 /** Assembles the trigger API and this process's trigger runner. */
 import { systemRandom } from '../../base/random.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
+import type { Streams } from '../../cluster/router/streams.ts'
 import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 import type { Common } from '../../main/common.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
 import type { Definition } from '../../telemetry/definition.ts'
-import type { Streams } from '../streams/streams.ts'
 import { Caller, type Messenger } from './call/caller.ts'
 import { triggerMetrics } from './metrics.ts'
 import { Runner } from './runner.ts'

@@ -1,9 +1,9 @@
 /** Moves triggers out of transitional states. The commits are guarded, so two processes may do this concurrently. */
 
+import type { Streams } from '../../cluster/router/streams.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { isRetired, shardsOf } from '../streams/shards.ts'
-import type { Streams } from '../streams/streams.ts'
 import {
   type Checkpoint,
   checkpointKey,

@@ -17,7 +17,7 @@ import {
 } from '../../../server/gateway/access/records.ts'
 import { type Credentials, signRequest } from '../../../server/gateway/signing/sign.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { Parameters } from '../../../server/services/sts/protocol.ts'
+import { Parameters } from '../../../server/services/sts/parameters.ts'
 import { Sts } from '../../../server/services/sts/sts.ts'
 import { WebIdentityVerifier } from '../../../server/services/sts/web-identity.ts'
 import { startIssuer } from '../../helpers/issuer.ts'

@@ -2,6 +2,7 @@
 import type { ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
+import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import type { Items, TableStatistics, Tables, Transactions } from '../../../server/cluster/state/database.ts'
 import { DynamoError, dynamo, resourceNotFound, validation } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -9,7 +10,6 @@ import type { Call, Operation } from '../../../server/gateway/operation.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import type { Structure } from '../../../server/gateway/shape/shape.ts'
 import type { BackupServices } from '../../../server/services/backup/services.ts'
-import { ClusterStreams } from '../../../server/services/streams/streams.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import { streamsOf } from '../../../server/cluster/state/table-streams.ts'
 import { internalServerError } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -8,7 +9,6 @@ import { describeStream } from '../../../server/services/streams/api/DescribeStr
 import { getRecords } from '../../../server/services/streams/api/GetRecords.ts'
 import { getShardIterator } from '../../../server/services/streams/api/GetShardIterator.ts'
 import { sequenceText, shardsOf } from '../../../server/services/streams/shards.ts'
-import { ClusterStreams } from '../../../server/services/streams/streams.ts'
 import { type Ask, listShards } from '../../helpers/stream-consumer.ts'
 import { clock } from '../replica/fakes.ts'
 import { table } from './world.ts'

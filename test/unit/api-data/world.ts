@@ -1,6 +1,7 @@
 /** An in-memory implementation of the database interface for handler tests. */
 
 import { silent } from '../../../server/base/logger.ts'
+import type { Streams } from '../../../server/cluster/router/streams.ts'
 import type { Database, Items, RangePage, RangeTarget, Tables } from '../../../server/cluster/state/database.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
 import type { Item, ScalarType } from '../../../server/data/model/item.ts'
@@ -17,7 +18,6 @@ import { indexRow } from '../../../server/engine/partition/indexes.ts'
 import { JsonText, type Operation } from '../../../server/gateway/operation.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import type { BackupServices } from '../../../server/services/backup/services.ts'
-import type { Streams } from '../../../server/services/streams/streams.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import { transactionsOf } from './transactions.ts'
 

@@ -1,5 +1,6 @@
 /** Nothing of a table is denied before the metadata was asked: another server may have told of it. */
 import test from 'ava'
+import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Call } from '../../../server/gateway/operation.ts'
 import { insightsSubject } from '../../../server/services/dynamodb/insights/insights.ts'
@@ -10,7 +11,6 @@ import { selectedSource } from '../../../server/services/dynamodb/statements/sou
 import { findForControl, findForData, knowingTables } from '../../../server/services/dynamodb/tables/find.ts'
 import { findTagged } from '../../../server/services/dynamodb/tables/tags.ts'
 import { findShard, findStream } from '../../../server/services/streams/api/find.ts'
-import { ClusterStreams } from '../../../server/services/streams/streams.ts'
 import { table } from '../api-data/world.ts'
 import { clock } from '../replica/fakes.ts'
 

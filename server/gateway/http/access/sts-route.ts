@@ -1,13 +1,13 @@
-import { errorXml, Parameters, resultXml } from '../../../services/sts/protocol.ts'
+import { errorXml, Parameters, resultXml } from '../../../services/sts/parameters.ts'
 import { STS_OPERATIONS } from '../../../services/sts/sts.ts'
 import type { RequestMeter } from '../../../telemetry/request.ts'
 import type { Telemetry } from '../../../telemetry/telemetry.ts'
+import type { Gate } from '../../request-auth.ts'
 import { endsConnection, readBody } from '../body.ts'
 import { Allocation, type MemoryBudget } from '../memory-budget.ts'
 import { type HttpRequest, NOT_FOUND, type Reply } from '../message.ts'
 import { otherServiceReply } from '../other-services.ts'
 import { reportFailure } from '../reply.ts'
-import type { Gate } from './gate.ts'
 
 const TYPE = 'text/xml'
 

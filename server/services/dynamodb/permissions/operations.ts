@@ -9,9 +9,9 @@ import { bulkArn } from '../../backup/api/bulk.ts'
 import { bulkOutputFolder } from '../../backup/bulk/records.ts'
 import { exportsFolder } from '../../backup/exports/exports.ts'
 import { parseIterator } from '../../streams/iterator.ts'
+import { batchGet, batchWrite, singleRequest, transaction } from '../items/permissions.ts'
+import { batchStatements, singleStatement, transactStatements } from '../statements/permissions.ts'
 import { checkTaggedKind } from '../tables/tags.ts'
-import { batchGet, batchWrite, singleRequest, transaction } from './items.ts'
-import { batchStatements, singleStatement, transactStatements } from './statements.ts'
 
 /** `action` is the action with the operation's name. Each mapping declares the members of the input that it reads. */
 type Mapping = (input: never, resources: Resources, action: string) => Permission[]

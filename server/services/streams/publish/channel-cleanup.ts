@@ -6,7 +6,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
-import type { Streams } from '../streams.ts'
+import type { Streams } from '../../../cluster/router/streams.ts'
 import type { ChangeBus, StreamSize } from './bus.ts'
 import { channelsOf, streamOf } from './subjects.ts'
 

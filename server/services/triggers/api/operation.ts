@@ -1,7 +1,8 @@
 /** Operations of the Lambda API resemble DynamoDB's, but have their own context and success status. */
+
+import type { Streams } from '../../../cluster/router/streams.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Infer, Structure } from '../../../gateway/shape/shape.ts'
-import type { Streams } from '../../streams/streams.ts'
 import type { Target } from '../targets.ts'
 import type { Triggers } from '../triggers.ts'
 

@@ -1,11 +1,11 @@
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import type { Sts } from '../../../services/sts/sts.ts'
-import type { AccessControl } from '../../access/access-control.ts'
-import type { RecentEntries } from '../../access/audit/recent-entries.ts'
-import { type AccessRequest, accessDenied, type Caller } from '../../access/caller.ts'
-import type { Guard } from '../../permissions/guard.ts'
-import { isInNetworks, type Network, parseNetwork } from '../../policy/network.ts'
-import type { HttpRequest } from '../message.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
+import type { Sts } from '../services/sts/sts.ts'
+import type { AccessControl } from './access/access-control.ts'
+import type { RecentEntries } from './access/audit/recent-entries.ts'
+import { type AccessRequest, accessDenied, type Caller } from './access/caller.ts'
+import type { HttpRequest } from './http/message.ts'
+import type { Guard } from './permissions/checker.ts'
+import { isInNetworks, type Network, parseNetwork } from './policy/network.ts'
 
 export type GateDeps = {
   access: AccessControl

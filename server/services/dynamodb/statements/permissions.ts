@@ -9,9 +9,9 @@ import { parseStatement } from '../../../data/partiql/parser.ts'
 import { planItem, planSelect } from '../../../data/partiql/plan.ts'
 import type { Permission } from '../../../gateway/access/permission.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
-import { bindEntry } from '../statements/batch-entry.ts'
-import { keyPart } from '../statements/walk.ts'
-import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from './item-keys.ts'
+import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from '../items/condition-keys.ts'
+import { bindEntry } from './batch-entry.ts'
+import { keyPart } from './walk.ts'
 
 type StatementInput = {
   Statement: string

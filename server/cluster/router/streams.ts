@@ -1,12 +1,12 @@
 /** Gives access to the streams of all tables, including tables deleted in the last 24 hours. */
 import type { Clock } from '../../base/clock.ts'
-import { callLeader } from '../../cluster/router/leader-client.ts'
-import type { Tables } from '../../cluster/state/database.ts'
-import type { Leaders } from '../../cluster/state/leaders.ts'
-import { type StreamRecord, streamsOf } from '../../cluster/state/table-streams.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../engine/partition/command.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
+import type { Tables } from '../state/database.ts'
+import type { Leaders } from '../state/leaders.ts'
+import { type StreamRecord, streamsOf } from '../state/table-streams.ts'
+import { callLeader } from './leader-client.ts'
 
 /** The interface for API handlers. A `partition` argument must belong to the stream. */
 export interface Streams {

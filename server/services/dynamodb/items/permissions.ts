@@ -5,7 +5,7 @@ import { conditionPaths, updatePaths } from '../../../data/expression/paths.ts'
 import { type AttributeValue, getOwn, type Item } from '../../../data/model/item.ts'
 import type { Permission } from '../../../gateway/access/permission.ts'
 import type { Resources, TableResource } from '../../../gateway/permissions/resources.ts'
-import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from './item-keys.ts'
+import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from './condition-keys.ts'
 
 /** These are all members of item operations that name attributes or decide what is returned. */
 type ItemInput = ExpressionInput & {

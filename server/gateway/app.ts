@@ -2,18 +2,18 @@
 
 import { crc32 } from 'node:zlib'
 import type { Context } from 'koa'
-import type { Logger } from '../../base/logger.ts'
-import type { AdminOptions } from '../../services/admin/service.ts'
-import type { Operation } from '../operation.ts'
-import { type ApiDeps, ApiEndpoint } from './api-endpoint.ts'
-import { type ConsoleOptions, consoleReply } from './console.ts'
-import { isPreflight, preflightHeaders } from './cors.ts'
-import type { LambdaDeps } from './lambda.ts'
-import { MemoryBudget, type MemoryLimits } from './memory-budget.ts'
-import { type App, ConnectionLost, type HttpRequest, isGetOrHead, NOT_FOUND, type Reply } from './message.ts'
-import { isQueryProtocol, otherServiceReply, signingNameOf } from './other-services.ts'
-import { finishReply } from './reply.ts'
-import { newRequestId } from './request-id.ts'
+import type { Logger } from '../base/logger.ts'
+import type { AdminOptions } from '../services/admin/service.ts'
+import { type ApiDeps, ApiEndpoint } from './http/api-endpoint.ts'
+import { type ConsoleOptions, consoleReply } from './http/console.ts'
+import { isPreflight, preflightHeaders } from './http/cors.ts'
+import type { LambdaDeps } from './http/lambda.ts'
+import { MemoryBudget, type MemoryLimits } from './http/memory-budget.ts'
+import { type App, ConnectionLost, type HttpRequest, isGetOrHead, NOT_FOUND, type Reply } from './http/message.ts'
+import { isQueryProtocol, otherServiceReply, signingNameOf } from './http/other-services.ts'
+import { finishReply } from './http/reply.ts'
+import { newRequestId } from './http/request-id.ts'
+import type { Operation } from './operation.ts'
 
 export type AppOptions = ApiDeps &
   LambdaDeps &
@@ -48,7 +48,7 @@ export function createApp(options: AppOptions): App {
     // The health check at `/` must not answer S3's ListBuckets.
     if (reply !== NOT_FOUND && path !== '/') return reply
     if (!LAMBDA_PATH.test(path) && signingNameOf(request) !== 'lambda') return otherServiceReply(request, id) ?? reply
-    const { lambdaReply } = await import('./lambda.ts')
+    const { lambdaReply } = await import('./http/lambda.ts')
     return lambdaReply(request, id, options, budget)
   }
 
@@ -83,7 +83,7 @@ function pathOf(url: string): string {
 function otherReply(request: HttpRequest, id: string, path: string, options: AppOptions): Reply | Promise<Reply> {
   const isPage = isGetOrHead(request) && request.headers['x-amz-target'] === undefined
   if (isPage && (path === '/metrics' || path.startsWith('/admin/')))
-    return import('../../services/admin/service.ts').then(({ adminReply }) => adminReply(request, id, path, options))
+    return import('../services/admin/service.ts').then(({ adminReply }) => adminReply(request, id, path, options))
   if (isPage) return statusReply(path, options)
   if (!isPreflight(request)) return NOT_FOUND
   return { status: 200, type: 'text/plain', body: '', headers: preflightHeaders(request) }
