@@ -2,7 +2,7 @@
  * Caches the objects of one kind by listing and then watching them. A watch resumes where it ended; the list is
  * repeated only when the resource version has expired (410).
  */
-import type { Clock } from '../../server/base/clock.ts'
+import { type Clock, sleep } from '../../server/base/clock.ts'
 import type { Logger } from '../../server/base/logger.ts'
 import type { KubeClient, Selection } from './client.ts'
 import { isGone, isNotFound, isRefused, KubeError } from './errors.ts'
@@ -110,7 +110,7 @@ export class Reflector<T extends KubeObject> {
       }
       // A long watch resets the backoff, because every watch ends after some minutes.
       rest = clock.monotonic() - began > MAX_DELAY_MS ? FIRST_DELAY_MS : Math.min(rest * 2, MAX_DELAY_MS)
-      await this.#pause(rest * (0.5 + Math.random() / 2))
+      await sleep(this.#deps.clock, rest * (0.5 + Math.random() / 2), this.#ended.signal)
     }
   }
 
@@ -177,20 +177,6 @@ export class Reflector<T extends KubeObject> {
     this.#cancelResync = this.#deps.clock.after(this.#resyncMs, () => {
       for (const key of this.#objects.keys()) this.#notify(key)
       this.#resync()
-    })
-  }
-
-  #pause(ms: number): Promise<void> {
-    const { signal } = this.#ended
-    if (signal.aborted) return Promise.resolve()
-    return new Promise(resolve => {
-      const finish = () => {
-        cancel()
-        signal.removeEventListener('abort', finish)
-        resolve()
-      }
-      const cancel = this.#deps.clock.after(ms, finish)
-      signal.addEventListener('abort', finish)
     })
   }
 }

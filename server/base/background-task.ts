@@ -1,8 +1,7 @@
-/**
- * Tells whether this process may still do a task's work. For controller tasks it checks the lease against the local
- * monotonic clock, so it is also correct immediately after the process was frozen.
- */
-export type IsActive = () => boolean
+import type { Signal } from './signal.ts'
 
-/** A background task runs until it is stopped, and can be started again afterwards. */
-export type BackgroundTask = { start(isActive: IsActive): void | Promise<void>; stop(): void }
+/**
+ * A background task runs until it is stopped, and can be started again afterwards. `signal` is aborted when this
+ * process may no longer do the task's work, which can be before `stop` is called.
+ */
+export type BackgroundTask = { start(signal: Signal): void | Promise<void>; stop(): void }

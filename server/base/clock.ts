@@ -22,7 +22,25 @@ export const systemClock: Clock = {
   soon: task => void setImmediate(task),
 }
 
-/** Resolves after `ms` milliseconds of `clock`. */
-export function sleep(clock: Clock, ms: number): Promise<void> {
-  return new Promise(resolve => clock.after(ms, resolve))
+/** The system clock for waits inside a call. Its timers keep the process alive, which may have nothing else to do. */
+export const keepAliveClock: Clock = {
+  ...systemClock,
+  after(ms, task) {
+    const timer = setTimeout(task, ms)
+    return () => clearTimeout(timer)
+  },
+}
+
+/** Resolves after `ms` milliseconds of `clock`, or as soon as `signal` is aborted. */
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise(resolve => {
+    if (signal?.aborted) return resolve()
+    const end = () => {
+      cancel()
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const cancel = clock.after(ms, signal ? end : resolve)
+    signal?.addEventListener('abort', end)
+  })
 }

@@ -3,6 +3,7 @@
 import test from 'ava'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../server/base/signal.ts'
 import { KeyManager, OUTAGE_MS, UNUSED_MS } from '../../server/cluster/controller/encryption/key-manager.ts'
 import { DataKey } from '../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
@@ -28,7 +29,7 @@ async function managed(rotateMs?: number) {
   const reporters = { report: async () => [] }
   const manager = new KeyManager({ ...deps, encryption, reporters, backedUpTables: async () => state.backups })
   await encryption.start()
-  await manager.start(() => true)
+  await manager.start(NEVER_ABORTED)
   const after = async (ms: number) => {
     state.time += ms
     await manager.reconcile()

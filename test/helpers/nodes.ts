@@ -6,6 +6,7 @@ import type { Clock } from '../../server/base/clock.ts'
 import type { FileSystem } from '../../server/base/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../server/base/signal.ts'
 import { untraced } from '../../server/base/tracer.ts'
 import { CONTROLLER_ELECTION_KEY, LeaderElection } from '../../server/cluster/controller/leader-election.ts'
 import { Rebalancer } from '../../server/cluster/controller/rebalance/rebalancer.ts'
@@ -113,7 +114,7 @@ export class StorageNode {
     await this.#leaseKeeper.start()
     await this.#registration.start()
     await this.host.start()
-    for (const task of storageNodeTasks(this.host)) await task.start(() => true)
+    for (const task of storageNodeTasks(this.host)) await task.start(NEVER_ABORTED)
     await this.#elected.start()
   }
 

@@ -2,9 +2,11 @@
  * Elects the controller: the one server that holds a key bound to its lease runs the background tasks. Tasks guard
  * their commits. Work that cannot be guarded is done only while the lease is valid on the local clock.
  */
+
 import type { BackgroundTask } from '../../base/background-task.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import { type Lease, LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 
@@ -70,8 +72,8 @@ export class LeaderElection {
     if (!isOwn && !(await metadata.commit({ guards: [{ key: this.#key, version: 0 }], puts: [put] }))) return
     if (this.#stopped || leaseKeeper.lease !== lease) return
     this.#held = lease
-    const isActive = () => this.#held === lease && this.#deps.clock.monotonic() < lease.validUntil()
-    for (const task of this.#tasks) await task.start(isActive)
+    const signal = abortedWhen(() => this.#held !== lease || this.#deps.clock.monotonic() >= lease.validUntil())
+    for (const task of this.#tasks) await task.start(signal)
     // The election was lost while the tasks were starting, so some may have started after they were stopped.
     if (this.#held !== lease) for (const task of this.#tasks) task.stop()
   }

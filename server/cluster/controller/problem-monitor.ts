@@ -1,4 +1,4 @@
-import type { IsActive } from '../../base/background-task.ts'
+import type { Signal } from '../../base/signal.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Problem } from './cluster-status.ts'
@@ -9,7 +9,7 @@ const TIMEOUT_MS = 3000
 /** The controller task that provides the cluster's problems to a scrape. It does no work between scrapes. */
 export class ProblemMonitor {
   readonly #deps: ReadStatusDeps
-  #isActive: IsActive | undefined
+  #signal: Signal | undefined
   #latest: Problem[] = []
   readonly #refresh = new SingleFlight(async () => {
     this.#latest = (await readClusterStatus(this.#deps)).problems
@@ -19,17 +19,17 @@ export class ProblemMonitor {
     this.#deps = deps
   }
 
-  start(isActive: IsActive): void {
-    this.#isActive = isActive
+  start(signal: Signal): void {
+    this.#signal = signal
   }
 
   stop(): void {
-    this.#isActive = undefined
+    this.#signal = undefined
     this.#latest = []
   }
 
   isController(): boolean {
-    return this.#isActive?.() ?? false
+    return this.#signal?.aborted === false
   }
 
   /** Returns the previous problems if the status cannot be read in time, so that the scrape still succeeds. */

@@ -1,26 +1,26 @@
 /** Cancels long sequences of store operations. */
+import type { Signal } from '../../base/signal.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
-import { type Stopped, throwIfStopped } from './job-runner.ts'
 
-/** Wraps a store so that every method throws JobSuspended once the task is stopped. */
-export function cancellableStore(objects: ObjectStore, stopped: Stopped): ObjectStore {
+/** Wraps a store so that every method throws Aborted once the task is stopped. */
+export function cancellableStore(objects: ObjectStore, signal: Signal): ObjectStore {
   return {
     async put(name, bytes) {
-      throwIfStopped(stopped)
+      signal.throwIfAborted()
       await objects.put(name, bytes)
     },
     async *get(name) {
-      throwIfStopped(stopped)
+      signal.throwIfAborted()
       yield* objects.get(name)
     },
     async *list(prefix) {
       for await (const entry of objects.list(prefix)) {
-        throwIfStopped(stopped)
+        signal.throwIfAborted()
         yield entry
       }
     },
     async delete(name) {
-      throwIfStopped(stopped)
+      signal.throwIfAborted()
       await objects.delete(name)
     },
   }

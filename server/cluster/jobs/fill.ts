@@ -1,5 +1,8 @@
 /** Writes restored or imported items concurrently through the normal write path. */
-import { type Clock, sleep } from '../../base/clock.ts'
+
+import type { Clock } from '../../base/clock.ts'
+import { retry } from '../../base/retry.ts'
+import type { Signal } from '../../base/signal.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
@@ -10,7 +13,6 @@ import type { WriteCommand } from '../../engine/partition/command.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import { LogUnavailable } from '../../ports/log/log.ts'
 import type { Items } from '../state/database.ts'
-import { type Stopped, throwIfStopped } from './job-runner.ts'
 
 export type FillDeps = { items: Items; clock: Clock }
 
@@ -23,18 +25,18 @@ export class Fill {
   readonly #deps: FillDeps
   readonly #table: TableRecord
   readonly #key: KeySchema
-  readonly #stopped: Stopped
+  readonly #signal: Signal
   #inFlight = 0
   #failure: unknown
   /** Called when a write has ended. */
   #wake = () => {}
 
-  /** Writing ends once `stopped` is true, because another controller may have finished and users may be writing. */
-  constructor(deps: FillDeps, table: TableRecord, stopped: Stopped) {
+  /** Writing ends once `signal` is aborted, because another controller may have finished and users may be writing. */
+  constructor(deps: FillDeps, table: TableRecord, signal: Signal) {
     this.#deps = deps
     this.#table = table
     this.#key = schemaOf(table).key
-    this.#stopped = stopped
+    this.#signal = signal
   }
 
   /**
@@ -43,7 +45,7 @@ export class Fill {
   async put(item: Item, restored: boolean, refused?: (error: DynamoError) => void): Promise<void> {
     const command: WriteCommand = { kind: 'put', key: rowKey(this.#key, item), item, size: itemSize(item), restored }
     this.#inFlight += 1
-    void withRetries(this.#deps.clock, this.#stopped, () => this.#deps.items.write(this.#table, command))
+    void retryTransient(this.#deps.clock, this.#signal, () => this.#deps.items.write(this.#table, command))
       .catch(error => {
         if (refused && error instanceof DynamoError && !isTransient(error)) refused(error)
         else this.#failure ??= error
@@ -66,17 +68,9 @@ export class Fill {
   }
 }
 
-/** Repeats a call to a partition after transient errors. Errors: JobSuspended, and those of `call`. */
-export async function withRetries<T>(clock: Clock, stopped: Stopped, call: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    throwIfStopped(stopped)
-    try {
-      return await call()
-    } catch (error) {
-      if (attempt === ATTEMPTS || !isTransient(error)) throw error
-      await sleep(clock, RETRY_MS)
-    }
-  }
+/** Repeats a call to a partition after transient errors. Errors: Aborted, and those of `call`. */
+export function retryTransient<T>(clock: Clock, signal: Signal, call: () => Promise<T>): Promise<T> {
+  return retry(clock, { pauseMs: RETRY_MS, attempts: ATTEMPTS, signal, retryIf: isTransient }, call)
 }
 
 /** Writing an item twice is harmless, so writes with an unknown outcome are retried too. */

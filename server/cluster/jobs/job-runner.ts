@@ -3,15 +3,12 @@
  * every change and periodically, so a new controller continues where the old one stopped.
  */
 
-import type { IsActive } from '../../base/background-task.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/signal.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-
-/** Returns true once this process is no longer the controller. Tasks check it often, and before irreversible steps. */
-export type Stopped = () => boolean
 
 /** The progress of a task, as shown in metrics. */
 export type Job = { kind: 'backup' | 'restore' | 'export' | 'import' | 'bulk_put'; table: string; items: number }
@@ -20,17 +17,7 @@ export type Job = { kind: 'backup' | 'restore' | 'export' | 'import' | 'bulk_put
 export type Count = (items: number) => void
 
 /** Only one task per `key` runs at a time. `job` is absent for maintenance tasks. */
-export type Task = { key: string; job?: Omit<Job, 'items'>; run(stopped: Stopped, count: Count): Promise<void> }
-
-/** A task was stopped, and the next controller will repeat it. */
-export class JobSuspended extends Error {
-  override name = 'JobSuspended'
-}
-
-/** Errors: JobSuspended. */
-export function throwIfStopped(stopped: Stopped): void {
-  if (stopped()) throw new JobSuspended('this process is no longer the controller')
-}
+export type Task = { key: string; job?: Omit<Job, 'items'>; run(signal: Signal, count: Count): Promise<void> }
 
 /** Describes an error. A failed connection to a host with several addresses has a code but no message. */
 export function causeOf(error: unknown): string {
@@ -60,8 +47,9 @@ export class JobRunner {
   readonly #periodic: Periodic
   /** The monotonic time at which a failure was last logged, by task key. */
   readonly #loggedAt = new Map<string, number>()
-  #stopped = true
-  #isController: IsActive = () => false
+  #isStarted = false
+  /** This belongs to the latest start. It is aborted when the runner stops or this process is no longer the controller. */
+  #signal: Signal | undefined
   #round: Promise<void> | undefined
   #again = false
 
@@ -77,21 +65,22 @@ export class JobRunner {
   }
 
   get isActive(): boolean {
-    return !this.#stopped && this.#isController()
+    return this.#signal?.aborted === false
   }
 
   /** The runner can be restarted. A task from an earlier start ends before it is run again. */
-  async start(isController: IsActive = () => true): Promise<void> {
-    this.#stopped = false
-    this.#isController = isController
+  async start(controller = NEVER_ABORTED): Promise<void> {
+    const signal: Signal = abortedWhen(() => this.#signal !== signal || !this.#isStarted || controller.aborted)
+    this.#signal = signal
+    this.#isStarted = true
     const poll = () => void this.poll()
     for (const prefix of this.#prefixes) this.#unwatch.push(await this.#metadata.watch(prefix, poll))
-    if (!this.#stopped) this.#periodic.start()
+    if (this.#isStarted) this.#periodic.start()
   }
 
   /** Stops the running tasks and waits for them. */
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#isStarted = false
     this.#periodic.stop()
     for (const unwatch of this.#unwatch.splice(0)) unwatch()
     await this.#round
@@ -110,7 +99,7 @@ export class JobRunner {
   }
 
   async #startDueTasks(): Promise<void> {
-    while (this.#again && !this.#stopped) {
+    while (this.#again && this.#isStarted) {
       this.#again = false
       for (const source of this.#sources) {
         const tasks = await source.tasks().catch(error => {
@@ -134,18 +123,17 @@ export class JobRunner {
 
   #run(task: Task): void {
     const { key } = task
-    if (this.#running.has(key) || this.#stopped) return
+    if (this.#running.has(key) || !this.#isStarted) return
     const job = task.job && { ...task.job, items: 0 }
     if (job) this.#jobs.add(job)
     const count: Count = items => {
       if (job) job.items += items
     }
-    const isController = this.#isController
-    const stopped = () => this.#isController !== isController || this.#stopped || !isController()
+    const signal = this.#signal!
     const running = task
-      .run(stopped, count)
+      .run(signal, count)
       .catch(error => {
-        if (!stopped()) this.#failed(key, error)
+        if (!signal.aborted) this.#failed(key, error)
       })
       .finally(() => {
         this.#running.delete(key)

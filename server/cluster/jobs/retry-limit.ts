@@ -1,16 +1,18 @@
 /** Decides when an export or import that keeps failing is abandoned. A new controller starts counting again. */
+
 import type { Clock } from '../../base/clock.ts'
+import { Aborted } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { isTransient } from './fill.ts'
-import { causeOf, JobSuspended } from './job-runner.ts'
+import { causeOf } from './job-runner.ts'
 
 const LIMIT_MINUTES = 15
 /** One attempt of a large job can outlast the limit, so time alone would abandon it after two unrelated errors. */
 const MIN_ATTEMPTS = 3
 
 /** These errors say nothing about the job's bucket, so the job waits until they pass. */
-const OUTAGES = [JobSuspended, MetadataUnavailable, KeyUnavailable]
+const OUTAGES = [Aborted, MetadataUnavailable, KeyUnavailable]
 
 /** The failed attempts since the one that got furthest, which processed `items`. */
 type Streak = { since: number; attempts: number; items: number }

@@ -2,8 +2,10 @@
  * Coordinates transactions; engine/partition/transaction.ts describes the protocol. The coordinator keeps no state and may
  * stop at any point, because prepared participants then ask the deciding partition for the result.
  */
+
 import { type Clock, sleep } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
+import { retry } from '../../base/retry.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { dynamo, internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
@@ -105,17 +107,9 @@ export class TransactionCoordinator implements Transactions {
   }
 
   /** Asks a retired deciding partition for a token's state. It rejects if the partition stays unreachable. */
-  async #recall(home: string, token: Token): Promise<TokenState | undefined> {
+  #recall(home: string, token: Token): Promise<TokenState | undefined> {
     const { clock, peers } = this.#deps
-    const end = clock.monotonic() + RECALL_MS
-    while (true) {
-      try {
-        return await peers.token(home, token)
-      } catch (error) {
-        if (clock.monotonic() > end) throw error
-      }
-      await sleep(clock, RETRY_MS)
-    }
+    return retry(clock, { pauseMs: RETRY_MS, limitMs: RECALL_MS }, () => peers.token(home, token))
   }
 
   /** Commits a transaction within one partition as one log entry, like a single write. */
@@ -264,15 +258,8 @@ export class TransactionCoordinator implements Transactions {
   /** Retries a notification for up to RESOLVE_MS. */
   async #notify(part: WritePart, notify: (leader: TransactionLeader) => void | Promise<void>): Promise<void> {
     const { clock, routes } = this.#deps
-    const end = clock.monotonic() + RESOLVE_MS
-    while (true) {
-      try {
-        return await this.#call(part, notify)
-      } catch {
-        if (routes.gone(part.table) || clock.monotonic() > end) return
-        await sleep(clock, RETRY_MS)
-      }
-    }
+    const policy = { pauseMs: RETRY_MS, limitMs: RESOLVE_MS, retryIf: () => !routes.gone(part.table) }
+    await retry(clock, policy, () => this.#call(part, notify)).catch(() => {})
   }
 
   #call<T>({ partition, table }: WritePart, ask: (leader: TransactionLeader) => T | Promise<T>): Promise<T> {

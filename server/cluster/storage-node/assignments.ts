@@ -1,6 +1,7 @@
 /** Opens and removes a node's partitions as their records in the metadata change. */
 
-import { retryUntil } from '../../base/retry.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import { holdersOf, PARTITIONS, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
@@ -122,7 +123,7 @@ export class Assignments implements Iterable<HostedPartition> {
   }
 
   #retry(work: () => Promise<void>): Promise<void> {
-    return retryUntil(this.#deps.clock, REST_MS, () => this.#closing, work)
+    return retryUntilAborted(this.#deps.clock, { pauseMs: REST_MS, signal: abortedWhen(() => this.#closing) }, work)
   }
 
   #assign(record: PartitionRecord): void {

@@ -5,8 +5,9 @@
  * The replica's own file is untouched until one rename replaces it. A crash at any point therefore leaves a complete
  * file, and the next start deletes the unfinished copy.
  */
-import { abortable } from '../../base/abortable.ts'
+
 import { type Clock, sleep } from '../../base/clock.ts'
+import { abortable } from '../../base/signal.ts'
 import type { CompactedCopy } from '../../engine/replica/compaction.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { HostedPartition } from './hosted-partition.ts'

@@ -1,7 +1,7 @@
 /** Limits the number and rate of file copies to this node, so that copies finish early and requests are not starved. */
 
-import { abortable } from '../../base/abortable.ts'
 import type { Clock } from '../../base/clock.ts'
+import { abortable } from '../../base/signal.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Position } from '../../ports/log/log.ts'
 import { RateLimit } from './rate-limit.ts'

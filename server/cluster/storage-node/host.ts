@@ -2,7 +2,8 @@
 
 import type { FileSystem } from '../../base/filesystem.ts'
 import { Periodic } from '../../base/periodic.ts'
-import { retryUntil } from '../../base/retry.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import { Differing, type DigestAnswer, type DigestQuestion, type Finding } from '../../engine/replica/digest.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
@@ -317,7 +318,8 @@ export class PartitionHost {
     const { metadata, leaseKeeper, clock } = this.#deps
     const { lease } = JSON.parse(value) as LeaderRecord
     const isSettled = () => leaseKeeper.lease?.id !== lease || this.#hosted.get(key.slice(LEADERS.length)) !== undefined
-    await retryUntil(clock, REST_MS, isSettled, () => metadata.commit({ guards: [{ key, version }], deletes: [key] }))
+    const free = () => metadata.commit({ guards: [{ key, version }], deletes: [key] })
+    await retryUntilAborted(clock, { pauseMs: REST_MS, signal: abortedWhen(isSettled) }, free)
   }
 
   #leaseChanged(isHeld: boolean): void {

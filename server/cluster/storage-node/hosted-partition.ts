@@ -1,6 +1,7 @@
 /** The reconcile loop of one partition on this node. Every event triggers it, and its tasks run one at a time. */
 
-import { retryUntil } from '../../base/retry.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
 import { Behind } from '../../engine/replica/log-recovery.ts'
@@ -230,7 +231,7 @@ export class HostedPartition {
         await removePartition(this.id, this.#replica, isGone, this.#deps)
         if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
       }
-      await retryUntil(clock, REST_MS, () => this.#over === 'closed', undo)
+      await retryUntilAborted(clock, { pauseMs: REST_MS, signal: abortedWhen(() => this.#over === 'closed') }, undo)
     })
   }
 

@@ -1,5 +1,5 @@
 /** Starts, maintains and transfers this node's leadership of one partition. */
-import { retryUntil } from '../../base/retry.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
@@ -129,8 +129,7 @@ export class Leadership {
   /** Releases the key and names this node as the next leader. It retries for as long as the lease holds the key. */
   releaseToOwnNode(lease: Lease): Promise<void> {
     const { clock, node } = this.#deps
-    const isLost = () => lease.lost.aborted
-    return retryUntil(clock, RETRY_MS, isLost, () => this.key.release(lease, node))
+    return retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: lease.lost }, () => this.key.release(lease, node))
   }
 
   /** Becomes a follower and releases the key. */

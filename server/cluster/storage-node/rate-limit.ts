@@ -1,7 +1,7 @@
 /** Limits the rate at which files are copied to a node. */
 
-import { abortable } from '../../base/abortable.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
+import { abortable } from '../../base/signal.ts'
 
 /** The default rate in bytes per second. */
 export const COPY_RATE = 64 * 1024 * 1024

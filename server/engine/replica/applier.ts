@@ -7,6 +7,7 @@
 import { type Clock, systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation, invariant } from '../../base/invariant.ts'
+import type { Signal } from '../../base/signal.ts'
 import type { Cipher } from '../../ports/encryption/data-key.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import type { LoggedEntry, Position } from '../../ports/log/log.ts'
@@ -21,7 +22,7 @@ import { NotLeading } from './errors.ts'
 import { type ApplicableEntry, WriteGate } from './write-gate.ts'
 
 export type WaitOptions = {
-  isCancelled?(): boolean
+  signal?: Signal
   /** A failure can roll back applied rows. This receives it instead of the promise, before anything can read them. */
   onError?(error: Error): void
   /** Waits for a slow disk without a limit, because no request or leadership depends on the entries yet. */
@@ -98,21 +99,21 @@ export class Applier {
    * Errors: as `apply`; a wait that lasts too long.
    */
   async whenReady(entries: ApplicableEntry[], work: () => void, options: WaitOptions = {}): Promise<void> {
-    const { isCancelled, onError, isPatient } = options
+    const { signal, onError, isPatient } = options
     const { gate } = this
     let deadline: number | undefined
     try {
       let loading = gate.load(entries, this.#schema)?.then(() => void (loading = undefined)) as
         | Promise<void>
         | undefined
-      while (!isCancelled?.()) {
+      while (!signal?.aborted) {
         if (!loading && this.tryLock()) return work()
         deadline ??= this.#clock.monotonic() + LOCK_TIMEOUT_MS
         if (this.#clock.monotonic() >= deadline) throw this.#stalled()
         const probe = !loading && gate.isOverfull ? gate.writable() : undefined
         if (isPatient && (loading ?? probe)) deadline = undefined
-        const isOver = await this.#waitBriefly(loading ?? probe ?? this.#pause)
-        if (probe && isOver && !isCancelled?.()) this.commit()
+        const hasHappened = await this.#waitBriefly(loading ?? probe ?? this.#pause)
+        if (probe && hasHappened && !signal?.aborted) this.commit()
       }
     } catch (error) {
       if (!onError) throw error

@@ -1,10 +1,10 @@
 /** A follower waits for the log to grow and applies new entries in small steps. An idle follower does not poll. */
 
-import { abortable } from '../../base/abortable.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
+import { abortable } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import type { LoggedEntry, PartitionLog } from '../../ports/log/log.ts'
 import { isDamage, isDiskFailure } from '../store/failure.ts'
@@ -70,7 +70,7 @@ export class Follower {
         if (isFinal(error)) return broke(error as Error)
         this.#lacksKey = error instanceof KeyUnavailable
         logger.warn({ err: error, partition }, 'a follower cannot read or apply its log; retrying')
-        await pause(clock, signal)
+        await sleep(clock, REST_MS, signal)
         // A fully trimmed log returns no entries, so only a refresh reveals its new start.
         if (!signal.aborted) await log.refresh().catch(() => {})
       }
@@ -90,7 +90,7 @@ export class Follower {
     if (!first) await log.refresh()
     const start = first?.position ?? log.start()
     checkStart(store, start, position)
-    if (first) await abortable(signal, applier.replayNext(entries, { isCancelled: () => signal.aborted }))
+    if (first) await abortable(signal, applier.replayNext(entries, { signal }))
     // Requests are served between steps.
     await new Promise<void>(resolve => clock.soon(resolve))
   }
@@ -107,9 +107,4 @@ export class Follower {
 
 function isFinal(error: unknown): boolean {
   return error instanceof InvariantViolation || error instanceof FatalError || isDiskFailure(error) || isDamage(error)
-}
-
-function pause(clock: Clock, signal: AbortSignal): Promise<unknown> {
-  const aborted = new Promise<void>(resolve => signal.addEventListener('abort', () => resolve(), { once: true }))
-  return Promise.race([sleep(clock, REST_MS), aborted])
 }

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
@@ -131,10 +132,10 @@ export class Leader {
       ...shared,
     })
     this.#bulkPuts = new BulkPuts({ ...shared, sweepTokens: () => this.transactions.sweepTokens() })
-    this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, stopped: () => this.#stopped })
+    const signal = abortedWhen(() => this.#stopped)
+    this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, signal })
     const { expiries } = this
     const [pipeline, senders, receiver] = [this.#pipeline, this.#senders, this.#receiver]
-    const stopped = () => this.#stopped
     this.#buildDeps = {
       ...shared,
       reader: store.reader,
@@ -143,7 +144,7 @@ export class Leader {
       senders,
       receiver,
       expiries,
-      stopped,
+      signal,
     }
     this.#sealDeps = { ...shared, reader: store.reader, senders }
     this.history = new History({ items: store.items, log, applier, clock, drained: () => this.#drained() })

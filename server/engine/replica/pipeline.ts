@@ -4,6 +4,7 @@
  * INV-R2  An entry is applied or acknowledged only when it and all earlier entries are durable.
  */
 
+import { abortedWhen } from '../../base/signal.ts'
 import { type PartitionLog, type Position, PositionConflict } from '../../ports/log/log.ts'
 import { chainHash, type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
 import { isDamage, isDiskFailure, isLocked } from '../store/failure.ts'
@@ -113,7 +114,7 @@ export class Pipeline {
   }
 
   readonly #waitOptions: WaitOptions = {
-    isCancelled: () => this.#broken !== undefined,
+    signal: abortedWhen(() => this.#broken !== undefined),
     onError: error => this.break(error),
   }
 

@@ -3,6 +3,7 @@
 import { type Clock, sleep } from '../../base/clock.ts'
 import type { FileSystem } from '../../base/filesystem.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
+import { NEVER_ABORTED } from '../../base/signal.ts'
 import { indexPartitions, type WholeLeader } from '../../cluster/state/leaders.ts'
 import type { NodeRecord } from '../../cluster/state/records.ts'
 import { CheckpointScheduler } from '../../cluster/storage-node/checkpoint-scheduler.ts'
@@ -132,7 +133,7 @@ export function createStorageHost(
     await host.start()
     for (const task of tasks) {
       shutdown.add(() => task.stop())
-      await task.start(() => true)
+      await task.start(NEVER_ABORTED)
     }
     await published?.start()
   }

@@ -1,5 +1,6 @@
 /** Reads and applies the settings of a table that CreateTable does not cover, or that are better applied later. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAliveClock } from '../../base/clock.ts'
+import { retry } from '../../base/retry.ts'
 import type { Tag } from '../../data/model/table.ts'
 import { ApiError, backoffMs, type Endpoint, hasCode } from './endpoint.ts'
 import { createInputOf, type TableDescription } from './table-definition.ts'
@@ -113,15 +114,9 @@ export async function applySettings(
 }
 
 /** Repeats a change of a table while an earlier change is in its way. */
-export async function whenReady<T>(change: () => Promise<T>): Promise<T> {
-  for (let failures = 1; ; failures++) {
-    try {
-      return await change()
-    } catch (error) {
-      if (!hasCode(error, ...NOT_READY) || failures === NOT_READY_ATTEMPTS) throw error
-      await sleep(backoffMs(failures))
-    }
-  }
+export function whenReady<T>(change: () => Promise<T>): Promise<T> {
+  const retryIf = (error: Error) => hasCode(error, ...NOT_READY)
+  return retry(keepAliveClock, { pauseMs: backoffMs, attempts: NOT_READY_ATTEMPTS, retryIf }, change)
 }
 
 function isRefusal(error: unknown): error is ApiError {

@@ -2,6 +2,7 @@
  * Encrypts the objects of backups and archives. Callers see the plaintext, so their checksums stay valid when an object
  * is encrypted again in place. A stored object is a line of JSON with the wrapped keys, followed by the ciphertext.
  */
+import type { Signal } from '../../base/signal.ts'
 import { getWhole, type ObjectEntry, ObjectMissing, type ObjectStore } from '../objects/objects.ts'
 import { keyIdOf } from './data-key.ts'
 import { KeyRefused, NotAuthentic } from './errors.ts'
@@ -49,22 +50,22 @@ export class EncryptedObjects implements ObjectStore {
   }
 
   /** Rewrites a table's objects that do not use the key `keyId`, and yields the size of each object it has read. */
-  async *reencrypt(tableId: string, keyId: number, isActive: () => boolean): AsyncIterable<number> {
+  async *reencrypt(tableId: string, keyId: number, signal: Signal): AsyncIterable<number> {
     // Puts that began before the rotation must be in the list.
     await Promise.allSettled(this.#changes.values())
     for (const folder of FOLDERS)
       for await (const { name, size } of this.#store.list(`${folder}/${tableId}/`)) {
-        await this.#inTurn(name, () => this.#rewrite(name, keyId, isActive))
+        await this.#inTurn(name, () => this.#rewrite(name, keyId, signal))
         yield size
       }
   }
 
-  async #rewrite(name: string, keyId: number, isActive: () => boolean): Promise<void> {
+  async #rewrite(name: string, keyId: number, signal: Signal): Promise<void> {
     try {
       const stored = await getWhole(this.#store, name)
       if (parse(stored)?.keys.keyId === keyId) return
       const rewritten = await this.#encrypt(name, await this.#decrypt(name, stored))
-      if (isActive()) await this.#store.put(name, rewritten)
+      if (!signal.aborted) await this.#store.put(name, rewritten)
     } catch (error) {
       // A damaged object is left as it is, and is reported when a restore needs it.
       if (!(error instanceof ObjectMissing || error instanceof NotAuthentic)) throw error

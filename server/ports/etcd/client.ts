@@ -8,6 +8,8 @@ import {
   GRPCInvalidArgumentError,
   GRPCOutOfRangeError,
 } from 'etcd3'
+import { keepAliveClock } from '../../base/clock.ts'
+import { retry } from '../../base/retry.ts'
 import { type EtcdSpace, FREE_ETCD_SPACE, SpaceReader } from './space.ts'
 
 export type EtcdOptions = {
@@ -99,16 +101,9 @@ export class EtcdClient {
   }
 
   /** Retries an idempotent request on one member after another. Errors: those of `once`. */
-  async repeat<T>(request: (member: Etcd3) => Promise<T>, limitMs = RETRY_LIMIT_MS): Promise<T> {
-    const end = performance.now() + limitMs
-    while (true) {
-      try {
-        return await this.once(request)
-      } catch (error) {
-        if (!isTransient(error) || this.#closed || performance.now() > end) throw error
-        await new Promise(resolve => setTimeout(resolve, RETRY_MS))
-      }
-    }
+  repeat<T>(request: (member: Etcd3) => Promise<T>, limitMs = RETRY_LIMIT_MS): Promise<T> {
+    const retryIf = (error: Error) => isTransient(error) && !this.#closed
+    return retry(keepAliveClock, { pauseMs: RETRY_MS, limitMs, retryIf }, () => this.once(request))
   }
 
   /** Switches away from a failing member, and notifies open streams. */

@@ -2,7 +2,9 @@
  * A watch that always reaches the latest state. Whenever its stream ends, it lists the prefix again and reports the
  * differences. This covers compaction, lost connections and lagging members alike.
  */
+
 import type { Etcd3, IKeyValue, IWatchResponse } from 'etcd3'
+import { sleep, systemClock } from '../../base/clock.ts'
 import { type EtcdClient, EtcdUnavailable } from './client.ts'
 import { listPrefix, prefixEnd, type ReadRange, rangeReader } from './range.ts'
 
@@ -68,7 +70,7 @@ export class PrefixWatch {
     while (!signal.aborted) {
       await this.#stream().catch(() => {})
       for (let waitMs: number | undefined = RETRY_MS; waitMs !== undefined && !signal.aborted; ) {
-        await new Promise(resolve => setTimeout(resolve, waitMs).unref())
+        await sleep(systemClock, waitMs)
         waitMs = await this.#list(false).then(
           () => undefined,
           error => (error instanceof EtcdUnavailable ? RETRY_MS : FENCED_RETRY_MS),

@@ -1,5 +1,6 @@
 /** Caches the first and last position of a remote log, and wakes readers when it grows. */
 
+import { sleep, systemClock } from '../../base/clock.ts'
 import { EntrySizes } from './entry-sizes.ts'
 import { LogUnavailable, type Position } from './log.ts'
 import { Waiters } from './waiters.ts'
@@ -109,7 +110,7 @@ export class LogExtent {
         () => false,
       )
       if (isDone) done = upTo
-      else await new Promise(resolve => setTimeout(resolve, TRIM_RETRY_MS).unref())
+      else await sleep(systemClock, TRIM_RETRY_MS)
     }
   }
 }

@@ -1,8 +1,9 @@
 /** Applies scheduled actions, bounds and target tracking to tables. The controller calls `round` about once a second. */
-import type { IsActive } from '../../base/background-task.ts'
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
+import type { Signal } from '../../base/signal.ts'
 import type { Tables } from '../../cluster/state/database.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { DynamoError } from '../../data/model/errors.ts'
@@ -42,13 +43,13 @@ export class Scaler {
     this.#deps = deps
   }
 
-  async round(targets: Target[], isActive: IsActive): Promise<void> {
+  async round(targets: Target[], signal: Signal): Promise<void> {
     const uuids = new Set(targets.map(({ uuid }) => uuid))
     for (const uuid of this.#memories.keys()) if (!uuids.has(uuid)) this.#memories.delete(uuid)
     const queue = Map.groupBy(targets, tableOf).entries()
     const worker = async () => {
       for (const [table, own] of queue)
-        if (isActive())
+        if (!signal.aborted)
           await this.#scaleTable(own).catch(err =>
             this.#deps.logger.warn({ err, table }, 'auto scaling failed; retrying'),
           )

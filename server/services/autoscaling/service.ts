@@ -4,6 +4,7 @@ import type { BackgroundTask } from '../../base/background-task.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { systemRandom } from '../../base/random.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
+import { NEVER_ABORTED } from '../../base/signal.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { ApiDeps } from '../../gateway/http/api-endpoint.ts'
@@ -66,19 +67,19 @@ function tableScalingTask(deps: ScalingDeps): BackgroundTask {
     realmOf(key).region === region ? JSON.parse(value) : undefined,
   )
   let scaling: TableScaling | undefined
-  let isActive = () => false
+  let signal = NEVER_ABORTED
   const round = async () => {
     const { TableScaling } = await import('./table-scaling.ts')
     if (!rounds.isStarted) return
     scaling ??= new TableScaling(deps)
-    await scaling.round([...targets.values()], isActive)
+    await scaling.round([...targets.values()], signal)
   }
   const rounds: Periodic = new Periodic(clock, Math.min(ROUND_MS, periodMs / 4), round, err =>
     logger.warn({ err }, 'auto scaling failed; retrying'),
   )
   return {
-    start(whileActive) {
-      isActive = whileActive
+    start(controller) {
+      signal = controller
       return targets.start(metadata, () => targets.size > 0 && rounds.start())
     },
     stop() {

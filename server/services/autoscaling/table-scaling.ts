@@ -1,5 +1,5 @@
-import type { IsActive } from '../../base/background-task.ts'
 import { systemRandom } from '../../base/random.ts'
+import type { Signal } from '../../base/signal.ts'
 import { RequestMeter } from '../../telemetry/request.ts'
 import { Consumption } from '../usage/consumption.ts'
 import { setCapacity } from './api/set-capacity.ts'
@@ -25,10 +25,10 @@ export class TableScaling {
     })
   }
 
-  async round(targets: Target[], isActive: IsActive): Promise<void> {
+  async round(targets: Target[], signal: Signal): Promise<void> {
     if (!this.#isWatching) await this.#consumption.start(this.#deps.metadata)
     this.#isWatching = true
-    await this.#scaler.round(targets, isActive)
+    await this.#scaler.round(targets, signal)
   }
 
   stop(): void {

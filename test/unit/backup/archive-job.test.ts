@@ -1,7 +1,7 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { JobSuspended } from '../../../server/cluster/jobs/job-runner.ts'
+import { Aborted, NEVER_ABORTED } from '../../../server/base/signal.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
 import { HealthJob } from '../../../server/services/backup/backups/health-job.ts'
@@ -164,7 +164,7 @@ test('an unused archive is removed', async t => {
   let looks = 0
   await t.throwsAsync(
     world.round(() => ++looks > 5),
-    { instanceOf: JobSuspended },
+    { instanceOf: Aborted },
   )
   t.true((await world.names()).length > 0)
   await world.round()
@@ -231,11 +231,7 @@ test('an unavailable store and a late archive are problems and metrics until the
   const check = async () => {
     elapsed += 30_000
     clock.monotonic = () => elapsed
-    for (const task of await job.tasks())
-      await task.run(
-        () => false,
-        () => {},
-      )
+    for (const task of await job.tasks()) await task.run(NEVER_ABORTED, () => {})
     const values = []
     for (const metric of backupMetrics(() => job.health))
       for (const { value } of await metric.read()) values.push(Math.floor(value as number))

@@ -2,6 +2,7 @@
 
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import { abortedWhen } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -36,7 +37,7 @@ export async function archived() {
   const round = async (stopped = () => false) => {
     elapsed += 1_000_000
     world.clock.monotonic = () => elapsed
-    for (const task of await job.tasks()) await task.run(stopped, () => {})
+    for (const task of await job.tasks()) await task.run(abortedWhen(stopped), () => {})
   }
   const record = async () => {
     const [entry] = await metadata.list(ARCHIVES)

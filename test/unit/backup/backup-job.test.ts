@@ -1,6 +1,7 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { TableChange, Tables } from '../../../server/cluster/state/database.ts'
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -39,11 +40,7 @@ async function begun() {
   const { id } = await backups.create(tableRecord(), 'one')
   const job = new BackupJob(deps)
   const round = async () => {
-    for (const { run } of await job.tasks())
-      await run(
-        () => false,
-        () => {},
-      )
+    for (const { run } of await job.tasks()) await run(NEVER_ABORTED, () => {})
   }
   const problems = () => readServiceProblems(metadata, clock.now())
   return { world, clock, deps, problems, objects, round, record: () => backups.find('Plain', id) }
@@ -104,11 +101,7 @@ test('an overdue final backup is still retried after a restart', async t => {
 test('without a store, a deletion does not wait for a final backup', async t => {
   const { world, clock, deps, problems } = await begun()
   world.table = tableRecord({ status: 'DELETING', farewell: { backup: 'final', time: clock.now() } })
-  for (const { run } of await new BackupJob({ ...deps, objects: NO_STORE }).tasks())
-    await run(
-      () => false,
-      () => {},
-    )
+  for (const { run } of await new BackupJob({ ...deps, objects: NO_STORE }).tasks()) await run(NEVER_ABORTED, () => {})
   t.is(world.table.farewell, undefined)
   t.regex((await problems()).at(-1)!.what, /without a final backup: No backup store is configured/)
 })

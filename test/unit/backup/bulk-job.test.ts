@@ -1,8 +1,10 @@
 /** A bulk job on real leaders, with lost answers, restarts, splits and locks at chosen points. */
+
 import { gunzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import { abortedWhen } from '../../../server/base/signal.ts'
 import type { PartitionLeader } from '../../../server/cluster/state/leaders.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { dynamo } from '../../../server/data/model/errors.ts'
@@ -86,7 +88,7 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
   const { id } = await operations.start(state.table, parameters)
   const record = async () => (await operations.find(id))!
   const run = async (stopped = () => false) => {
-    for (const task of await new BulkJob(deps).tasks()) await task.run(stopped, () => {})
+    for (const task of await new BulkJob(deps).tasks()) await task.run(abortedWhen(stopped), () => {})
   }
   /** Returns the sort keys of all writes of the job, in order. */
   const writes = async () => {

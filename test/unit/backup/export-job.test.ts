@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
@@ -48,13 +49,7 @@ async function exported(
   const name = `${exportsPrefix(realm, 'Plain')}${record.id}`
   await metadata.commit({ guards: [], puts: [{ key: name, value: JSON.stringify(record) }] })
   for (let minute = 0; minute < 20; minute++)
-    for (const task of await job.tasks())
-      await task
-        .run(
-          () => false,
-          () => {},
-        )
-        .catch(() => (clock.time += 60_000))
+    for (const task of await job.tasks()) await task.run(NEVER_ABORTED, () => {}).catch(() => (clock.time += 60_000))
   return { record: JSON.parse((await metadata.get(name))!.value), bucket: await buckets.open('b') }
 }
 

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import { Fill } from '../../../server/cluster/jobs/fill.ts'
 import type { Items } from '../../../server/cluster/state/database.ts'
 import { validation } from '../../../server/data/model/errors.ts'
@@ -17,7 +18,7 @@ test('filling continues across leader changes', async t => {
     if (error) throw error
     return outcome
   }
-  const fill = new Fill({ items: { write } as Items, clock }, tableRecord(), () => false)
+  const fill = new Fill({ items: { write } as Items, clock }, tableRecord(), NEVER_ABORTED)
   for (let i = 0; i < 5; i++) await fill.put(item('a', i), true)
   await fill.done()
   t.is(trouble.length, 0)
@@ -32,7 +33,7 @@ test('invalid items are refused, and throttled ones are retried', async t => {
     [overloaded('log-backlog'), false],
   ] as const) {
     const write = () => Promise.reject(error)
-    const fill = new Fill({ items: { write } as unknown as Items, clock: quick }, tableRecord(), () => false)
+    const fill = new Fill({ items: { write } as unknown as Items, clock: quick }, tableRecord(), NEVER_ABORTED)
     let refused: Error | undefined
     await fill.put(item('a', 1), false, error => (refused = error))
     const done = fill.done()

@@ -2,6 +2,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Items, TableChange, Tables } from '../../../server/cluster/state/database.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
@@ -49,11 +50,7 @@ async function given(
   await (await buckets.open('b'))!.put('items', file)
   const { id } = await imports.create(tableRecord({ status: 'CREATING' }), request, id => id)
   const round = async () => {
-    for (const { run } of await job.tasks())
-      await run(
-        () => false,
-        () => {},
-      )
+    for (const { run } of await job.tasks()) await run(NEVER_ABORTED, () => {})
   }
   const rows = async () => [...(await was(() => true)).values()].map(json => JSON.parse(json))
   return { world, clock, round, rows, record: () => imports.find('Plain', id) }

@@ -1,5 +1,6 @@
 import test from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
 import { untilIndexed } from '../../../server/services/backup/restores/readiness.ts'
 import { table } from '../api-data/world.ts'
@@ -22,7 +23,7 @@ async function waitFor(lagMs: number): Promise<number> {
     indexes: {},
     indexesLag: time < lagMs || undefined,
   })
-  await untilIndexed({ tables: { statistics } as Tables, clock }, INDEXED, () => false)
+  await untilIndexed({ tables: { statistics } as Tables, clock }, INDEXED, NEVER_ABORTED)
   return time
 }
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { JobSuspended } from '../../../server/cluster/jobs/job-runner.ts'
+import { Aborted, abortedWhen } from '../../../server/base/signal.ts'
 import type { Items, Tables } from '../../../server/cluster/state/database.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { RestoreJob } from '../../../server/services/backup/restores/restore-job.ts'
@@ -33,7 +33,7 @@ async function given(more = 0) {
       items: { write, range } as Items,
       logger: silent,
     }
-    for (const task of await new RestoreJob(deps).tasks()) await task.run(stopped, () => {})
+    for (const task of await new RestoreJob(deps).tasks()) await task.run(abortedWhen(stopped), () => {})
     return written
   }
   return { ...world, copy, restore, target, result }
@@ -52,7 +52,7 @@ test('a restore that is stopped reads no further', async t => {
   reads = 0
   await t.throwsAsync(
     restore(copy, () => reads > 2),
-    { instanceOf: JobSuspended },
+    { instanceOf: Aborted },
   )
   t.true(reads < whole)
 })

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
@@ -58,7 +59,7 @@ test('a snapshot taken amid writes is the table at its time', async t => {
         world.table,
         { ...world, objects, tables: UNCHANGED },
         'x/',
-        () => false,
+        NEVER_ABORTED,
       )
       await writing
       t.deepEqual(await readManifest(objects, sealed), manifest)
@@ -81,7 +82,12 @@ test('changes between two times have their old and new images', async t => {
       const world = await given()
       const objects = new MemoryObjectStore()
       await write(world, first, turn)
-      const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', () => false)
+      const { manifest } = await takeSnapshot(
+        world.table,
+        { ...world, objects, tables: UNCHANGED },
+        'x/',
+        NEVER_ABORTED,
+      )
       await write(world, second, turn)
       const from = world.clock.now()
       await write(world, third, turn)
@@ -123,7 +129,7 @@ test('missing or altered objects are detected', async t => {
     world.table,
     { ...world, objects, tables: UNCHANGED },
     'x/',
-    () => false,
+    NEVER_ABORTED,
   )
   await busy
   const read = async () => {
@@ -149,7 +155,7 @@ test('missing or altered objects are detected', async t => {
 test('a gap in the log is detected', async t => {
   const world = await given()
   const objects = new MemoryObjectStore()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', () => false)
+  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
   for (let i = 0; i < 6; i++) await world.leader.write(put(item('a', i)))
   const log = await wholeLog(world, objects)
   const cut: Manifest = {
@@ -163,7 +169,7 @@ test('a gap in the log is detected', async t => {
 test('the last owner of an item decides its value across splits and merges', async t => {
   const objects = new MemoryObjectStore()
   const world = await given()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', () => false)
+  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
   // One half was split again, and a part of it merged with the other half.
   const heirs: Record<string, string[]> = {
     source: ['left', 'right'],
@@ -192,7 +198,7 @@ test('the last owner of an item decides its value across splits and merges', asy
 test('gaps in later successors are ignored', async t => {
   const objects = new MemoryObjectStore()
   const world = await given()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', () => false)
+  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
   for (let i = 0; i < 3; i++) await world.leader.write(put(item('a', i)))
   const log = await wholeLog(world, objects)
   const later = async (partition: string) =>
@@ -228,7 +234,7 @@ async function two() {
     { id: 'second', from: half, to: 2 * half },
   ]
   const deps = { leaders, clock: first.clock, objects: new MemoryObjectStore(), tables: UNCHANGED }
-  const take = () => takeSnapshot(tableRecord({ partitions }), deps, 'x/', () => false)
+  const take = () => takeSnapshot(tableRecord({ partitions }), deps, 'x/', NEVER_ABORTED)
   return { first: first.leader, second: second.leader, take }
 }
 

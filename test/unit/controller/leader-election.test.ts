@@ -1,8 +1,9 @@
 /** Background work that one process does at a time, and another one when that is gone. */
+
 import test, { type ExecutionContext } from 'ava'
-import type { IsActive } from '../../../server/base/background-task.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import type { Signal } from '../../../server/base/signal.ts'
 import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -13,7 +14,7 @@ const LEASE_MS = 300
 /** The limit is generous, for busy machines. */
 const PATIENCE_MS = 20_000
 
-type Process = { fate: ProcessGate; works: boolean; holds: IsActive; resign(): Promise<void>; stop(): Promise<void> }
+type Process = { fate: ProcessGate; works: boolean; holds(): boolean; resign(): Promise<void>; stop(): Promise<void> }
 
 function processes(t: ExecutionContext) {
   const shared = new LocalMetadata(':memory:', systemRandom)
@@ -28,9 +29,9 @@ function processes(t: ExecutionContext) {
     const metadata = new GatedMetadata(shared, fate, clock, { down: false }, LEASE_MS)
     const leaseKeeper = new LeaseKeeper(metadata, own, silent)
     const work = {
-      start(holds: IsActive) {
+      start(signal: Signal) {
         process.works = true
-        process.holds = holds
+        process.holds = () => !signal.aborted
       },
       stop() {
         process.works = false

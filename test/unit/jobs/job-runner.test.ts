@@ -1,7 +1,7 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { JobRunner, type JobSource, throwIfStopped } from '../../../server/cluster/jobs/job-runner.ts'
+import { JobRunner, type JobSource } from '../../../server/cluster/jobs/job-runner.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { clock, settled, until } from '../replica/fakes.ts'
 
@@ -71,10 +71,10 @@ test('stopping interrupts running tasks and starts no new ones', async t => {
     tasks: async () => [
       {
         key: 'long',
-        async run(stopped) {
+        async run(signal) {
           runs += 1
           for (;;) {
-            throwIfStopped(stopped)
+            signal.throwIfAborted()
             await settled()
           }
         },

@@ -2,8 +2,10 @@
  * The controller task that gives existing tables their keys, checks and rotates keys, and notes when background
  * encryption is complete. Every change is guarded by the version of the key record.
  */
-import type { BackgroundTask, IsActive } from '../../../base/background-task.ts'
+
+import type { BackgroundTask } from '../../../base/background-task.ts'
 import { Periodic } from '../../../base/periodic.ts'
+import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { KeyRefused, KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../../ports/encryption/records.ts'
 import { leaderKey } from '../../state/records.ts'
@@ -51,8 +53,9 @@ export class KeyManager implements BackgroundTask {
     )
   }
 
-  async start(isActive: IsActive): Promise<void> {
-    const backups: BackupEncryption = new BackupEncryption(this.#deps, () => this.#backups === backups && isActive())
+  async start(controller: Signal): Promise<void> {
+    const signal = abortedWhen(() => this.#backups !== backups || controller.aborted)
+    const backups: BackupEncryption = new BackupEncryption(this.#deps, signal)
     this.#backups = backups
     await this.#users.start(this.#deps.metadata)
     if (this.#backups !== backups) return

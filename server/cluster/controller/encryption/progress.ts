@@ -1,7 +1,8 @@
 /** Follows the background encryption of replicas, and does that of backups and archives. */
-import type { IsActive } from '../../../base/background-task.ts'
+
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { EncryptedObjects } from '../../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
@@ -54,13 +55,13 @@ export function replicaProgress(partitions: TableReports, keyId: number): string
 /** Encrypts the objects of one table at a time. A new controller starts over, and skips what is already done. */
 export class BackupEncryption {
   readonly #deps: ProgressDeps
-  readonly #isActive: IsActive
+  readonly #signal: Signal
   readonly #jobs = new Map<string, { keyId: number; objects: number; isDone: boolean }>()
   #queue: Promise<void> = Promise.resolve()
 
-  constructor(deps: ProgressDeps, isActive: IsActive) {
+  constructor(deps: ProgressDeps, signal: Signal) {
     this.#deps = deps
-    this.#isActive = isActive
+    this.#signal = signal
   }
 
   /** Starts the work if necessary and describes its progress. Returns undefined when it is done. */
@@ -70,10 +71,11 @@ export class BackupEncryption {
     const known = this.#jobs.get(tableId)
     if (known?.keyId === keyId) return known.isDone ? undefined : `${known.objects} backup objects finished`
     const job = { keyId, objects: 0, isDone: false }
-    const isWanted = () => this.#isActive() && this.#jobs.get(tableId) === job
+    // Another controller or a newer key takes over.
+    const signal = abortedWhen(() => this.#signal.aborted || this.#jobs.get(tableId) !== job)
     const run = async () => {
-      for await (const bytes of objects.reencrypt(tableId, keyId, isWanted)) {
-        if (!isWanted()) throw new Error('another controller or a newer key has taken over')
+      for await (const bytes of objects.reencrypt(tableId, keyId, signal)) {
+        signal.throwIfAborted()
         job.objects += 1
         await sleep(clock, (1000 * bytes) / encryption.settings.bytesPerSecond)
       }
@@ -81,7 +83,7 @@ export class BackupEncryption {
     }
     this.#jobs.set(tableId, job)
     this.#queue = this.#queue.then(run).catch(error => {
-      if (isWanted()) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
+      if (!signal.aborted) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
       clock.after(RETRY_MS, () => this.#jobs.get(tableId) === job && this.#jobs.delete(tableId))
     })
     return this.progress(tableId, keyId)

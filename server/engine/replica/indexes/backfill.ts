@@ -5,6 +5,7 @@
  */
 
 import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
 import { hashRange } from '../../../data/codec/range.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -34,7 +35,7 @@ export type BackfillDeps = {
   propose(body: EntryBody): Promise<void>
   /** Resolves when the receivers have caught up enough for another page, or no longer exist. */
   room(): Promise<void>
-  stopped(): boolean
+  signal: Signal
 }
 
 /** The target of a backfill. `id` names its route, and `rowOf` returns an item's row there, if it has one. */
@@ -61,12 +62,12 @@ export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefin
 
 /** Resolves when the rows are all logged, or when stopped. */
 export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<void> {
-  while (!deps.stopped()) {
+  while (!deps.signal.aborted) {
     const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
     if (state.done) return
     const read = await deps.items.scan(pageAfter(state.cursor))
     await deps.room()
-    if (deps.stopped()) return
+    if (deps.signal.aborted) return
     deps.proposeWrites()
     const page = rowsOf(made, deps, read())
     await deps.propose({ kind: 'backfill', index: made.id, ...page })

@@ -1,5 +1,7 @@
 /** Runs a leader's backfills: new global indexes, the TTL index, and the successors of a split or merge. */
+
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import { globalIndexes } from '../../partition/schema.ts'
 import type { Items } from '../../store/items.ts'
@@ -22,7 +24,7 @@ export type IndexBuildDeps = {
   senders: IndexSenders
   expiries: Expiries
   clock: Clock
-  stopped(): boolean
+  signal: Signal
 }
 
 const FED_CHECK_MS = 5
@@ -47,7 +49,7 @@ export async function build(deps: IndexBuildDeps): Promise<string[]> {
 async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
   const { reader, applier, batches, receiver, pipeline, senders, clock } = deps
   // The index may be deleted during its backfill.
-  const isOver = () => deps.stopped() || !Object.hasOwn(applier.schema!.routes, rows.id)
+  const signal = abortedWhen(() => deps.signal.aborted || !Object.hasOwn(applier.schema!.routes, rows.id))
   const waiting: Position[] = []
   await backfill(rows, {
     reader,
@@ -59,13 +61,13 @@ async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
       waiting.push(await pipeline.propose(body))
     },
     async room() {
-      for (; !isOver(); await sleep(clock, FED_CHECK_MS)) {
+      for (; !signal.aborted; await sleep(clock, FED_CHECK_MS)) {
         while (waiting.length > 0 && waiting[0]! <= senders.acknowledged(rows.id)) waiting.shift()
         if (waiting.length < MADE_PAGES) return
       }
     },
-    stopped: isOver,
+    signal,
   })
   const { position } = applier.state
-  while (senders.acknowledged(rows.id) < position && !deps.stopped()) await sleep(clock, FED_CHECK_MS)
+  while (senders.acknowledged(rows.id) < position && !deps.signal.aborted) await sleep(clock, FED_CHECK_MS)
 }

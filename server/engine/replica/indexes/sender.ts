@@ -3,8 +3,10 @@
  * new leader continues from there (INV-R4). If the receiver is slow or down, rows queue up and then writes wait.
  */
 
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { retryUntilAborted } from '../../../base/retry.ts'
+import { abortedWhen } from '../../../base/signal.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { PartitionLog, Position } from '../../../ports/log/log.ts'
 import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
@@ -46,6 +48,7 @@ export class IndexSender {
   #sent: Position = 0
   #last: Position
   #stopped = false
+  readonly #signal = abortedWhen(() => this.#stopped)
   #wake: (() => void) | undefined
   #waiting: { position: Position; resolve: () => void }[] = []
 
@@ -168,19 +171,12 @@ export class IndexSender {
   }
 
   /** Retries until `work` succeeds or the sender stops, because the receiver may be starting or moving. */
-  async #untilDone(work: () => Promise<void>): Promise<void> {
-    for (let attempt = 1; !this.#stopped; attempt++) {
-      try {
-        return await work()
-      } catch (error) {
-        if (attempt % 50 === 0) {
-          this.#deps.logger.warn(
-            { err: error, index: this.#slice.id },
-            'a global index partition cannot be reached; its rows wait',
-          )
-        }
-        await sleep(this.#deps.clock, RETRY_MS)
-      }
+  #untilDone(work: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#deps
+    const onError = (err: Error, attempts: number) => {
+      if (attempts % 50 === 0)
+        logger.warn({ err, index: this.#slice.id }, 'a global index partition cannot be reached; its rows wait')
     }
+    return retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: this.#signal, onError }, work)
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -34,7 +35,7 @@ export type ExpiryDeps = {
   clock: Clock
   /** Resolves when the index senders have room for more rows. */
   room(): Promise<void> | undefined
-  stopped(): boolean
+  signal: Signal
 }
 
 export class Expiries {
@@ -63,8 +64,8 @@ export class Expiries {
   }
 
   #maySweep(): boolean {
-    const { batches, stopped } = this.#deps
-    return !stopped() && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.isFull
+    const { batches, signal } = this.#deps
+    return !signal.aborted && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.isFull
   }
 
   /** @returns the number of the batch that deletes the item; undefined if it stays */
@@ -86,15 +87,15 @@ export class Expiries {
    * cursor is logged with each page, so a new leader resumes the backfill.
    */
   async build(): Promise<void> {
-    const { store, applier, pipeline, batches, clock, stopped } = this.#deps
-    while (!stopped()) {
+    const { store, applier, pipeline, batches, clock, signal } = this.#deps
+    while (!signal.aborted) {
       const schema = applier.schema
       // If a newer schema is pending, its adoption calls this method again.
       if (!schema || schema.version !== batches.schemaVersion || schema.table.timeToLive === undefined) return
       const { done, cursor } = store.reader.document<BackfillState>(EXPIRIES) ?? {}
       if (done) return
       const read = await store.items.scan(pageAfter(cursor))
-      if (stopped() || schema.version !== batches.schemaVersion) continue
+      if (signal.aborted || schema.version !== batches.schemaVersion) continue
       // There must be no await until the page is proposed, or its stale rows could overwrite a newer write.
       batches.proposeAll()
       await pipeline.propose({ kind: 'expiries', ...this.#expiriesOf(read()) })

@@ -1,7 +1,8 @@
 /** What the parts of one run of `tavola copy` share. */
+
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { abortable } from '../../../base/abortable.ts'
+import { abortable } from '../../../base/signal.ts'
 import type { CapacityLimit } from '../capacity-limit.ts'
 import { connect, type Endpoint } from '../endpoint.ts'
 import { type Output, Progress } from '../progress.ts'

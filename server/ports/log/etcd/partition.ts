@@ -2,8 +2,11 @@
  * One partition's log in etcd. Appends that arrive during a transaction are grouped into the next one. A transaction
  * without a response is sent again, and its token shows whether it took effect.
  */
+
 import { randomUUID } from 'node:crypto'
 import type { ICompare, IRequestOp, ITxnResponse } from 'etcd3'
+import { keepAliveClock } from '../../../base/clock.ts'
+import { retry } from '../../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable, isTransient } from '../../etcd/client.ts'
 import { pack, unpack } from '../compression.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
@@ -192,20 +195,12 @@ export class EtcdLog implements PartitionLog {
   async #commit(group: Append[]): Promise<void> {
     const mark = `${group.at(-1)!.position} ${randomUUID()}`
     const puts = await Promise.all(group.map(append => this.#putOf(append)))
-    const end = performance.now() + RETRY_LIMIT_MS
-    while (true) {
-      try {
-        const answer = await this.#sendUntilAnswered(this.#requestOf(puts, mark))
-        if (!answer.succeeded && endOf(answer) !== mark) throw this.#conflict(group[0]!.position - 1)
-        this.#mark = mark
-        return
-      } catch (error) {
-        if (error instanceof PositionConflict) throw error
-        const isFinal = !isTransient(error) || this.known.over || performance.now() > end
-        if (isFinal) throw new LogUnavailable(`partition ${this.#partition}: ${(error as Error).message}`)
-        await new Promise(resolve => setTimeout(resolve, RETRY_MS))
-      }
-    }
+    const retryIf = (error: Error) => isTransient(error) && !this.known.over
+    const answer = await retry(keepAliveClock, { pauseMs: RETRY_MS, limitMs: RETRY_LIMIT_MS, retryIf }, () =>
+      this.#sendUntilAnswered(this.#requestOf(puts, mark)),
+    ).catch(error => Promise.reject(new LogUnavailable(`partition ${this.#partition}: ${error.message}`)))
+    if (!answer.succeeded && endOf(answer) !== mark) throw this.#conflict(group[0]!.position - 1)
+    this.#mark = mark
   }
 
   /** Resends a transaction until a response arrives. It takes effect at most once. */

@@ -11,7 +11,9 @@ import {
   type StreamState,
 } from '@nats-io/jetstream'
 import { connect, createInbox, headers, type NatsConnection } from '@nats-io/transport-node'
+import { keepAliveClock } from '../../../base/clock.ts'
 import { natsTlsOption } from '../../../base/nats-tls.ts'
+import { retry } from '../../../base/retry.ts'
 import { pack, unpack } from '../compression.ts'
 import { type LoggedEntry, LogUnavailable, type Position } from '../log.ts'
 import type { AppendOutcome } from './appender.ts'
@@ -195,17 +197,11 @@ export class JetStream {
   }
 
   /** Retries a request until `RETRY_LIMIT_MS` has passed or the connection is closed. Errors: LogUnavailable. */
-  async #retry<T>(ask: () => Promise<T>): Promise<T> {
-    const end = performance.now() + RETRY_LIMIT_MS
-    while (true) {
-      try {
-        return await ask()
-      } catch (error) {
-        if (this.nats.isClosed() || performance.now() > end)
-          throw new LogUnavailable(`NATS does not answer: ${(error as Error).message}`)
-        await new Promise(resolve => setTimeout(resolve, RETRY_MS))
-      }
-    }
+  #retry<T>(ask: () => Promise<T>): Promise<T> {
+    const policy = { pauseMs: RETRY_MS, limitMs: RETRY_LIMIT_MS, retryIf: () => !this.nats.isClosed() }
+    return retry(keepAliveClock, policy, ask).catch(error => {
+      throw new LogUnavailable(`NATS does not answer: ${error.message}`)
+    })
   }
 }
 

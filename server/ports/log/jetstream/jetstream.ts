@@ -3,9 +3,10 @@
  * ../README.md for the required NATS settings.
  */
 
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { Periodic } from '../../../base/periodic.ts'
+import { poll } from '../../../base/retry.ts'
 import type { LogStore, Position } from '../log.ts'
 import { POLL_MS, pollLogs } from '../poll.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
@@ -126,13 +127,8 @@ export class JetStreamLogStore implements LogStore {
 
   /** With `isMade`, the lookup is retried, because a restarted server may not know the stream yet. */
   async #exists(stream: string, isMade: boolean): Promise<boolean> {
-    const { clock } = this.#options
-    const deadline = clock.monotonic() + (isMade ? GONE_MS : 0)
-    while (true) {
-      if (await this.#jetstream.state(stream)) return true
-      if (clock.monotonic() >= deadline) return false
-      await sleep(clock, GONE_CHECK_MS)
-    }
+    const schedule = { pauseMs: GONE_CHECK_MS, ...(isMade ? { limitMs: GONE_MS } : { attempts: 1 }) }
+    return (await poll(this.#options.clock, schedule, () => this.#jetstream.state(stream))) !== undefined
   }
 
   #poll(): Promise<void> {

@@ -1,6 +1,6 @@
 /** One partition's log: a stream of its own, whose sequence numbers are the positions. */
 import type { Subscription } from '@nats-io/transport-node'
-import type { Clock } from '../../../base/clock.ts'
+import { type Clock, keepAliveClock, sleep } from '../../../base/clock.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
 import { type Extent, LogExtent } from '../log-extent.ts'
 import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
@@ -164,7 +164,7 @@ export class JetStreamLog implements PartitionLog {
       const { messages, first_seq, last_seq } = state
       if (last_seq >= least || performance.now() > deadline)
         return { first: messages === 0 ? last_seq + 1 : first_seq, end: last_seq }
-      await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+      await sleep(keepAliveClock, RETRY_MS)
     }
   }
 
@@ -183,7 +183,7 @@ export class JetStreamLog implements PartitionLog {
       // The replica that answered is lagging, so ask the stream's leader.
       const bytes = await this.#jetstream.entry(this.#stream, first)
       if (bytes) return [{ position: first, bytes }]
-      await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+      await sleep(keepAliveClock, RETRY_MS)
     }
     throw new LogUnavailable(`${this.#stream}: entry ${first} is not there`)
   }

@@ -8,7 +8,8 @@ import {
   type IRangeResponse,
   type ITxnRequest,
 } from 'etcd3'
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { retry } from '../../../base/retry.ts'
 import { EtcdClient, EtcdFull, type EtcdOptions, EtcdUnavailable } from '../../etcd/client.ts'
 import { listPrefix, type ReadRange, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'
@@ -74,20 +75,16 @@ export class EtcdMetadata implements Metadata {
   async commit(commit: Commit): Promise<boolean> {
     if (commit.puts?.some(({ lease }) => lease?.lost.aborted)) throw new LeaseLost('the lease is over')
     const request = this.#requestOf(commit)
-    const end = this.#clock.monotonic() + COMMIT_RETRY_LIMIT_MS
-    while (true) {
-      try {
-        const { succeeded, responses } = await this.#client.once(member => member.kv.txn(request))
-        if (!succeeded && this.#fence && responses[0]!.response_range.kvs.length === 0) throw new MetadataLost()
-        return succeeded
-      } catch (error) {
-        if (error instanceof EtcdLeaseInvalidError) throw new LeaseLost(error.message)
-        if (!(error instanceof EtcdUnavailable)) throw error
-        // A commit that may have taken effect is not retried: its guards would fail, and it would report no change.
-        if (!error.unsent || this.#clock.monotonic() > end) throw toPortError(error)
-        await sleep(this.#clock, RETRY_MS)
-      }
-    }
+    // A commit that may have taken effect is not retried: its guards would fail, and it would report no change.
+    const retryIf = (error: Error) => error instanceof EtcdUnavailable && error.unsent
+    const policy = { pauseMs: RETRY_MS, limitMs: COMMIT_RETRY_LIMIT_MS, retryIf }
+    const send = () => this.#client.once(member => member.kv.txn(request))
+    const { succeeded, responses } = await retry(this.#clock, policy, send).catch(error => {
+      if (error instanceof EtcdLeaseInvalidError) throw new LeaseLost(error.message)
+      throw error instanceof EtcdUnavailable ? toPortError(error) : error
+    })
+    if (!succeeded && this.#fence && responses[0]!.response_range.kvs.length === 0) throw new MetadataLost()
+    return succeeded
   }
 
   async watch(prefix: string, listener: (changes: MetadataChange[]) => void): Promise<() => void> {

@@ -2,10 +2,12 @@
  * Archives the logs of tables with point-in-time recovery before they are trimmed. The job also takes new base
  * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
  */
+
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
-import { type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { Leaders } from '../../../cluster/state/leaders.ts'
 import { TABLES } from '../../../cluster/state/records.ts'
@@ -65,10 +67,10 @@ export class ArchiveJob implements JobSource {
     const tasks: Task[] = []
     for (const table of live) {
       if (this.#age(table.id) < (this.#requested.has(table.id) ? MIN_INTERVAL_MS : INTERVAL_MS)) continue
-      tasks.push({ key: `archive/${table.id}`, run: stopped => this.#archive(table, stopped) })
+      tasks.push({ key: `archive/${table.id}`, run: signal => this.#archive(table, signal) })
     }
     for (const entry of await this.#unusedArchives(all))
-      tasks.push({ key: entry.key, run: stopped => this.#remove(entry, stopped) })
+      tasks.push({ key: entry.key, run: signal => this.#remove(entry, signal) })
     return tasks
   }
 
@@ -97,11 +99,11 @@ export class ArchiveJob implements JobSource {
   }
 
   /** Deleting a table, or disabling its recovery, removes logs that a round may be reading. That is not a failure. */
-  async #archive(table: TableRecord, stopped: Stopped): Promise<void> {
+  async #archive(table: TableRecord, signal: Signal): Promise<void> {
     try {
-      await this.#round(table, stopped)
+      await this.#round(table, signal)
     } catch (error) {
-      if (stopped() || (await this.#isStillArchived(table))) throw error
+      if (signal.aborted || (await this.#isStillArchived(table))) throw error
     }
   }
 
@@ -109,7 +111,7 @@ export class ArchiveJob implements JobSource {
     return hasSameArchive(await this.#deps.tables.latest(qualifiedName(table)), table)
   }
 
-  async #round(table: TableRecord, stopped: Stopped): Promise<void> {
+  async #round(table: TableRecord, signal: Signal): Promise<void> {
     const { metadata, clock } = this.#deps
     this.#requested.delete(table.id)
     const { id } = table.pointInTimeRecovery!
@@ -120,13 +122,13 @@ export class ArchiveJob implements JobSource {
       : { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
     const isComplete = await this.#retainLogs(table, record)
     if (!isComplete || record.since > Math.max(this.#baseBytes, record.bases.at(-1)?.bytes ?? 0))
-      await this.#takeBase(table, record, stopped)
+      await this.#takeBase(table, record, signal)
     const time = clock.now()
     for (const { id } of unarchived(table, id => record.archived[id] !== undefined))
-      await this.#copy(record, id, time, stopped)
+      await this.#copy(record, id, time, signal)
     // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
     if (!(await otherPartitions(table, this.#deps))) record.latest = time
-    await this.#sweep(table, record, cancellableStore(this.#deps.objects, stopped))
+    await this.#sweep(table, record, cancellableStore(this.#deps.objects, signal))
     const isCommitted = await metadata.commit({
       guards: [{ key, version: entry?.version ?? 0 }],
       puts: [{ key, value: JSON.stringify(record) }],
@@ -184,21 +186,21 @@ export class ArchiveJob implements JobSource {
     return isComplete
   }
 
-  async #takeBase(table: TableRecord, record: ArchiveRecord, stopped: Stopped): Promise<void> {
+  async #takeBase(table: TableRecord, record: ArchiveRecord, signal: Signal): Promise<void> {
     const prefix = `${archiveObjects(record)}base-${String(this.#deps.clock.now()).padStart(14, '0')}/`
-    const { manifest, sealed } = await takeSnapshot(table, this.#deps, prefix, stopped)
+    const { manifest, sealed } = await takeSnapshot(table, this.#deps, prefix, signal)
     const bytes = objectsOf(manifest).reduce((sum, { size }) => sum + size, 0)
     record.bases.push({ time: manifest.time, manifest: sealed, bytes })
     record.since = 0
   }
 
   /** Archives at least all entries up to `time`. */
-  async #copy(record: ArchiveRecord, partition: string, time: number, stopped: Stopped): Promise<void> {
+  async #copy(record: ArchiveRecord, partition: string, time: number, signal: Signal): Promise<void> {
     const { objects } = this.#deps
     const history = await leadingHistory(this.#deps, partition)
     const end = await history.settled(time)
     for (let after = record.archived[partition]!; after < end; ) {
-      throwIfStopped(stopped)
+      signal.throwIfAborted()
       const entries = await history.entries(after, READ_BYTES)
       if (entries[0]?.position !== after + 1) throw new Error(`partition ${partition} no longer has entry ${after + 1}`)
       const last = entries.at(-1)!.position
@@ -251,9 +253,9 @@ export class ArchiveJob implements JobSource {
     return new Set([...restored, ...exported].map(({ tableId, archive }) => archiveKey(tableId, archive)))
   }
 
-  async #remove({ key, version, value }: MetadataEntry, stopped: Stopped): Promise<void> {
+  async #remove({ key, version, value }: MetadataEntry, signal: Signal): Promise<void> {
     const record = JSON.parse(value) as ArchiveRecord
-    await deleteAll(cancellableStore(this.#deps.objects, stopped), archiveObjects(record))
+    await deleteAll(cancellableStore(this.#deps.objects, signal), archiveObjects(record))
     await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
   }
 }

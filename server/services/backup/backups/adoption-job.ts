@@ -2,10 +2,12 @@
  * Registers the backups of a lost installation from their manifests in the store. It runs only on request, because an
  * installation may delete or encrypt every backup that it has a record of.
  */
+
 import { hash } from 'node:crypto'
 import type { Logger } from '../../../base/logger.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
-import { type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { BACKUPS, type BackupRecord, backupKey, backupObjects } from '../records.ts'
@@ -30,17 +32,17 @@ export class AdoptionJob implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const { clock } = this.#deps
-    const run = async (stopped: Stopped) => {
-      const isComplete = await this.#adoptAll(stopped).finally(() => (this.#dueAt = clock.monotonic() + RETRY_MS))
+    const run = async (signal: Signal) => {
+      const isComplete = await this.#adoptAll(signal).finally(() => (this.#dueAt = clock.monotonic() + RETRY_MS))
       if (isComplete) this.#dueAt = Number.POSITIVE_INFINITY
     }
     return clock.monotonic() < this.#dueAt ? [] : [{ key: 'adoption', run }]
   }
 
   /** Returns false if a backup could not be read and may become readable, for example when its key is added. */
-  async #adoptAll(stopped: Stopped): Promise<boolean> {
+  async #adoptAll(signal: Signal): Promise<boolean> {
     const { metadata, logger } = this.#deps
-    const objects = cancellableStore(this.#deps.objects, stopped)
+    const objects = cancellableStore(this.#deps.objects, signal)
     const known = new Set((await metadata.list(BACKUPS)).map(({ value }) => backupObjects(JSON.parse(value))))
     let isComplete = true
     for await (const { name } of objects.list('backups/')) {
@@ -50,7 +52,7 @@ export class AdoptionJob implements JobSource {
         await this.#register(await recordOf(objects, name, id!))
         known.add(folder)
       } catch (error) {
-        throwIfStopped(stopped)
+        signal.throwIfAborted()
         isComplete &&= error instanceof Damaged
         logger.warn({ err: error, manifest: name }, 'a backup in the store cannot be adopted')
       }

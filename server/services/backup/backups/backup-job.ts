@@ -1,8 +1,9 @@
 /** Takes requested backups and the final backups of deleted tables, and removes deleted and expired backups. */
 
 import type { Logger } from '../../../base/logger.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
-import type { Count, JobSource, Stopped, Task } from '../../../cluster/jobs/job-runner.ts'
+import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { causeOf } from '../../../cluster/jobs/job-runner.ts'
 import type { Leaders } from '../../../cluster/state/leaders.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
@@ -42,8 +43,8 @@ export class BackupJob implements JobSource {
       const { key } = entry
       if (record.status === 'CREATING') {
         const job = { kind: 'backup' as const, table: record.table.name }
-        tasks.push({ key, job, run: (stopped, count) => this.#take(entry, record, stopped, count) })
-      } else if (record.status === 'DELETING') tasks.push({ key, run: stopped => this.#remove(entry, record, stopped) })
+        tasks.push({ key, job, run: (signal, count) => this.#take(entry, record, signal, count) })
+      } else if (record.status === 'DELETING') tasks.push({ key, run: signal => this.#remove(entry, record, signal) })
       else if ((record.expiresAt ?? Number.POSITIVE_INFINITY) < clock.now())
         tasks.push({ key, run: () => this.#markDeleting(entry, record) })
     }
@@ -53,7 +54,7 @@ export class BackupJob implements JobSource {
       tasks.push({
         key: `farewell/${table.id}`,
         job,
-        run: (stopped, count) => this.#finishDeletion(table, stopped, count),
+        run: (signal, count) => this.#finishDeletion(table, signal, count),
       })
     }
     return tasks
@@ -66,17 +67,17 @@ export class BackupJob implements JobSource {
   }
 
   /** Takes a backup. A transient failure is thrown, so that the runner retries with a new snapshot. */
-  async #take(entry: MetadataEntry, record: BackupRecord, stopped: Stopped, count: Count): Promise<void> {
+  async #take(entry: MetadataEntry, record: BackupRecord, signal: Signal, count: Count): Promise<void> {
     const { objects, clock } = this.#deps
     const all = backupObjects(record)
     // Each attempt has its own prefix, because a former controller may still be writing.
     const own = `${all}${clock.now()}/`
     try {
-      const { sealed } = await takeSnapshot(record.table, this.#deps, own, stopped, count)
+      const { sealed } = await takeSnapshot(record.table, this.#deps, own, signal, count)
       if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest: sealed }))) return
     } catch (error) {
-      if (!stopped()) await deleteAll(objects, own).catch(() => {})
-      if (stopped() || (await this.#isRetryable(error, record))) throw error
+      if (!signal.aborted) await deleteAll(objects, own).catch(() => {})
+      if (signal.aborted || (await this.#isRetryable(error, record))) throw error
       await this.#report(
         'BackupFailed',
         record.table,
@@ -99,18 +100,18 @@ export class BackupJob implements JobSource {
     await this.#put(entry, { ...record, status: 'DELETING' })
   }
 
-  async #remove(entry: MetadataEntry, record: BackupRecord, stopped: Stopped): Promise<void> {
-    await deleteAll(cancellableStore(this.#deps.objects, stopped), backupObjects(record))
+  async #remove(entry: MetadataEntry, record: BackupRecord, signal: Signal): Promise<void> {
+    await deleteAll(cancellableStore(this.#deps.objects, signal), backupObjects(record))
     await this.#deps.metadata.commit({ guards: [guardOf(entry)], deletes: [entry.key] })
   }
 
   /** Takes or abandons the final backup of a table, and then lets its deletion continue. */
-  async #finishDeletion(table: TableRecord, stopped: Stopped, count: Count): Promise<void> {
+  async #finishDeletion(table: TableRecord, signal: Signal, count: Count): Promise<void> {
     const { tables } = this.#deps
     try {
-      await this.#takeFinalBackup(table, stopped, count)
+      await this.#takeFinalBackup(table, signal, count)
     } catch (error) {
-      if (stopped() || this.#retriesFinalBackup(table)) throw error
+      if (signal.aborted || this.#retriesFinalBackup(table)) throw error
       await this.#report(
         'FinalBackupMissing',
         table,
@@ -149,7 +150,7 @@ export class BackupJob implements JobSource {
     await metadata.commit({ guards: [], puts: [entry] })
   }
 
-  async #takeFinalBackup(table: TableRecord, stopped: Stopped, count: Count): Promise<void> {
+  async #takeFinalBackup(table: TableRecord, signal: Signal, count: Count): Promise<void> {
     const { tables, metadata, realm } = this.#deps
     const { backup: id, time } = table.farewell!
     const key = backupKey({ ...realm, account: accountOf(table) }, table.name, id)
@@ -166,7 +167,7 @@ export class BackupJob implements JobSource {
       table: source,
       statistics: (await tables.statistics(table)).table,
     }
-    const { sealed } = await takeSnapshot(table, this.#deps, backupObjects(record), stopped, count)
+    const { sealed } = await takeSnapshot(table, this.#deps, backupObjects(record), signal, count)
     const value = JSON.stringify({ ...record, manifest: sealed })
     await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] })
   }

@@ -1,9 +1,11 @@
 /** Probes the backup store, measures the lag of archives, and keeps their problem records up to date. */
+
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { withTimeout } from '../../../base/timeout.ts'
-import { causeOf, type JobSource, type Stopped, type Task, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import { causeOf, type JobSource, type Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import {
   ENCRYPTION_PROBLEMS,
@@ -48,14 +50,14 @@ export class HealthJob implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const isDue = this.#deps.clock.monotonic() - this.#checkedAt >= INTERVAL_MS
-    return isDue ? [{ key: 'health', run: stopped => this.#check(stopped) }] : []
+    return isDue ? [{ key: 'health', run: signal => this.#check(signal) }] : []
   }
 
-  async #check(stopped: Stopped): Promise<void> {
+  async #check(signal: Signal): Promise<void> {
     const { probedStore, clock, logger } = this.#deps
     this.#checkedAt = clock.monotonic()
     const cause = probedStore && (await withTimeout(clock, PROBE_TIMEOUT_MS, this.#probe(probedStore)).catch(causeOf))
-    throwIfStopped(stopped)
+    signal.throwIfAborted()
     if (cause && this.health?.isStoreUp !== false)
       logger.error({ cause }, 'the backup store is unavailable; check --backup-store and its credentials')
     const archiveLagMs = await this.#archiveLags()

@@ -1,6 +1,6 @@
 /** Gives one run of a bulk job the sole right to change the operation's records in the metadata. */
 
-import { JobSuspended } from '../../../cluster/jobs/job-runner.ts'
+import { Aborted } from '../../../base/signal.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { type BulkRecord, type Checkpoint, isRunning } from './records.ts'
 
@@ -41,7 +41,7 @@ export class Attempt {
     this.record = record
   }
 
-  /** This and the following methods throw JobSuspended if a later attempt has begun. */
+  /** This and the following methods throw Aborted if a later attempt has begun. */
   update(changes: Partial<BulkRecord>): Promise<void> {
     return this.#commit(() => changes)
   }
@@ -77,7 +77,7 @@ export class Attempt {
     while (true) {
       const entry = await this.#metadata.get(key)
       const current = entry && (JSON.parse(entry.value) as BulkRecord)
-      if (current?.attempt !== this.record.attempt) throw new JobSuspended('another controller runs the bulk operation')
+      if (current?.attempt !== this.record.attempt) throw new Aborted('another controller runs the bulk operation')
       const record = { ...current, ...change(current) }
       const puts = [{ key, value: JSON.stringify(record) }, ...(more.puts ?? [])]
       if (!(await this.#metadata.commit({ ...more, guards: [{ key, version: entry!.version }], puts }))) continue

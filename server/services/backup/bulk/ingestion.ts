@@ -1,6 +1,8 @@
 /** Takes a bulk operation from its last checkpoint to the end of its input, one batch after the other. */
+
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { type Count, type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Signal } from '../../../base/signal.ts'
+import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import { schemaOf } from '../../../data/model/table.ts'
 import { type BulkPut, billedBytes } from '../../../engine/partition/bulk-put.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
@@ -13,7 +15,7 @@ import type { BulkWriter } from './writer.ts'
 
 export type IngestionDeps = BulkOutputDeps & { clock: Clock; encryption?: TableKeys; checkJson: CheckJson }
 
-export type JobParts = { attempt: Attempt; writer: BulkWriter; stopped: Stopped; count: Count }
+export type JobParts = { attempt: Attempt; writer: BulkWriter; signal: Signal; count: Count }
 
 /** Larger batches are hardly faster, and make requests wait longer. */
 const MAX_BATCH = 512
@@ -48,7 +50,7 @@ export class Ingestion {
 
   /** Returns at the end of the input, or when the operation is cancelled. The next batch is read while one is written. */
   async run(): Promise<void> {
-    const { attempt, writer, stopped } = this.#parts
+    const { attempt, writer, signal } = this.#parts
     const { parameters } = attempt.record
     if (attempt.record.attempt > 1) await this.#output.removeUnsaved()
     const { table } = await writer.fence()
@@ -56,7 +58,7 @@ export class Ingestion {
       parse: await recordParser(parameters, schemaOf(table), this.#deps.checkJson),
       batchSize: Math.min(MAX_BATCH, (parameters.maxUnits ?? Number.POSITIVE_INFINITY) / BATCHES_PER_SECOND),
       keys: this.#deps.encryption?.settings.outputKeys,
-      checkStopped: () => throwIfStopped(stopped),
+      signal,
     })
     let writing = Promise.resolve()
     try {
@@ -147,13 +149,13 @@ export class Ingestion {
     const { clock } = this.#deps
     while (clock.monotonic() < this.#mayWriteAt) {
       await sleep(clock, Math.min(PAUSE_MS, this.#mayWriteAt - clock.monotonic()))
-      throwIfStopped(this.#parts.stopped)
+      this.#parts.signal.throwIfAborted()
     }
   }
 
   /** Saving also reads the record, which is how a cancellation arrives. */
   async #save(): Promise<void> {
-    throwIfStopped(this.#parts.stopped)
+    this.#parts.signal.throwIfAborted()
     await this.#output.flush()
     await this.#parts.attempt.save(this.progress)
     this.#savedAt = this.#deps.clock.monotonic()

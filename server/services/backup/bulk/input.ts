@@ -1,5 +1,7 @@
 /** Lists the input objects of a bulk operation, and reads their records in batches. */
+
 import { hash } from 'node:crypto'
+import type { Signal } from '../../../base/signal.ts'
 import type { DataKey } from '../../../ports/encryption/data-key.ts'
 import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
 import { decryptedFile } from '../encryption.ts'
@@ -24,7 +26,7 @@ export type Reading = {
   /** The keys of encrypted exports. */
   keys: DataKey[] | undefined
   /** Throws if the job must stop. */
-  checkStopped(): void
+  signal: Signal
 }
 
 const GB = 1024 ** 3
@@ -80,7 +82,7 @@ export class BulkInput {
     return `arn:aws:s3:::${this.#source.S3Bucket}/${this.objects[object]!.name}`
   }
 
-  /** Errors: those of the bucket and of `checkStopped`. */
+  /** Errors: those of the bucket and of the signal. */
   async *batches({ object, index }: Pick<Checkpoint, 'object' | 'index'>, reading: Reading): AsyncGenerator<Batch> {
     let bytesBefore = bytesOf(this.objects.slice(0, object))
     for (const [i, entry] of this.objects.slice(object).entries()) {
@@ -90,10 +92,10 @@ export class BulkInput {
   }
 
   async *#batchesOf(entry: ObjectEntry, skip: number, bytesBefore: number, reading: Reading): AsyncGenerator<Batch> {
-    const { parse, batchSize, keys, checkStopped } = reading
+    const { parse, batchSize, keys, signal } = reading
     let inputBytes = bytesBefore
     const stored = observed(this.#bucket.get(entry.name), piece => {
-      checkStopped()
+      signal.throwIfAborted()
       inputBytes += piece.length
     })
     const records: ParsedRecord[] = []

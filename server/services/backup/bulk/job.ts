@@ -1,13 +1,8 @@
 /** Runs pending bulk operations on the controller, and removes the records of old ones. */
 
+import type { Signal } from '../../../base/signal.ts'
 import { isTransient } from '../../../cluster/jobs/fill.ts'
-import {
-  type Count,
-  type JobSource,
-  type Stopped,
-  type Task,
-  throwIfStopped,
-} from '../../../cluster/jobs/job-runner.ts'
+import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
@@ -47,19 +42,19 @@ export class BulkJob implements JobSource {
     return inRegion(await metadata.list(BULK_OPERATIONS), realm.region).flatMap(({ key, value }): Task[] => {
       const record = JSON.parse(value) as BulkRecord
       const job = { kind: 'bulk_put' as const, table: record.parameters.tableName }
-      if (isRunning(record)) return [{ key, job, run: (stopped, count) => this.#run(key, stopped, count) }]
+      if (isRunning(record)) return [{ key, job, run: (signal, count) => this.#run(key, signal, count) }]
       if (clock.now() - record.startedAt < HISTORY_MS) return []
       return [{ key, run: async () => void (await metadata.commit({ guards: [], deletes: [key] })) }]
     })
   }
 
-  async #run(key: string, stopped: Stopped, count: Count): Promise<void> {
+  async #run(key: string, signal: Signal, count: Count): Promise<void> {
     const attempt = await Attempt.begin(this.#deps.metadata, key)
     if (!attempt) return
-    const writer = new BulkWriter(this.#deps, attempt, stopped)
+    const writer = new BulkWriter(this.#deps, attempt, signal)
     count(attempt.record.checkpoint.processed)
     if (!attempt.record.outcome) {
-      const failure = await this.#ingest({ attempt, writer, stopped, count })
+      const failure = await this.#ingest({ attempt, writer, signal, count })
       const fenced = attempt.record.input && (await writer.fence().catch(unlessDeleted))
       await attempt.update({ outcome: { failure, usage: fenced?.usage ?? { local: [], global: [] } } })
     }
@@ -70,11 +65,11 @@ export class BulkJob implements JobSource {
 
   /** Returns the operation's failure, if any. Throws if the job should be tried again. */
   async #ingest(parts: JobParts): Promise<Failure | undefined> {
-    const { attempt, stopped } = parts
+    const { attempt, signal } = parts
     const { id, status, parameters, input: listed } = attempt.record
     if (status === 'CANCELLING' && !listed) return undefined
     const failureOf = (error: unknown) => {
-      throwIfStopped(stopped)
+      signal.throwIfAborted()
       return permanentFailure(error) ?? this.#retries.failure(id, error, attempt.record.checkpoint.processed)
     }
     let ingestion: Ingestion | undefined

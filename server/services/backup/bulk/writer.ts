@@ -4,9 +4,10 @@
  * INV-B3  A record is written at most once. At the start and after every failed call, nothing is sent until all current
  * and retired partitions have fenced earlier calls and shown their receipts.
  */
+
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { withRetries } from '../../../cluster/jobs/fill.ts'
-import { type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Signal } from '../../../base/signal.ts'
+import { retryTransient } from '../../../cluster/jobs/fill.ts'
 import { sliceOf } from '../../../cluster/router/leader-client.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { Leaders } from '../../../cluster/state/leaders.ts'
@@ -42,22 +43,22 @@ const CALLS_PER_ATTEMPT = 2 ** 32
 /** Items that transactions have locked are tried again after this time. */
 const LOCKED_MS = 20
 
-/** The methods throw TableDeleted, JobSuspended, and the errors of leaders that outlast the retries. */
+/** The methods throw TableDeleted, Aborted, and the errors of leaders that outlast the retries. */
 export class BulkWriter {
   /** No record with this number or a higher one was written before the last fence. */
   reach = 0
   readonly #deps: BulkWriterDeps
   readonly #attempt: Attempt
-  readonly #stopped: Stopped
+  readonly #signal: Signal
   /** The table as of the last fence. It is undefined while the outcome of some call is unknown. */
   #table: TableRecord | undefined
   #written = new Set<number>()
   #call: number
 
-  constructor(deps: BulkWriterDeps, attempt: Attempt, stopped: Stopped) {
+  constructor(deps: BulkWriterDeps, attempt: Attempt, signal: Signal) {
     this.#deps = deps
     this.#attempt = attempt
-    this.#stopped = stopped
+    this.#signal = signal
     this.#call = attempt.record.attempt * CALLS_PER_ATTEMPT
   }
 
@@ -119,14 +120,14 @@ export class BulkWriter {
     const { leaders, clock } = this.#deps
     const { id, startedAt, checkpoint } = this.#attempt.record
     const times = { sentAt: clock.now(), keepUntil: startedAt + MAX_DURATION_MS + DAY_MS }
-    throwIfStopped(this.#stopped)
+    this.#signal.throwIfAborted()
     const leader = leaders.find(partition)
     if (!leader) throw new NotLeading(`partition ${partition} has no leader`)
     return leader.bulkPut({ operation: id, call: ++this.#call, base: checkpoint.number, ...times, ...request })
   }
 
   #retried<T>(call: () => Promise<T>): Promise<T> {
-    return withRetries(this.#deps.clock, this.#stopped, call)
+    return retryTransient(this.#deps.clock, this.#signal, call)
   }
 }
 

@@ -1,15 +1,10 @@
 /** Writes pending exports to their buckets. An interrupted export starts again. */
 
 import type { Clock } from '../../../base/clock.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'
-import {
-  type Count,
-  type JobSource,
-  type Stopped,
-  type Task,
-  throwIfStopped,
-} from '../../../cluster/jobs/job-runner.ts'
+import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -62,24 +57,24 @@ export class ExportJob implements JobSource {
         ? {
             key: entry.key,
             job: { kind: 'export', table: record.tableName },
-            run: (stopped, count) => this.#export(entry, record, stopped, count),
+            run: (signal, count) => this.#export(entry, record, signal, count),
           }
         : []
     })
   }
 
-  async #export(entry: MetadataEntry, record: ExportRecord, stopped: Stopped, count: Count): Promise<void> {
+  async #export(entry: MetadataEntry, record: ExportRecord, signal: Signal, count: Count): Promise<void> {
     const stored = new JobRecord<ExportRecord>(this.#deps, entry.key)
     let written = 0
     const counting: Count = items => {
       written += items
       count(items)
     }
-    const writing = stored.reportDuring(this.#write(record, stopped, counting), () => ({ written }))
+    const writing = stored.reportDuring(this.#write(record, signal, counting), () => ({ written }))
     const outcome = await writing.then(
       result => ({ status: 'COMPLETED' as const, result }),
       error => {
-        throwIfStopped(stopped)
+        signal.throwIfAborted()
         const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, written)
         return { status: 'FAILED' as const, failure }
       },
@@ -88,13 +83,13 @@ export class ExportJob implements JobSource {
     this.#retries.forget(record.id)
   }
 
-  async #write(record: ExportRecord, stopped: Stopped, count: Count): Promise<NonNullable<ExportRecord['result']>> {
+  async #write(record: ExportRecord, signal: Signal, count: Count): Promise<NonNullable<ExportRecord['result']>> {
     const { buckets, clock, metadata, encryption } = this.#deps
     const { request, archive } = record
     const bucket = await openExisting(buckets, request.bucket)
     const files = new ExportFiles(bucket, record, dataFileWriter(bucket, request, encryption))
     await files.begin()
-    const objects = cancellableStore(this.#deps.objects, stopped)
+    const objects = cancellableStore(this.#deps.objects, signal)
     const archived = await momentOfArchive({ metadata, objects }, archive, request.time, request.from)
     const moment = await withKeyring(archived, encryption)
     const { key } = schemaOf(moment.manifest.table)
@@ -105,7 +100,7 @@ export class ExportJob implements JobSource {
       const slice = moment.manifest.table.partitions.find(({ id }) => id === part.partition)!
       if (filter.reads(slice)) {
         for await (const line of linesOfPart(moment, part, key, request, filter)) {
-          throwIfStopped(stopped)
+          signal.throwIfAborted()
           if (!line) continue
           await files.write(line.text)
           count(1)

@@ -5,9 +5,10 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'
-import type { Count, JobSource, Stopped, Task } from '../../../cluster/jobs/job-runner.ts'
+import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import type { Items, Tables } from '../../../cluster/state/database.ts'
 import { inRegion, type Realm, realmOf } from '../../../cluster/state/records.ts'
@@ -62,22 +63,22 @@ export class ImportJob implements JobSource {
         ? {
             key: entry.key,
             job: { kind: 'import', table: record.table.name },
-            run: (stopped, count) => this.#import(entry, record, stopped, count),
+            run: (signal, count) => this.#import(entry, record, signal, count),
           }
         : []
     })
   }
 
-  async #import({ key }: MetadataEntry, record: ImportRecord, stopped: Stopped, count: Count): Promise<void> {
+  async #import({ key }: MetadataEntry, record: ImportRecord, signal: Signal, count: Count): Promise<void> {
     const stored = new JobRecord<ImportRecord>(this.#deps, key)
     const counts: ImportCounts = { bytes: 0, processed: 0, imported: 0, errors: 0 }
     let counted = 0
-    const failure = await stored.reportDuring(this.#run(record, stored, counts, stopped), () => {
+    const failure = await stored.reportDuring(this.#run(record, stored, counts, signal), () => {
       count(counts.processed - counted)
       counted = counts.processed
       return { counts: { ...counts, imported: counts.processed - counts.errors } }
     })
-    if (stopped()) return
+    if (signal.aborted) return
     const outcome: Pick<ImportRecord, 'status' | 'failure'> = failure
       ? { status: 'FAILED', failure }
       : { status: 'COMPLETED', failure: undefined }
@@ -89,12 +90,12 @@ export class ImportJob implements JobSource {
     record: ImportRecord,
     stored: JobRecord<ImportRecord>,
     counts: ImportCounts,
-    stopped: Stopped,
+    signal: Signal,
   ): Promise<Failure | undefined> {
     try {
-      return await this.#createAndFill(record, stored, counts, stopped)
+      return await this.#createAndFill(record, stored, counts, signal)
     } catch (error) {
-      if (stopped()) throw error
+      if (signal.aborted) throw error
       const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, counts.processed)
       await this.#deleteUnfilled(record.table)
       return failure
@@ -105,7 +106,7 @@ export class ImportJob implements JobSource {
     record: ImportRecord,
     stored: JobRecord<ImportRecord>,
     counts: ImportCounts,
-    stopped: Stopped,
+    signal: Signal,
   ): Promise<Failure | undefined> {
     const { tables, buckets } = this.#deps
     const { id } = record.table
@@ -116,7 +117,7 @@ export class ImportJob implements JobSource {
     if (present && !present.filling) {
       // An earlier attempt filled the table but did not end the job. The table may be in use.
       Object.assign(counts, record.counts)
-      await untilActive(this.#deps, present, stopped)
+      await untilActive(this.#deps, present, signal)
       return record.failure
     }
     const bucket = await buckets.open(record.request.bucket)
@@ -129,13 +130,13 @@ export class ImportJob implements JobSource {
     await tables.refresh(name)
     const table = tables.find(name)
     if (table?.id !== id) throw new Error(`the table ${name} was made, and is not known here yet`)
-    const failure = await this.#fill(record, table, bucket, counts, stopped)
-    await untilIndexed(this.#deps, table, stopped)
-    if (stopped()) return undefined
+    const failure = await this.#fill(record, table, bucket, counts, signal)
+    await untilIndexed(this.#deps, table, signal)
+    if (signal.aborted) return undefined
     // The outcome is saved first, because a later attempt must not read the files again.
     await stored.update({ counts, failure })
     await tables.change(name, ({ filling: _, ...current }) => current)
-    await untilActive(this.#deps, table, stopped)
+    await untilActive(this.#deps, table, signal)
     return failure
   }
 
@@ -167,13 +168,13 @@ export class ImportJob implements JobSource {
     table: TableRecord,
     bucket: ObjectStore,
     counts: ImportCounts,
-    stopped: Stopped,
+    signal: Signal,
   ): Promise<Failure | undefined> {
     const { format, compression } = record.request
     const delimiter = delimiterOf(record.request)
     const keyNames = table.keySchema.map(({ AttributeName }) => AttributeName)
     const errors = new ImportErrors(record, counts, this.#deps.logger)
-    const fill = new Fill(this.#deps, table, stopped)
+    const fill = new Fill(this.#deps, table, signal)
     const parse = format === 'ION' ? await loadIon() : itemOfJson
     for await (const { name } of bucket.list(record.request.keyPrefix ?? '')) {
       let index = 0
@@ -181,7 +182,7 @@ export class ImportJob implements JobSource {
         let headers = record.request.csv?.headers
         const file = decryptedFile(bucket.get(name), this.#deps.encryption?.settings.outputKeys)
         for await (const line of linesOf(file, compression, { format, delimiter })) {
-          if (stopped()) return undefined
+          if (signal.aborted) return undefined
           counts.bytes += line.bytes
           if (format === 'CSV' && !headers) {
             headers = headersOf(textOf(line), delimiter, keyNames)

@@ -1,8 +1,8 @@
 /** The digest of a set of items is the sum of their hashes, so it does not depend on their order or partitions. */
 
 import { hash } from 'node:crypto'
-import { type FillDeps, withRetries } from '../../../cluster/jobs/fill.ts'
-import type { Stopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Signal } from '../../../base/signal.ts'
+import { type FillDeps, retryTransient } from '../../../cluster/jobs/fill.ts'
 import type { RangePage } from '../../../cluster/state/database.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { hashRange } from '../../../data/codec/range.ts'
@@ -17,12 +17,12 @@ export function itemDigest(json: string): bigint {
   return BigInt(`0x${hash('sha256', json)}`)
 }
 
-/** Reads all items from the leaders of a table that nobody writes to. Errors: JobSuspended, NotLeading. */
-export async function tableDigest({ items, clock }: FillDeps, table: TableRecord, stopped: Stopped): Promise<bigint> {
+/** Reads all items from the leaders of a table that nobody writes to. Errors: Aborted, NotLeading. */
+export async function tableDigest({ items, clock }: FillDeps, table: TableRecord, signal: Signal): Promise<bigint> {
   const request: RangePage = { ...hashRange(0, 2 ** 32), ...PAGE }
   let digest = 0n
   while (true) {
-    const { rows, cut } = await withRetries(clock, stopped, () => items.range(table, undefined, request, true))
+    const { rows, cut } = await retryTransient(clock, signal, () => items.range(table, undefined, request, true))
     for (const { json } of rows) digest += itemDigest(json)
     if (!cut) return digest
     request.after = rowKey(schemaOf(table).key, parseJson<Item>(rows.at(-1)!.json))

@@ -2,9 +2,10 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
-import type { Count, JobSource, Stopped, Task } from '../../../cluster/jobs/job-runner.ts'
+import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Items, Tables } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -47,7 +48,7 @@ export class RestoreJob implements JobSource {
       return {
         key: `restore/${table.id}`,
         job: { kind: 'restore', table: qualifiedName(table) },
-        run: (stopped, count) => this.#restore(table, filling, stopped, count),
+        run: (signal, count) => this.#restore(table, filling, signal, count),
       }
     })
   }
@@ -56,7 +57,7 @@ export class RestoreJob implements JobSource {
   async #restore(
     table: TableRecord,
     filling: Exclude<Filling, { kind: 'import' }>,
-    stopped: Stopped,
+    signal: Signal,
     count: Count,
   ): Promise<void> {
     const { tables, logger } = this.#deps
@@ -65,10 +66,10 @@ export class RestoreJob implements JobSource {
     if (current?.id !== table.id || !current.filling) return
     let digest = 0n
     try {
-      const fill = new Fill(this.#deps, table, stopped)
-      const moment = await withKeyring(await this.#moment(filling, stopped), this.#deps.encryption)
+      const fill = new Fill(this.#deps, table, signal)
+      const moment = await withKeyring(await this.#moment(filling, signal), this.#deps.encryption)
       for await (const json of itemsAt(moment)) {
-        if (stopped()) return
+        if (signal.aborted) return
         await fill.put(parseJson<Item>(json), true)
         digest += itemDigest(json)
         count(1)
@@ -83,8 +84,8 @@ export class RestoreJob implements JobSource {
       await tables.delete(qualifiedName(table), current => same(current, table))
       return
     }
-    await untilIndexed(this.#deps, table, stopped)
-    await this.#activate(table, digest === (await tableDigest(this.#deps, table, stopped)))
+    await untilIndexed(this.#deps, table, signal)
+    await this.#activate(table, digest === (await tableDigest(this.#deps, table, signal)))
   }
 
   async #activate(table: TableRecord, matchedSource: boolean): Promise<void> {
@@ -98,9 +99,9 @@ export class RestoreJob implements JobSource {
     })
   }
 
-  async #moment(filling: Exclude<Filling, { kind: 'import' }>, stopped: Stopped): Promise<Moment> {
+  async #moment(filling: Exclude<Filling, { kind: 'import' }>, signal: Signal): Promise<Moment> {
     const { metadata } = this.#deps
-    const objects = cancellableStore(this.#deps.objects, stopped)
+    const objects = cancellableStore(this.#deps.objects, signal)
     if (filling.kind === 'archive') return momentOfArchive({ metadata, objects }, filling, filling.time)
     const entry = await metadata.get(filling.key)
     const record = entry && (JSON.parse(entry.value) as BackupRecord)

@@ -1,5 +1,7 @@
 /** Finds the leader of a partition for jobs that copy its data. */
-import { type Clock, sleep } from '../../../base/clock.ts'
+
+import type { Clock } from '../../../base/clock.ts'
+import { poll } from '../../../base/retry.ts'
 import type { Leaders, PartitionHistory } from '../../../cluster/state/leaders.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 
@@ -11,10 +13,9 @@ const CHECK_MS = 20
 
 /** Errors: NotLeading. */
 export async function leadingHistory({ leaders, clock }: Partitions, partition: string): Promise<PartitionHistory> {
-  for (let waited = 0; waited < TIMEOUT_MS; waited += CHECK_MS) {
-    const leader = leaders.find(partition)
-    if (leader) return leader.history
-    await sleep(clock, CHECK_MS)
-  }
+  const leader = await poll(clock, { pauseMs: CHECK_MS, attempts: TIMEOUT_MS / CHECK_MS }, () =>
+    leaders.find(partition),
+  )
+  if (leader) return leader.history
   throw new NotLeading(`partition ${partition} has no leader`)
 }

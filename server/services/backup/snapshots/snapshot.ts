@@ -8,7 +8,8 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { type Count, type Stopped, throwIfStopped } from '../../../cluster/jobs/job-runner.ts'
+import type { Signal } from '../../../base/signal.ts'
+import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { PartitionHistory } from '../../../cluster/state/leaders.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
@@ -47,25 +48,25 @@ const MANIFEST = 'manifest.zst'
 
 export type SnapshotDeps = Partitions & { objects: ObjectStore; tables: Pick<Tables, 'latest'> }
 
-/** Writes a snapshot of `table` under `prefix`. Errors: NotLeading, JobSuspended, and those of the store. */
+/** Writes a snapshot of `table` under `prefix`. Errors: NotLeading, Aborted, and those of the store. */
 export async function takeSnapshot(
   table: TableRecord,
   deps: SnapshotDeps,
   prefix: string,
-  stopped: Stopped,
+  signal: Signal,
   count: Count = () => {},
 ): Promise<{ manifest: Manifest; sealed: Sealed }> {
   const source = { ...table, ...(await otherPartitions(table, deps)) }
   const retention = new LogRetention(prefix, deps.clock)
   try {
     const copies: Copy[] = []
-    for (const { id } of source.partitions) copies.push(await copyOf(id, deps, retention, prefix, stopped))
+    for (const { id } of source.partitions) copies.push(await copyOf(id, deps, retention, prefix, signal))
     // Transactions prepared before the copied entries must be resolved before the snapshot's time.
     for (const { history } of copies) await history.settled(deps.clock.now())
     for (const copy of copies) await copyRows(copy, count)
     const time = deps.clock.now()
     for (const copy of copies) await copyLog(copy, await copy.history.settled(time))
-    if (await otherPartitions(source, deps)) return await takeSnapshot(table, deps, prefix, stopped, count)
+    if (await otherPartitions(source, deps)) return await takeSnapshot(table, deps, prefix, signal, count)
     const manifest: Manifest = { format: 1, table: source, time, parts: copies.map(({ part }) => part) }
     const sealed = await putSealed(deps.objects, prefix + MANIFEST, Buffer.from(JSON.stringify(manifest)))
     return { manifest, sealed }
@@ -88,7 +89,7 @@ type Copy = {
   objects: ObjectStore
   clock: Clock
   folder: string
-  stopped: Stopped
+  signal: Signal
 }
 
 /** Starts a copy and retains the partition's log from its current position. */
@@ -97,20 +98,20 @@ async function copyOf(
   deps: Partitions & { objects: ObjectStore },
   retention: LogRetention,
   prefix: string,
-  stopped: Stopped,
+  signal: Signal,
 ): Promise<Copy> {
   const history = await leadingHistory(deps, partition)
   const start = await retention.take(history)
   const part = { partition, start, scanned: start, end: start, rows: [], log: [] }
-  return { part, history, objects: deps.objects, clock: deps.clock, folder: `${prefix}${partition}/`, stopped }
+  return { part, history, objects: deps.objects, clock: deps.clock, folder: `${prefix}${partition}/`, signal }
 }
 
-async function copyRows({ part, history, objects, clock, folder, stopped }: Copy, count: Count): Promise<void> {
+async function copyRows({ part, history, objects, clock, folder, signal }: Copy, count: Count): Promise<void> {
   let texts: Buffer[] = []
   let bytes = 0
   let after: Buffer | undefined
   do {
-    throwIfStopped(stopped)
+    signal.throwIfAborted()
     const page = await history.rows(after)
     part.scanned = page.position
     count(page.rows.length)
@@ -129,9 +130,9 @@ async function copyRows({ part, history, objects, clock, folder, stopped }: Copy
   } while (after)
 }
 
-async function copyLog({ part, history, objects, folder, stopped }: Copy, upTo: Position): Promise<void> {
+async function copyLog({ part, history, objects, folder, signal }: Copy, upTo: Position): Promise<void> {
   while (part.end < upTo) {
-    throwIfStopped(stopped)
+    signal.throwIfAborted()
     const read = await history.entries(part.end, READ_BYTES)
     const entries = read.filter(({ position }) => position <= upTo)
     invariant(entries[0]?.position === part.end + 1, `partition ${part.partition} no longer has entry ${part.end + 1}`)

@@ -25,13 +25,13 @@ export type DeliveryPolicy = {
 }
 
 export type DeliveryDeps = {
-  /** Errors: Stopped, after which the outcome is unknown. */
+  /** Errors: Aborted, after which the outcome is unknown. */
   invoke(records: Delivered[]): Promise<Reply>
-  /** Discards records, and resolves when the failure destination has been notified. Errors: Stopped. */
+  /** Discards records, and resolves when the failure destination has been notified. Errors: Aborted. */
   giveUp(records: Delivered[], why: GivenUp): Promise<void>
   /** Moves the checkpoint past this record. */
   done(record: Delivered): void
-  /** Errors: Stopped. */
+  /** Errors: Aborted. */
   wait(ms: number): Promise<void>
   now(): number
 }
@@ -39,7 +39,7 @@ export type DeliveryDeps = {
 /** A part of the batch that is delivered as one. */
 type Piece = { records: Delivered[]; attempts: number; invocations: number; last?: { status: number; error?: string } }
 
-/** Resolves when every record has succeeded or been discarded. Errors: Stopped. */
+/** Resolves when every record has succeeded or been discarded. Errors: Aborted. */
 export async function deliver(records: Delivered[], policy: DeliveryPolicy, deps: DeliveryDeps): Promise<void> {
   const pieces: Piece[] = [{ records, attempts: 0, invocations: 0 }]
   let waits = 0

@@ -48,12 +48,12 @@ export class Invoker {
     this.#deps = deps
   }
 
-  /** Errors: Stopped, after which the outcome is unknown. */
+  /** Errors: Aborted, after which the outcome is unknown. */
   async invoke(records: Delivered[], window?: WindowPart): Promise<StateReply> {
     const { stopping, limiter, counters, result } = this.#deps
     const leave = await limiter.enter(ms => stopping.wait(ms))
     try {
-      stopping.check()
+      stopping.throwIfAborted()
       counters.invocations += 1
       const reply = await this.#call(records, window)
       if (needsSplit(reply, records)) return reply
@@ -70,12 +70,12 @@ export class Invoker {
     const { caller, stopping, counters } = this.#deps
     const timeoutMs = (settings.limits.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000
     const { signing } = settings
-    const request = { target, source, subject, timeoutMs, signing, signal: stopping.signal }
+    const request = { target, source, subject, timeoutMs, signing, signal: stopping.calls }
     // A request belongs to only one trace, so the first traced change supplies it.
     const traceparent = records.find(({ trace }) => trace !== undefined)?.trace
     const id = eventId(subject, records, window)
     const outcome = await caller.invoke({ ...request, id, traceparent, body: eventText(records, window) })
-    if (stopping.signal.aborted) stopping.check()
+    if (stopping.calls.aborted) stopping.throwIfAborted()
     if (outcome.kind === 'busy') {
       if (outcome.isThrottled) counters.throttles += 1
       return { kind: 'busy', reason: outcome.reason }
@@ -87,7 +87,7 @@ export class Invoker {
     return { kind: 'answered', ...verdict }
   }
 
-  /** Notifies the on-failure destination, and retries until it accepts. Errors: Stopped. */
+  /** Notifies the on-failure destination, and retries until it accepts. Errors: Aborted. */
   async giveUp(records: Delivered[], givenUp: GivenUp): Promise<void> {
     const { onFailure: target, streamArn, shard, functionArn, settings } = this.#trigger
     const { caller, stopping, counters, clock, logger, uuid } = this.#deps
@@ -96,8 +96,8 @@ export class Invoker {
     const { signing } = settings
     const shared = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
     for (let retryMs = RETRY_MS; target; retryMs = Math.min(retryMs * 2, MAX_RETRY_MS)) {
-      stopping.check()
-      const outcome = await caller.invoke({ ...shared, target, body: text, signal: stopping.signal })
+      stopping.throwIfAborted()
+      const outcome = await caller.invoke({ ...shared, target, body: text, signal: stopping.calls })
       if (outcome.kind === 'answered') break
       logger.warn(
         { functionArn, shard, reason: outcome.reason },

@@ -1,7 +1,9 @@
 /**
  * A lane delivers the changes of a subset of a shard's partition keys, one batch at a time. Lanes read independently.
  */
+
 import type { Clock } from '../../../base/clock.ts'
+import { Aborted } from '../../../base/signal.ts'
 import { RETENTION_MS } from '../../../cluster/state/table-streams.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import type { TriggerCounters } from '../counters.ts'
@@ -10,7 +12,7 @@ import type { LaneCheckpoint, OpenWindow, TriggerSettings } from '../records.ts'
 import { gather } from './batches.ts'
 import { type DeliveryPolicy, deliver } from './delivery.ts'
 import type { Invoker, StateReply } from './invoker.ts'
-import { Stopped, type StopSignal } from './stop-signal.ts'
+import type { StopSignal } from './stop-signal.ts'
 import { TumblingWindow } from './window.ts'
 
 export type LaneDeps = {
@@ -82,7 +84,7 @@ export class Lane {
         pollMs = isDrained ? Math.min(pollMs * 1.5, MAX_POLL_MS) : MIN_POLL_MS
       }
     } catch (error) {
-      if (!(error instanceof Stopped)) throw error
+      if (!(error instanceof Aborted)) throw error
     }
     this.#deps.counters.forget(this.#name)
   }
@@ -90,7 +92,7 @@ export class Lane {
   /** Processes one batch, and returns true if the lane is idle. */
   async #step(): Promise<boolean> {
     const { settings, stopping, clock, counters } = this.#deps
-    stopping.check()
+    stopping.throwIfAborted()
     const limits = {
       records: settings.batchSize,
       waitMs: settings.batchingWindowSeconds * 1000,

@@ -1,7 +1,8 @@
 /** Runs the lanes of one shard and saves their checkpoint, while this process holds the shard's owner key. */
 
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { retryUntilAborted } from '../../../base/retry.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -100,18 +101,13 @@ export class ShardRun {
   }
 
   /** Retries `work` until it succeeds. Returns undefined if the run is stopped first. */
-  async #retry<T>(work: () => Promise<T>): Promise<T | undefined> {
+  #retry<T>(work: () => Promise<T>): Promise<T | undefined> {
     const { clock, logger } = this.#deps
-    while (!this.#stopping.isStopped) {
-      try {
-        return await work()
-      } catch (error) {
-        const level = error instanceof LeaderError ? 'debug' : 'warn'
-        logger[level]({ err: error, shard: this.task.shard.id }, 'a trigger cannot read its shard; retrying')
-        await sleep(clock, RETRY_MS)
-      }
+    const onError = (err: Error) => {
+      const level = err instanceof LeaderError ? 'debug' : 'warn'
+      logger[level]({ err, shard: this.task.shard.id }, 'a trigger cannot read its shard; retrying')
     }
-    return undefined
+    return retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: this.#stopping, onError }, work)
   }
 
   /** A shard without a checkpoint is newer than the trigger and is delivered from its start. */
@@ -178,7 +174,7 @@ export class ShardRun {
 
   #changed(): void {
     this.#isChanged = true
-    if (this.#saving || this.#stopping.isStopped) return
+    if (this.#saving || this.#stopping.aborted) return
     const { checkpoints, clock, logger } = this.#deps
     this.#saving = checkpoints
       .beat(ms => this.#stopping.wait(ms))

@@ -1,13 +1,10 @@
-/** Stops a shard's run: waits end immediately, and pending calls get a grace period. */
-import type { Clock } from '../../../base/clock.ts'
+/** The signal of a shard's run. When it is aborted, waits end immediately, and pending calls get a grace period. */
+
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { Aborted, type Signal } from '../../../base/signal.ts'
 import type { Lease } from '../../../ports/metadata/metadata.ts'
 
-/** The run was stopped. The next owner continues from the checkpoint. */
-export class Stopped extends Error {
-  override name = 'Stopped'
-}
-
-export class StopSignal {
+export class StopSignal implements Signal {
   readonly #clock: Clock
   readonly #lease: Pick<Lease, 'validUntil'>
   readonly #begun = new AbortController()
@@ -20,7 +17,7 @@ export class StopSignal {
     this.#lease = lease
   }
 
-  get isStopped(): boolean {
+  get aborted(): boolean {
     return this.#begun.signal.aborted
   }
 
@@ -30,7 +27,7 @@ export class StopSignal {
   }
 
   /** This signal aborts pending calls. */
-  get signal(): AbortSignal {
+  get calls(): AbortSignal {
     return this.#cut.signal
   }
 
@@ -48,25 +45,17 @@ export class StopSignal {
   }
 
   /**
-   * Call this before every action. It detects a lease that expired while the process was suspended. Errors: Stopped.
+   * Call this before every action. It detects a lease that expired while the process was suspended. Errors: Aborted.
    */
-  check(): void {
+  throwIfAborted(): void {
     if (this.#clock.monotonic() >= this.#lease.validUntil()) this.lose()
-    if (this.isStopped) throw new Stopped()
+    if (this.aborted) throw new Aborted()
   }
 
-  /** Errors: Stopped. */
+  /** Errors: Aborted. */
   async wait(ms: number): Promise<void> {
-    this.check()
-    await new Promise<void>(resolve => {
-      const done = () => {
-        cancel()
-        this.#begun.signal.removeEventListener('abort', done)
-        resolve()
-      }
-      const cancel = this.#clock.after(ms, done)
-      this.#begun.signal.addEventListener('abort', done)
-    })
-    this.check()
+    this.throwIfAborted()
+    await sleep(this.#clock, ms, this.#begun.signal)
+    this.throwIfAborted()
   }
 }
