@@ -8,7 +8,7 @@ import type { NamedKey } from '../../ports/encryption/providers/file.ts'
 import { TableKeys, type TableKeysDeps } from '../../ports/encryption/table-keys.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 
-/** main/cli/options/encryption.ts describes these options. */
+/** main/cli/options/features.ts describes these options. */
 export type EncryptionOptions = {
   encryptionKeyFile?: string
   encryptionVaultUrl?: string

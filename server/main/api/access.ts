@@ -10,7 +10,7 @@ import type { Definition } from '../../telemetry/definition.ts'
 import type { HttpsOptions } from '../adapters/http-listener.ts'
 import type { Common } from '../common.ts'
 
-/** main/cli/options/access.ts describes these settings. */
+/** main/cli/options/features.ts describes these settings. */
 export type AccessSettings = HttpsOptions &
   Pick<TriggerOptions, 'triggerNats'> & {
     auth?: AuthMode

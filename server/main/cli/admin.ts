@@ -4,15 +4,14 @@ import { sleep, systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { untraced } from '../../base/tracer.ts'
-import type { ClusterStatus } from '../../cluster/controller/cluster-status.ts'
 import { readClusterStatus } from '../../cluster/controller/read-status.ts'
 import { statusText } from '../../cluster/controller/status-text.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { remoteReporters } from '../../cluster/rpc/node-client.ts'
 import { DRAINS, drainKey } from '../../cluster/state/records.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { openMetadata, readTls } from '../adapters/cluster-adapters.ts'
-import type { AdminConfig } from './config.ts'
+import { type ClusterOptions, openMetadata, readTls } from '../adapters/cluster-adapters.ts'
+import type { AdminConfig, DrainConfig, InspectConfig } from './admin-commands.ts'
 import { runTool } from './tools/run.ts'
 import { apiSource, etcdSource, type Source } from './tools/source.ts'
 
@@ -20,37 +19,44 @@ const POLL_MS = 1000
 
 /** Resolves with the text to print. Errors: FatalError; MetadataUnavailable. */
 export async function administer(config: AdminConfig, logger: Logger): Promise<string> {
+  if (config.role === 'undrain') return withEtcd(config, logger, metadata => undrain(metadata, config.target))
+  if (config.role === 'drain') return withEtcd(config, logger, (metadata, status) => drain(metadata, config, status))
   const { etcd } = config
   if (!etcd) return inspect(config, apiSource(config, config.credentials))
-  const tls = await readTls(config.tls, logger)
-  const metadata = await openMetadata({ ...config, etcd }, tls)
+  return withEtcd({ ...config, etcd }, logger, (metadata, status) =>
+    inspect(config, etcdSource(config, metadata, status)),
+  )
+}
+
+async function withEtcd(
+  options: ClusterOptions,
+  logger: Logger,
+  work: (metadata: Metadata, readStatus: Source['readStatus']) => Promise<string>,
+): Promise<string> {
+  const tls = await readTls(options.tls, logger)
+  const metadata = await openMetadata(options, tls)
   const client = new RpcClient({ clock: systemClock, tracer: untraced, logger, tls })
   try {
-    const readStatus = () => statusOf(metadata, client)
-    if (config.role === 'undrain') return await undrain(metadata, config.target)
-    if (config.role === 'drain') return await drain(metadata, config, readStatus)
-    return await inspect(config, etcdSource(config, metadata, readStatus))
+    return await work(metadata, () =>
+      readClusterStatus({ metadata, reporters: remoteReporters(client), clock: systemClock }),
+    )
   } finally {
     client.close()
     await metadata.close()
   }
 }
 
-function statusOf(metadata: Metadata, client: RpcClient): Promise<ClusterStatus> {
-  return readClusterStatus({ metadata, reporters: remoteReporters(client), clock: systemClock })
-}
-
-async function inspect({ tool, json, partitions }: AdminConfig, source: Source): Promise<string> {
-  if (tool) return runTool(tool, source)
+async function inspect(config: InspectConfig, source: Source): Promise<string> {
+  if (config.role === 'tool') return runTool(config, source)
   const status = await source.readStatus()
-  return json ? `${JSON.stringify(status, undefined, 2)}\n` : statusText(status, partitions)
+  return config.json ? `${JSON.stringify(status, undefined, 2)}\n` : statusText(status, config.partitions)
 }
 
 /** Errors: FatalError, if there is no such node. */
 async function drain(
   metadata: Metadata,
-  { target: node, wait }: AdminConfig,
-  readStatus: () => Promise<ClusterStatus>,
+  { target: node, wait }: DrainConfig,
+  readStatus: Source['readStatus'],
 ): Promise<string> {
   const { nodes } = await readStatus()
   if (!nodes.some(({ name }) => name === node))

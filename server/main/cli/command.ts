@@ -4,20 +4,11 @@ import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
-import {
-  type AdminConfig,
-  type Config,
-  type EmbeddedConfig,
-  type NodeConfig,
-  type OperatorConfig,
-  readConfig,
-  type ServerConfig,
-  type StorageConfig,
-} from './config.ts'
-import { firstRequest } from './first-request.ts'
+import type { AdminConfig, UsageConfig } from './admin-commands.ts'
+import { type Config, readConfig } from './config.ts'
+import { consoleGreeting, firstRequest } from './first-request.ts'
 import { createLogger, logProcessEvents } from './logger.ts'
-import { consoleGreeting } from './options/console.ts'
-import type { UsageConfig } from './options/scaling.ts'
+import type { EmbeddedConfig, NodeConfig, OperatorConfig, ServerConfig, StorageConfig } from './node-commands.ts'
 
 const STDOUT = 1
 const SAME_SIGNAL_MS = 500

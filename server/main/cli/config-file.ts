@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, type Option } from 'commander'
 import { readTextSync } from '../../base/text-file.ts'
 import { isMapping, parseYaml, Unquoted } from '../../base/yaml.ts'
-import { flag } from './options/options.ts'
+import { flag } from './options/parsers.ts'
 
 /**
  * Sets the options that no flag or environment variable has set. It prints an error and exits if the file is invalid.

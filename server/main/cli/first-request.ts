@@ -1,4 +1,5 @@
-/** The part of the greeting that suggests a first request. It never shows a key of the credentials file. */
+/** The parts of the greeting that suggest a first request. They never show a key of the credentials file. */
+import { CONSOLE_PATH, type ConsoleOptions } from '../../gateway/http/console.ts'
 import { type AccessSettings, authMode } from '../api/access.ts'
 
 export function firstRequest(endpoint: string, settings: AccessSettings & { region: string }): string {
@@ -12,4 +13,14 @@ export function firstRequest(endpoint: string, settings: AccessSettings & { regi
     return `Try:\n\n  AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local ${command}${trust}`
   const source = credentials ?? "an AccessKey's Secret"
   return `Export AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with a key from ${source}, then try:\n\n  ${command}${trust}`
+}
+
+/** Returns the line of the greeting that links to the console, or nothing if the console is off. */
+export function consoleGreeting(endpoint: string, options: ConsoleOptions & { httpsCert?: string }): string {
+  const url = new URL(CONSOLE_PATH, endpoint)
+  if (options.consolePort !== undefined) {
+    if (options.httpsCert) url.protocol = 'https:'
+    url.port = String(options.consolePort)
+  } else if (options.console !== 'on') return ''
+  return `\nOr open the web console: ${url}\n`
 }

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { startResettableNode } from '../resettable-node.ts'
-import type { EmbeddedConfig } from './config.ts'
+import type { EmbeddedConfig } from './node-commands.ts'
 
 /** Exits the process when the standard input ends. Errors: FatalError. */
 export async function serveTests(config: EmbeddedConfig, logger: Logger): Promise<void> {

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { parseQuery, queryUsage, type UsageQuery, type UsageRow, usageCsv } from '../../services/usage/query.ts'
-import type { UsageConfig } from './options/scaling.ts'
+import type { UsageConfig } from './admin-commands.ts'
 import { apiClient } from './tools/api-client.ts'
 
 /** Resolves with the text to print. Errors: FatalError. */

@@ -1,12 +1,12 @@
 /** Lists the commands that move data. Each is defined in a file of this folder. */
 import type { Command } from 'commander'
 import type { Credentials } from '../../../gateway/signing/sign.ts'
-import { convertCommand } from './convert.ts'
-import { copyCommand } from './copy.ts'
-import type { TransferCommand } from './definition.ts'
-import { dumpCommand, loadCommand } from './files.ts'
+import { refuseMisplacedOptions } from '../options/settings.ts'
+import { defineConvert } from './convert.ts'
+import { defineCopy } from './copy.ts'
+import { defineDump, defineLoad } from './files.ts'
 
-const COMMANDS: TransferCommand[] = [copyCommand, dumpCommand, loadCommand, convertCommand]
+const COMMANDS = { copy: defineCopy, dump: defineDump, load: defineLoad, convert: defineConvert }
 
 /** `run` resolves with the exit code. Errors: FatalError. */
 export type TransferConfig = { role: 'transfer'; logLevel: string; run(): Promise<number> }
@@ -14,14 +14,14 @@ export type TransferConfig = { role: 'transfer'; logLevel: string; run(): Promis
 export function addTransferCommands(
   program: Command,
   credentials: Credentials,
-  accept: (command: Command, config: TransferConfig) => void,
+  accept: (config: TransferConfig) => void,
 ): void {
-  for (const { name, define, run } of COMMANDS) {
+  for (const [name, define] of Object.entries(COMMANDS)) {
     const command = program.command(name)
-    define(command)
+    const run = define(command)
     command.action(() => {
-      const invocation = { args: command.processedArgs, options: command.opts() as never, credentials }
-      accept(command, { role: 'transfer', logLevel: 'warn', run: async () => (await run(invocation)) ?? 0 })
+      refuseMisplacedOptions(command)
+      accept({ role: 'transfer', logLevel: 'warn', run: async () => (await run(credentials)) ?? 0 })
     })
   }
 }

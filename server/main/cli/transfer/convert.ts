@@ -1,33 +1,29 @@
 /** Defines the command `convert`. */
-import { InvalidArgumentError } from 'commander'
-import { type EndpointFlags, endpointOf, endpointOptions, type TransferCommand } from './definition.ts'
+import { type Command, InvalidArgumentError } from 'commander'
+import { addOptions, flagOnly } from '../options/declaration.ts'
+import { endpointOf, endpointOptions, type Run } from './definition.ts'
 
 type Value = [name: string, value: string]
-type Options = EndpointFlags & { create?: boolean; set?: Value[] }
 
-export const convertCommand: TransferCommand<Options> = {
-  name: 'convert',
-  define(command) {
-    command
-      .description('Prints the tables of a CloudFormation, CDK, SAM or Serverless template as Table resources.')
-      .argument('<template>', 'JSON or YAML file')
-      .option('--set <name=value>', 'value of a parameter or of another name in the template; repeatable', addValue)
-      .option('--create', 'create the tables at --api instead of printing them')
-    endpointOptions(command).hook('preAction', () => {
-      if (command.getOptionValueSource('api') === 'cli' && !command.opts().create)
-        command.error('error: --api has no effect without --create')
-    })
-  },
-  async run(invocation) {
-    const { region, create, set: values = [] } = invocation.options
+export function defineConvert(command: Command): Run {
+  command
+    .description('Prints the tables of a CloudFormation, CDK, SAM or Serverless template as Table resources.')
+    .argument('<template>', 'JSON or YAML file')
+  const read = addOptions(command, [
+    flagOnly('--set <name=value>', 'value of a parameter or of another name in the template; repeatable', addValue),
+    flagOnly('--create', 'create the tables at --api instead of printing them'),
+    ...endpointOptions(),
+  ])
+  command.hook('preAction', () => {
+    if (command.getOptionValueSource('api') === 'cli' && !read().create)
+      command.error('error: --api has no effect without --create')
+  })
+  return async credentials => {
+    const { region, create, set: values = [] } = read()
     const { convert } = await import('../../transfer/templates/convert.ts')
     const { connect } = await import('../../transfer/endpoint.ts')
-    return convert(
-      invocation.args[0] as string,
-      { region, values },
-      create ? connect(endpointOf(invocation)) : undefined,
-    )
-  },
+    return convert(command.args[0]!, { region, values }, create ? connect(endpointOf(read(), credentials)) : undefined)
+  }
 }
 
 function addValue(text: string, earlier: Value[] = []): Value[] {

@@ -1,76 +1,70 @@
 /** Defines `tavola copy`. Its options have no environment variables, because they can replace and delete items. */
 import { createInterface } from 'node:readline'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { FatalError } from '../../../base/fatal-error.ts'
-import type { Credentials } from '../../../gateway/signing/sign.ts'
 import {
   type CopyOptions,
   OPTIONAL_SETTINGS,
   type OptionalSetting,
   type TableNames,
 } from '../../transfer/copy/options.ts'
-import type { EndpointOptions } from '../../transfer/endpoint.ts'
-import { integer, region, url } from '../options/options.ts'
-import type { TransferCommand } from './definition.ts'
-
-type SideName = 'from' | 'to'
-type Flags = Omit<CopyOptions, 'tables' | SideName> &
-  Record<SideName, string> &
-  Partial<Record<`${SideName}${'Profile' | 'Region' | 'Ca'}`, string>> & { yes?: boolean }
+import { addOptions, flagOnly } from '../options/declaration.ts'
+import { httpUrl, integer, region } from '../options/parsers.ts'
+import type { Run } from './definition.ts'
 
 const TABLE = /^([\w.-]{3,255})(?:=([\w.-]{3,255}))?$/
 
-export const copyCommand: TransferCommand<Flags> = {
-  name: 'copy',
-  define(command) {
-    command
-      .description('Copies tables with their settings and items between any two DynamoDB endpoints, including AWS.')
-      .argument('<tables...>', 'names of the tables; SOURCE=TARGET gives the copy another name', addTable)
-    sideOptions(command, 'from', 'source')
-    sideOptions(command, 'to', 'target')
-    const units = integer(1, 1_000_000_000)
-    command
-      .option('--follow', 'keep copying changes until the command is stopped')
-      .addOption(new Option('--switch', 'follow, then guide the switch of the writers').implies({ follow: true }))
-      .option('--deny-writes', "at the switch, deny writes to the source with the table's resource policy")
-      .option('--yes', 'switch without asking')
-      .option('--quiet-seconds <n>', 'time without changes after which the switch completes', integer(1, 3600), 3)
-      .option('--verify', 'only list the keys that differ; with --follow or --switch, do so after catching up')
-      .option('--overwrite', 'make a target that has items equal to the source, which replaces and deletes items')
-      .option('--dry-run', 'print the plan and change nothing')
-      .option('--skip-expired', 'leave out items whose time to live has passed')
-      .option('--without <settings>', `settings to leave out: ${OPTIONAL_SETTINGS.join(', ')}`, addSettings)
-      .option('--read-capacity <n>', 'read units per second and table; on AWS, half of the provisioned ones', units)
-      .option('--write-capacity <n>', 'write units per second and table', units)
-      .option('--segments <n>', 'parts of a table that are scanned at once', integer(1, 256), 4)
-      .option('--concurrency <n>', 'write requests in flight per table', integer(1, 1024), 16)
-      .option('--state <folder>', 'folder that keeps the progress', './tavola-copy')
-  },
-  async run({ args, options, credentials }) {
+export function defineCopy(command: Command): Run {
+  command
+    .description('Copies tables with their settings and items between any two DynamoDB endpoints, including AWS.')
+    .argument('<tables...>', 'names of the tables; SOURCE=TARGET gives the copy another name', addTable)
+  const units = integer(1, 1_000_000_000)
+  const read = addOptions(command, [
+    ...sideOptions('from', 'source'),
+    ...sideOptions('to', 'target'),
+    flagOnly('--follow', 'keep copying changes until the command is stopped'),
+    flagOnly('--switch', 'follow, then guide the switch of the writers').implies({ follow: true }),
+    flagOnly('--deny-writes', "at the switch, deny writes to the source with the table's resource policy"),
+    flagOnly('--yes', 'switch without asking'),
+    flagOnly('--quiet-seconds <n>', 'time without changes after which the switch completes', integer(1, 3600)).default(
+      3,
+    ),
+    flagOnly('--verify', 'only list the keys that differ; with --follow or --switch, do so after catching up'),
+    flagOnly('--overwrite', 'make a target that has items equal to the source, which replaces and deletes items'),
+    flagOnly('--dry-run', 'print the plan and change nothing'),
+    flagOnly('--skip-expired', 'leave out items whose time to live has passed'),
+    flagOnly('--without <settings>', `settings to leave out: ${OPTIONAL_SETTINGS.join(', ')}`, addSettings),
+    flagOnly('--read-capacity <n>', 'read units per second and table; on AWS, half of the provisioned ones', units),
+    flagOnly('--write-capacity <n>', 'write units per second and table', units),
+    flagOnly('--segments <n>', 'parts of a table that are scanned at once', integer(1, 256)).default(4),
+    flagOnly('--concurrency <n>', 'write requests in flight per table', integer(1, 1024)).default(16),
+    flagOnly('--state <folder>', 'folder that keeps the progress').default('./tavola-copy'),
+  ])
+  return async credentials => {
+    const options = read()
     checkCombination(options)
     const { runCopy } = await import('../../transfer/copy/run.ts')
     const { keepHeapSmall } = await import('./small-heap.ts')
     keepHeapSmall()
-    const [from, to] = [endpointOf(options, 'from', credentials), endpointOf(options, 'to', credentials)]
+    const endpointOf = (side: 'from' | 'to') => {
+      const [profile, region, ca] = [options[`${side}Profile`], options[`${side}Region`], options[`${side}Ca`]]
+      return { url: options[side], profile, region, ca, credentials }
+    }
     const confirm = options.yes ? async () => {} : waitForConfirmation
     return runCopy(
-      { ...options, tables: args[0] as TableNames[], from, to },
+      { ...options, tables: command.processedArgs[0], from: endpointOf('from'), to: endpointOf('to') },
       { results: process.stdout, messages: process.stderr, confirm },
     )
-  },
+  }
 }
 
-function sideOptions(command: Command, side: SideName, noun: string): void {
-  command
-    .requiredOption(`--${side} <url>`, `URL of the ${noun}`, url('http:', 'https:'))
-    .option(`--${side}-profile <name>`, `AWS profile with the credentials for the ${noun}`)
-    .option(`--${side}-region <region>`, `region of the ${noun}, unless it is AWS`, region, 'us-east-1')
-    .option(`--${side}-ca <file>`, `CA certificate that verifies the ${noun}`)
-}
-
-function endpointOf(flags: Flags, side: SideName, credentials: Credentials): EndpointOptions {
-  const [profile, region, ca] = [flags[`${side}Profile`], flags[`${side}Region`], flags[`${side}Ca`]]
-  return { url: flags[side], profile, region, ca, credentials }
+function sideOptions<Side extends 'from' | 'to'>(side: Side, noun: string) {
+  return [
+    flagOnly(`--${side} <url>`, `URL of the ${noun}`, httpUrl).makeOptionMandatory(),
+    flagOnly(`--${side}-profile <name>`, `AWS profile with the credentials for the ${noun}`),
+    flagOnly(`--${side}-region <region>`, `region of the ${noun}, unless it is AWS`, region).default('us-east-1'),
+    flagOnly(`--${side}-ca <file>`, `CA certificate that verifies the ${noun}`),
+  ] as const
 }
 
 function addTable(text: string, earlier: TableNames[] = []): TableNames[] {
@@ -87,7 +81,7 @@ function addSettings(text: string, earlier: OptionalSetting[] = []): OptionalSet
   throw new InvalidArgumentError(`It must be a list of ${OPTIONAL_SETTINGS.join(', ')}.`)
 }
 
-function checkCombination(flags: Flags): void {
+function checkCombination(flags: Omit<CopyOptions, 'tables' | 'from' | 'to'> & { yes?: boolean }): void {
   if (!flags.switch && (flags.denyWrites || flags.yes)) throw new FatalError('--deny-writes and --yes need --switch.')
   if (flags.verify && !flags.follow && (flags.overwrite || flags.dryRun))
     throw new FatalError('--verify alone only compares, so it cannot be combined with --overwrite or --dry-run.')

@@ -1,17 +1,14 @@
 /** Defines the commands `dump` and `load`. */
-import { InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { COLUMN_TYPES, type ColumnType, type DecimalMark } from '../../../data/item-files/options.ts'
 import type { ScalarType } from '../../../data/model/item.ts'
 import type { AttributeDefinition } from '../../../data/model/table.ts'
 import type { CapacityLimit } from '../../transfer/capacity-limit.ts'
-import type { Endpoint } from '../../transfer/endpoint.ts'
-import type { LoadOptions } from '../../transfer/files/load.ts'
+import type { Endpoint, EndpointOptions } from '../../transfer/endpoint.ts'
 import type { Progress } from '../../transfer/progress.ts'
-import { integer } from '../options/options.ts'
-import { type EndpointFlags, endpointOf, endpointOptions, type Invocation, type TransferCommand } from './definition.ts'
-
-type DumpFlags = EndpointFlags & { segments?: number; readCapacity?: number }
-type LoadFlags = EndpointFlags & Omit<LoadOptions, 'types'> & { type?: Map<string, ColumnType>; writeCapacity?: number }
+import { addOptions, flagOnly } from '../options/declaration.ts'
+import { integer, repeated } from '../options/parsers.ts'
+import { endpointOf, endpointOptions, type Run } from './definition.ts'
 
 const DECIMAL_MARKS = new Map<string, DecimalMark>([
   ['point', '.'],
@@ -21,66 +18,57 @@ const DECIMAL_MARKS = new Map<string, DecimalMark>([
 ])
 const MAX_UNITS = 100_000_000
 
-export const dumpCommand: TransferCommand<DumpFlags> = {
-  name: 'dump',
-  define(command) {
-    endpointOptions(command)
-      .description("Writes a table's items and definition to a folder, in the layout of DynamoDB's exports.")
-      .argument('<table>', 'name of the table')
-      .argument('<folder>', 'folder for the dump, which may hold dumps of other tables')
-      .option('--segments <n>', 'number of segments that are scanned at once', integer(1, 64), 4)
-      .option('--read-capacity <n>', 'most read capacity units per second', integer(1, MAX_UNITS))
-  },
-  run: invocation =>
-    connected(invocation, invocation.options.readCapacity, async (endpoint, shared) => {
+export function defineDump(command: Command): Run {
+  command
+    .description("Writes a table's items and definition to a folder, in the layout of DynamoDB's exports.")
+    .argument('<table>', 'name of the table')
+    .argument('<folder>', 'folder for the dump, which may hold dumps of other tables')
+  const read = addOptions(command, [
+    ...endpointOptions(),
+    flagOnly('--segments <n>', 'number of segments that are scanned at once', integer(1, 64)).default(4),
+    flagOnly('--read-capacity <n>', 'most read capacity units per second', integer(1, MAX_UNITS)),
+  ])
+  return credentials =>
+    connected(endpointOf(read(), credentials), read().readCapacity, async (endpoint, shared) => {
       const { dumpTable } = await import('../../transfer/files/dump.ts')
-      const [table, folder] = invocation.args as [string, string]
-      await dumpTable(endpoint, table, folder, { ...shared, segments: invocation.options.segments })
+      await dumpTable(endpoint, command.args[0]!, command.args[1]!, { ...shared, segments: read().segments })
       return 0
-    }),
+    })
 }
 
-export const loadCommand: TransferCommand<LoadFlags> = {
-  name: 'load',
-  define(command) {
-    endpointOptions(command)
-      .description(
-        'Loads items from CSV, JSON, exports, dumps and other files, and creates the tables that they define.',
-      )
-      .argument('<path...>', 'files or folders, or - for the standard input')
-      .option('--table <name>', "table that gets the items, instead of the one in the source or the file's name")
-      .option('--only <name>', 'load only this table of the source; can be repeated', (name, all?: string[]) => [
-        ...(all ?? []),
-        name,
-      ])
-      .option('--key <name:type,...>', 'create a missing table with this key, such as pk:S,sk:N', key)
-      .option('--on-demand', 'create tables without provisioned capacity')
-      .option('--dry-run', 'check all files and show the types of their columns, but write nothing')
-      .option('--type <column=type>', `type of a column: ${COLUMN_TYPES.join(', ')}; can be repeated`, types)
-      .option('--decimal <mark>', 'decimal mark in CSV: point or comma', decimalMark)
-      .option('--delimiter <character>', 'delimiter in CSV, or tab', text => (/^(tab|\\t)$/.test(text) ? '\t' : text))
-      .option('--header <name,...>', 'column names for CSV that has no header', text =>
-        text.split(',').map(name => name.trim()),
-      )
-      .option('--encoding <name>', 'encoding of files that are not in UTF-8 or UTF-16, such as windows-1252')
-      .option('--list <name>', 'member of a JSON object that holds the items')
-      .addOption(
-        new Option('--format <format>', 'format of the files, if it is not recognized').choices(['csv', 'json']),
-      )
-      .option('--concurrency <n>', 'number of requests in flight', integer(1, 256), 16)
-      .option('--write-capacity <n>', 'most write capacity units per second', integer(1, MAX_UNITS))
-  },
-  run: invocation =>
-    connected(invocation, invocation.options.writeCapacity, async (endpoint, shared) => {
+export function defineLoad(command: Command): Run {
+  command
+    .description('Loads items from CSV, JSON, exports, dumps and other files, and creates the tables that they define.')
+    .argument('<path...>', 'files or folders, or - for the standard input')
+  const read = addOptions(command, [
+    ...endpointOptions(),
+    flagOnly('--table <name>', "table that gets the items, instead of the one in the source or the file's name"),
+    flagOnly('--only <name>', 'load only this table of the source; can be repeated', repeated),
+    flagOnly('--key <name:type,...>', 'create a missing table with this key, such as pk:S,sk:N', key),
+    flagOnly('--on-demand', 'create tables without provisioned capacity'),
+    flagOnly('--dry-run', 'check all files and show the types of their columns, but write nothing'),
+    flagOnly('--type <column=type>', `type of a column: ${COLUMN_TYPES.join(', ')}; can be repeated`, types),
+    flagOnly('--decimal <mark>', 'decimal mark in CSV: point or comma', decimalMark),
+    flagOnly('--delimiter <character>', 'delimiter in CSV, or tab', text => (/^(tab|\\t)$/.test(text) ? '\t' : text)),
+    flagOnly('--header <name,...>', 'column names for CSV that has no header', text =>
+      text.split(',').map(name => name.trim()),
+    ),
+    flagOnly('--encoding <name>', 'encoding of files that are not in UTF-8 or UTF-16, such as windows-1252'),
+    flagOnly('--list <name>', 'member of a JSON object that holds the items'),
+    flagOnly('--format <format>', 'format of the files, if it is not recognized', ['csv', 'json']),
+    flagOnly('--concurrency <n>', 'number of requests in flight', integer(1, 256)).default(16),
+    flagOnly('--write-capacity <n>', 'most write capacity units per second', integer(1, MAX_UNITS)),
+  ])
+  return credentials =>
+    connected(endpointOf(read(), credentials), read().writeCapacity, async (endpoint, shared) => {
       const { loadPaths } = await import('../../transfer/files/load.ts')
-      const { args, options } = invocation
-      const loaded = await loadPaths(endpoint, args[0] as string[], { ...options, ...shared, types: options.type })
+      const loaded = await loadPaths(endpoint, command.args, { ...read(), ...shared, types: read().type })
       return loaded.some(({ problems }) => problems.length > 0) ? 1 : 0
-    }),
+    })
 }
 
 async function connected(
-  invocation: Invocation<EndpointFlags>,
+  options: EndpointOptions,
   unitsPerSecond: number | undefined,
   work: (endpoint: Endpoint, shared: { progress: Progress; limit?: CapacityLimit }) => Promise<number>,
 ): Promise<number> {
@@ -92,7 +80,7 @@ async function connected(
   const progress = new Progress(process.stdout)
   const limit = unitsPerSecond === undefined ? undefined : new CapacityLimit(unitsPerSecond)
   try {
-    return await work(connect({ ...endpointOf(invocation), onRetry: progress.onRetry }), { progress, limit })
+    return await work(connect({ ...options, onRetry: progress.onRetry }), { progress, limit })
   } finally {
     progress.close()
   }

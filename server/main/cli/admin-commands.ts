@@ -1,0 +1,93 @@
+/** Defines the commands that inspect or change a cluster. admin.ts and usage.ts run them. */
+import type { Command } from 'commander'
+import type { Credentials } from '../../gateway/signing/sign.ts'
+import { flagOnly } from './options/declaration.ts'
+import { apiOptions, clusterOptions, commonOptions } from './options/options.ts'
+import { addSettings } from './options/settings.ts'
+
+/** Without --etcd, a command calls the API with `credentials`. */
+type ConfigOf<Define extends (command: Command, version: string) => () => object> = ReturnType<ReturnType<Define>> & {
+  credentials: Credentials
+}
+
+export type InspectConfig = ConfigOf<typeof defineStatus> | ConfigOf<ReturnType<typeof defineTool>>
+export type DrainConfig = ConfigOf<typeof defineDrain>
+export type AdminConfig = InspectConfig | DrainConfig | ConfigOf<typeof defineUndrain>
+export type UsageConfig = ConfigOf<typeof defineUsage>
+export type ToolName = 'top' | 'sql' | 'support'
+
+const COMMANDS = {
+  status: defineStatus,
+  drain: defineDrain,
+  undrain: defineUndrain,
+  top: defineTool('top', 'Shows the largest tables and the hottest keys.'),
+  sql: defineTool('sql', 'Runs PartiQL statements from the standard input, one per line.'),
+  support: defineTool('support', 'Prints diagnostics for a bug report as JSON, without items or secrets.'),
+  usage: defineUsage,
+}
+
+export function addAdminCommands(
+  program: Command,
+  version: string,
+  credentials: Credentials,
+  accept: (config: AdminConfig | UsageConfig) => void,
+): void {
+  for (const [name, define] of Object.entries(COMMANDS)) {
+    const command = program.command(name)
+    const read = define(command, version)
+    command.action(() => accept({ ...read(), credentials }))
+  }
+}
+
+const sharedOptions = () => [...clusterOptions(), ...commonOptions()]
+
+function defineStatus(command: Command) {
+  command.description('Shows the state of the cluster, its problems and the repairs in progress.')
+  const json = flagOnly('--json', 'print JSON').default(false)
+  const partitions = flagOnly('--partitions', 'also list every partition').default(false)
+  const read = addSettings(command, [...apiOptions(), json, partitions, ...sharedOptions()])
+  return () => ({ ...read(), role: 'status' as const })
+}
+
+function defineDrain(command: Command) {
+  command.description('Moves all replicas off a storage node.').argument('<node>', 'name of the storage node')
+  const wait = flagOnly('--wait', 'wait until the node holds no replicas').default(false)
+  const read = addSettings(command, [wait, ...sharedOptions()], ['etcd'])
+  return () => ({ ...read(), role: 'drain' as const, target: command.args[0]! })
+}
+
+function defineUndrain(command: Command) {
+  command.description('Lets a drained storage node hold replicas again.').argument('<node>', 'name of the storage node')
+  const read = addSettings(command, sharedOptions(), ['etcd'])
+  return () => ({ ...read(), role: 'undrain' as const, target: command.args[0]! })
+}
+
+function defineTool(tool: ToolName, description: string) {
+  return (command: Command, version: string) => {
+    const owner = [
+      flagOnly('--account <id>', 'account whose tables are used, if not that of the key'),
+      flagOnly('--namespace <name>', 'use the account of this Kubernetes namespace'),
+    ]
+    command.description(description)
+    const read = addSettings(command, [...apiOptions(), ...(tool === 'sql' ? owner : []), ...sharedOptions()])
+    return () => ({ ...read(), role: 'tool' as const, tool, version })
+  }
+}
+
+/** The filters have no environment variables, because TAVOLA_NAMESPACE means something else in the operator's pod. */
+function defineUsage(command: Command) {
+  command.description(
+    'Prints the usage of tables for billing. It reads etcd if --etcd is given, and otherwise asks --api.',
+  )
+  const read = addSettings(command, [
+    flagOnly('--period <period>', 'time that one row covers', ['day', 'month']).default('day'),
+    flagOnly('--by <owner>', 'what one row covers', ['table', 'namespace']).default('table'),
+    flagOnly('--from <date>', 'first day or month in UTC, such as 2027-01-15 or 2027-01; by default the month of --to'),
+    flagOnly('--to <date>', 'last day or month; by default today'),
+    flagOnly('--namespace <name>', 'only tables of this Kubernetes namespace'),
+    flagOnly('--format <format>', 'output format', ['csv', 'json']).default('csv'),
+    ...apiOptions(),
+    ...sharedOptions(),
+  ])
+  return () => ({ ...read(), role: 'usage' as const })
+}

@@ -1,0 +1,159 @@
+/**
+ * Defines the commands that run a process. Each function returns the reader of its command's settings. The types of the
+ * settings follow from the options, and command.ts passes them to the functions that start the processes.
+ */
+import type { Command } from 'commander'
+import { natsTls, type PublishOptions } from '../adapters/nats.ts'
+import { group, option, type Values } from './options/declaration.ts'
+import {
+  encryptionOptions,
+  featureOptions,
+  metricsTokenOption,
+  publishOptions,
+  triggerOptions,
+} from './options/features.ts'
+import {
+  clusterOptions,
+  commonOptions,
+  dataDirOption,
+  embeddedOptions,
+  installationOption,
+  listenOptions,
+  logOptions,
+  operatorOptions,
+  replicationOptions,
+  servingOptions,
+  storageOptions,
+} from './options/options.ts'
+import { natsUrls } from './options/parsers.ts'
+import { addSettings } from './options/settings.ts'
+
+export type EmbeddedConfig = ReturnType<ReturnType<typeof defineEmbedded>>
+export type ServerConfig = ReturnType<ReturnType<typeof defineServer>>
+export type StorageConfig = ReturnType<ReturnType<typeof defineStorage>>
+export type OperatorConfig = ReturnType<ReturnType<typeof defineOperator>>
+export type NodeConfig = EmbeddedConfig | ServerConfig | StorageConfig | OperatorConfig
+
+/** What the variables of OpenTelemetry and AWS say. */
+export type Environment = { traces: boolean; s3Endpoint(own: { port: number; httpsPort?: number }): string | undefined }
+
+export const API_PORT = 8000
+/** The hosts that triggers may call by default in embedded mode. */
+const LOOPBACK = ['localhost', '127.0.0.1', '::1']
+/** The prefix of NATS subjects in embedded mode. */
+const PREFIX = 'tavola'
+const PUBLISHED_ON = 'NATS servers on which stream records are published'
+
+export function defineEmbedded(command: Command, { traces, s3Endpoint }: Environment) {
+  const read = addSettings(command, [
+    ...listenOptions(API_PORT),
+    dataDirOption(),
+    ...embeddedOptions(),
+    ...servingOptions(0),
+    ...commonOptions(),
+    ...group('Streams and triggers:', [
+      ...triggerOptions(LOOPBACK),
+      option('--nats <urls>', PUBLISHED_ON, natsUrls),
+      ...publishOptions(1),
+    ]),
+    ...featureOptions(),
+  ])
+  return () => {
+    const { inMemory, dataDir, seed = [], ...options } = read()
+    if (options.forTests) refuseDurableOptions(command)
+    return {
+      ...options,
+      role: 'embedded' as const,
+      traces,
+      s3Endpoint: options.s3Endpoint ?? s3Endpoint(options),
+      console: options.console ?? 'on',
+      publish: publishing(options, options.nats, PREFIX, undefined),
+      triggerNats: options.nats && { servers: options.nats, prefix: PREFIX },
+      seedPaths: seed,
+      dataDir: inMemory || options.forTests ? undefined : dataDir,
+    }
+  }
+}
+
+/** A server that can be reset must hold nothing that anybody expects to be kept. The image sets TAVOLA_DATA_DIR. */
+function refuseDurableOptions(command: Command): void {
+  const isGiven = (name: string) => ['cli', 'config'].includes(command.getOptionValueSource(name) ?? '')
+  const { backupStore, nats } = command.opts()
+  if (isGiven('dataDir') || backupStore || nats)
+    command.error('error: --for-tests keeps nothing, so it cannot be used with --data-dir, --backup-store or --nats')
+}
+
+export function defineServer(command: Command, { traces, s3Endpoint }: Environment) {
+  command.description('Runs an API server of a cluster.')
+  const nats = option('--nats <urls>', 'NATS servers for triggers with a NATS target', natsUrls)
+  const declared = [
+    ...listenOptions(API_PORT),
+    ...servingOptions(3000),
+    ...clusterOptions(),
+    ...commonOptions(),
+    ...replicationOptions(),
+    dataDirOption('folder of backups and buckets, the same for all servers'),
+    installationOption(),
+    ...group('Triggers:', [...triggerOptions([]), nats]),
+    ...featureOptions(),
+  ]
+  const read = addSettings(command, declared, ['etcd'])
+  return () => {
+    const options = read()
+    const { nats: servers, prefix, tls, dataDir } = options
+    const source = command.getOptionValueSource('dataDir')
+    return {
+      ...options,
+      role: 'server' as const,
+      traces,
+      s3Endpoint: options.s3Endpoint ?? s3Endpoint(options),
+      triggerNats: servers && { servers, prefix, ...natsTls(servers, tls) },
+      // The container image sets TAVOLA_DATA_DIR=/data, which says nothing about a folder that all servers share.
+      isDataDirImplicit: source === 'default' || (source === 'env' && dataDir === '/data'),
+    }
+  }
+}
+
+/** Storage nodes and the operator begin with these options. */
+const memberOptions = () => [...listenOptions(9090, ' for health and metrics'), metricsTokenOption()]
+
+export function defineStorage(command: Command, { traces }: Environment) {
+  command.description('Runs a storage node of a cluster.')
+  const nats = option('--changes-nats <urls>', PUBLISHED_ON, natsUrls).default(undefined, 'those of --nats')
+  const declared = [
+    ...memberOptions(),
+    ...logOptions(),
+    ...storageOptions(),
+    ...clusterOptions(),
+    ...commonOptions(),
+    dataDirOption(),
+    installationOption(),
+    ...group('Streams:', [nats, ...publishOptions(3)]),
+    ...group('Encryption at rest:', encryptionOptions()),
+  ]
+  const read = addSettings(command, declared, ['etcd', 'node'])
+  return () => {
+    const options = read()
+    const publish = publishing(options, options.changesNats ?? options.nats, options.prefix, options.tls)
+    return { ...options, role: 'storage' as const, traces, publish }
+  }
+}
+
+export function defineOperator(command: Command, { traces }: Environment) {
+  command.description('Runs the Kubernetes operator, which creates tables and storage pods for Table resources.')
+  const declared = [...memberOptions(), ...clusterOptions(), ...logOptions(), ...operatorOptions(), ...commonOptions()]
+  const read = addSettings(command, declared, ['etcd', 'api'])
+  return () => ({ ...read(), role: 'operator' as const, traces })
+}
+
+function publishing(
+  settings: Values<ReturnType<typeof publishOptions>[number]>,
+  servers: string[] | undefined,
+  prefix: string,
+  files: Parameters<typeof natsTls>[1],
+): PublishOptions | undefined {
+  if (!servers) return undefined
+  const { changesReplicas: replicas, changesLimitHours: limitHours } = settings
+  const { changesRetentionHours: retentionHours, changesRetentionMb: retentionMb } = settings
+  return { servers, ...natsTls(servers, files), prefix, replicas, retentionHours, retentionMb, limitHours }
+}
