@@ -24,7 +24,7 @@ import { openClusterClient } from './adapters/cluster-client.ts'
 import { endpointOf, type ListenOptions, listen } from './adapters/http-listener.ts'
 import { type PublishOptions, toNats } from './adapters/nats.ts'
 import { type Common, type CommonOptions, openCommon, type RunningNode } from './common.ts'
-import { LoadReporter } from './load-reporter.ts'
+import { loadReporter } from './load-reporter.ts'
 import { createStorageHost, type StorageBackend, type StorageHostOptions } from './storage/storage-host.ts'
 import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
 
@@ -95,7 +95,7 @@ export async function startStorage(
     await storage.start(address)
     shutdown.add(() => pool.stop())
     await pool.start(merged)
-    await shutdown.start(new LoadReporter(base, merged, { node, folder: backend.folder, calls: () => pool.calls }))
+    await shutdown.start(loadReporter(base, merged, { node, folder: backend.folder, calls: () => pool.calls }))
     logger.info({ node, zone, address }, 'this storage node serves')
     const close = () => {
       isClosing = true

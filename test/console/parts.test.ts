@@ -19,7 +19,7 @@ import type { HttpRequest } from '../../server/gateway/http/message.ts'
 import type { Call } from '../../server/gateway/operation.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { tableActivityReport } from '../../server/services/dynamodb/insights/activity.ts'
-import { ActivityReporter, readActivity } from '../../server/telemetry/activity.ts'
+import { activityReporter, readActivity } from '../../server/telemetry/activity.ts'
 import type { Definition } from '../../server/telemetry/definition.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 import { startTestNode } from '../helpers/node.ts'
@@ -159,7 +159,7 @@ test('activity is summed over servers, kept within its account, and reported onl
     const metric: Definition = { name: 'tavola_consumed_read_capacity_units_total', help: '', kind: 'counter', read }
     const metrics = [metric, { ...metric, name: 'tavola_throttle_causes_total' }]
     const leaseKeeper = { lease: await metadata.lease() }
-    await new ActivityReporter({ metadata, clock, leaseKeeper, logger: silent }, async () => metrics).start()
+    await activityReporter({ metadata, clock, leaseKeeper, logger: silent }, async () => metrics).start()
   }
   const ask = () =>
     tableActivityReport(() => readActivity({ metadata, clock })).handle({}, { account: '222222222222' } as Call)

@@ -9,7 +9,7 @@ import { Insights } from '../../cluster/router/contributor-insights.ts'
 import { reportPublisher } from '../../gateway/admission/report-keys.ts'
 import type { App } from '../../gateway/http/message.ts'
 import { getWhole, type ObjectEntry } from '../../ports/objects/objects.ts'
-import { ActivityReporter } from '../../telemetry/activity.ts'
+import { activityReporter } from '../../telemetry/activity.ts'
 import { ClusterHistory } from '../../telemetry/history/cluster-history.ts'
 import { RequestHistory } from '../../telemetry/history/request-history.ts'
 import { MergedMetrics } from '../../telemetry/merged-metrics.ts'
@@ -19,7 +19,7 @@ import { scraper } from '../../telemetry/scrape.ts'
 import { etcdMetrics, installationMetrics } from '../../telemetry/service-metrics.ts'
 import { endpointOf, type ListenOptions, listen, prepareServer } from '../adapters/http-listener.ts'
 import type { Common } from '../common.ts'
-import { LoadReporter } from '../load-reporter.ts'
+import { loadReporter } from '../load-reporter.ts'
 import type { Child } from '../workers/child.ts'
 import { loadMeter, type ProcessCount, processLimit } from '../workers/load.ts'
 import { RequestPool } from '../workers/request-pool.ts'
@@ -87,8 +87,8 @@ export async function serveApi(
     ],
     path.tables,
   )
-  await shutdown.start(new ActivityReporter(base, () => metrics.definitions()))
-  if (!servePartitions) await shutdown.start(new LoadReporter(base, metrics))
+  await shutdown.start(activityReporter(base, () => metrics.definitions()))
+  if (!servePartitions) await shutdown.start(loadReporter(base, metrics))
   await prepare?.(path)
   const server = mount ? await prepareServer(path.app, {}) : await listen(path.app, options)
   const childOptions = { ...options, logger: base.logger, isEmbedded: servePartitions !== undefined }
