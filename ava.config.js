@@ -5,9 +5,9 @@ export default {
   extensions: { ts: 'module' },
   files: [
     'test/**/*.test.ts',
-    // The package tests install from the registry, so they have their own script, `npm run test:package`.
+    // The package tests install from the registry, so they are the suite `package`.
     ...(process.env.TAVOLA_TEST_PACKAGE ? [] : ['!test/package/**']),
-    // These tests are too slow for `npm test`. Their scripts are `test:campaigns` and `test:console`.
+    // These tests are too slow for `npm test`. They are the suites `campaigns` and `console`.
     ...(process.env.TAVOLA_TEST_CAMPAIGNS ? [] : ['!test/campaigns/**']),
     ...(process.env.TAVOLA_TEST_CONSOLE ? [] : ['!test/console/large.test.ts']),
   ],

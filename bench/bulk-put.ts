@@ -1,5 +1,5 @@
 /**
- * `node bench/bulk-put.ts` fills a table with BatchWriteItem and with StartBulkPutItems, each on a new server, and
+ * `npm run bench -- bulk-put` fills a table with BatchWriteItem and with StartBulkPutItems, each on a new server, and
  * compares the rates. It also shows the server's memory in each fifth of the bulk put. See README.md.
  */
 import { mkdir, symlink, writeFile } from 'node:fs/promises'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:bulk` measures how fast a whole table is written and read: with BatchWriteItem and Scan, and with
+ * `npm run bench -- bulk` measures how fast a whole table is written and read: with BatchWriteItem and Scan, and with
  * import and export where a contestant has them. See README.md.
  */
 import { mkdir, writeFile } from 'node:fs/promises'

@@ -1,4 +1,7 @@
-/** `npm run bench:capacity -- <measurement>` measures capacity enforcement and the fair queue. See docs/use/capacity.md. */
+/**
+ * `npm run bench -- capacity <measurement>` measures capacity enforcement and the fair queue. See
+ * docs/reference/performance.md.
+ */
 import { parseArgs } from 'node:util'
 
 const { values, positionals } = parseArgs({

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:cluster` compares a cluster with the embedded mode. Both get one core, which the cluster shares with
- * etcd and NATS. Its latencies are therefore pessimistic; compare the CPU per request.
+ * `npm run bench -- cluster` compares a cluster with the embedded mode. Both get one core, which the cluster shares
+ * with etcd and NATS. Its latencies are therefore pessimistic; compare the CPU per request.
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * `node bench/copy.ts [--items N] [--bytes N] [--rounds N] [--disk FOLDER] [--verify] [-- OPTIONS OF THE COPY]` compares
- * `tavola copy` with the rate at which the same target accepts BatchWriteItem, and samples the command's memory.
- * The target has the servers' core. The source and the command share the other one, as the load generator does.
+ * `npm run bench -- copy [--items N] [--bytes N] [--rounds N] [--disk FOLDER] [--verify] [-- OPTIONS OF THE COPY]`
+ * compares `tavola copy` with the rate at which the same target accepts BatchWriteItem, and samples the command's
+ * memory. The target has the servers' core. The source and the command share the other one, as the load generator does.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

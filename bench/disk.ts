@@ -1,4 +1,7 @@
-/** `npm run bench:disk` compares Tavola with PostgreSQL on an emulated network disk, with uncached files. See README.md. */
+/**
+ * `npm run bench -- disk` compares Tavola with PostgreSQL on an emulated network disk, with uncached files. See
+ * README.md.
+ */
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'

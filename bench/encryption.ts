@@ -1,5 +1,5 @@
 /**
- * `npm run bench:encryption` measures what encryption costs. Two servers take turns, one with a key and one without.
+ * `npm run bench -- encryption` measures what encryption costs. Two servers take turns, one with a key and one without.
  * The result is the median of the ratios within each round. With `--items 100000`, queries miss the cache of decrypted
  * items.
  */

@@ -1,6 +1,6 @@
 /**
- * `node bench/engine.ts` measures the engine's ceiling. It starts two processes, loads only the connections that went
- * to the request process, and reports the CPU of each main thread. It needs Linux and `ss`.
+ * `npm run bench -- engine` measures the engine's ceiling. It starts two processes, loads only the connections that
+ * went to the request process, and reports the CPU of each main thread. It needs Linux and `ss`.
  */
 import { execFileSync } from 'node:child_process'
 import { Connection } from './client.ts'

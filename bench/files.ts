@@ -1,6 +1,6 @@
 /**
- * `node bench/files.ts` compares `tavola load` with the rate at which the same server takes BatchWriteItem, and reports
- * the peak memory of `load` and `dump`. The times include the start of the command. See README.md.
+ * `npm run bench -- files` compares `tavola load` with the rate at which the same server takes BatchWriteItem, and
+ * reports the peak memory of `load` and `dump`. The times include the start of the command. See README.md.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

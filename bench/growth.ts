@@ -1,5 +1,5 @@
 /**
- * `npm run bench:growth` plots throughput and p99 against table size, item size, connections and partitions. Every
+ * `npm run bench -- growth` plots throughput and p99 against table size, item size, connections and partitions. Every
  * point alternates with the floor, which reveals changes in the machine's speed.
  */
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -62,7 +62,7 @@ const made = { when: new Date().toISOString(), rounds, seconds: Number(values.se
 await writeFile(join(values.out, 'growth.json'), `${JSON.stringify(made, null, 2)}\n`)
 await writeFile(
   join(values.out, 'report.md'),
-  `# What growth costs\n\nMade by \`npm run bench:growth\`, ${made.when}.\n\n${sections.join('\n\n')}\n`,
+  `# What growth costs\n\nMade by \`npm run bench -- growth\`, ${made.when}.\n\n${sections.join('\n\n')}\n`,
 )
 
 async function run(sweep: Sweep): Promise<Pair[]> {

@@ -1,4 +1,4 @@
-/** `node bench/large.ts` measures memory and the latency of small requests while many batches of 10 MB arrive. */
+/** `npm run bench -- large` measures memory and the latency of small requests while many batches of 10 MB arrive. */
 import { parseArgs } from 'node:util'
 import { dismiss, launch, TAVOLA } from './contestants.ts'
 import { flood, peakMb } from './large/flood.ts'

@@ -1,6 +1,6 @@
 /**
- * `node bench/profile.ts GetItem,PutItem [server flags]` saturates a server with each operation in turn, and prints the
- * functions and files in which its request thread spent the most time. It needs wrk.
+ * `npm run bench -- profile GetItem,PutItem [server flags]` saturates a server with each operation in turn, and prints
+ * the functions and files in which its request thread spent the most time. It needs wrk.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Profiler, Runtime } from 'node:inspector'

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:publish` measures how fast a backlog of changes is published, the delay from a write to its consumer,
- * and the cost of publishing for writes.
+ * `npm run bench -- publish` measures how fast a backlog of changes is published, the delay from a write to its
+ * consumer, and the cost of publishing for writes.
  */
 import { parseArgs } from 'node:util'
 import { binariesHere } from '../scripts/cluster/binaries.ts'

@@ -1,4 +1,4 @@
-/** Measures `startTavola()` and `reset()` with ten tables of ten items: `node bench/reset.ts`. */
+/** Measures `startTavola()` and `reset()` with ten tables of ten items: `npm run bench -- reset`. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

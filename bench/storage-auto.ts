@@ -1,5 +1,5 @@
 /**
- * `node bench/storage-auto.ts` saturates a storage node with `--processes auto`, and then lets it idle. The load is
+ * `npm run bench -- storage-auto` saturates a storage node with `--processes auto`, and then lets it idle. The load is
  * conditions on large items, which cost the node much and the API server little, so that a small machine has a free core.
  * Counters are incremented throughout. It fails if one is wrong, or unless a process is added and removed. It needs Linux.
  */

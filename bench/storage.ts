@@ -1,6 +1,6 @@
 /**
- * `node bench/storage.ts` compares storage nodes with one process, two and `auto`. Each has a table of eight partitions.
- * This process calls the node directly, because API servers would use up a small machine. It needs Linux.
+ * `npm run bench -- storage` compares storage nodes with one process, two and `auto`. Each has a table of eight
+ * partitions. This process calls the node directly, because API servers would use up a small machine. It needs Linux.
  */
 
 import { systemClock as clock } from '../server/base/clock.ts'

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:streams` measures what a stream costs writes. Two servers take turns, one with a stream on its table
- * and one without. The result is the median of the ratios within each round.
+ * `npm run bench -- streams` measures what a stream costs writes. Two servers take turns, one with a stream on its
+ * table and one without. The result is the median of the ratios within each round.
  */
 import { parseArgs } from 'node:util'
 import { type Cell, cellOf, ratio } from './cells.ts'

@@ -1,4 +1,4 @@
-/** `node bench/wide.ts [PATTERN]` measures how long one request of 16 MB with very many members delays a GetItem. */
+/** `npm run bench -- wide [PATTERN]` measures how long one request of 16 MB with very many members delays a GetItem. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ask, Connection, encodeRequest } from './client.ts'
 import { dismiss, launch, TAVOLA } from './contestants.ts'

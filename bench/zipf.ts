@@ -1,5 +1,5 @@
 /**
- * `npm run bench:zipf` moves hot keys around a cluster that splits partitions at a low request rate. Partitions and
+ * `npm run bench -- zipf` moves hot keys around a cluster that splits partitions at a low request rate. Partitions and
  * leaders should settle within minutes of each move.
  */
 import { mkdir, writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** The NATS servers and Tavola processes that the measurements of `bench:publish` share. */
+/** The NATS servers and Tavola processes that the measurements of `npm run bench -- publish` share. */
 import { connect, type NatsConnection } from '@nats-io/transport-node'
 import type { NatsCluster } from '../../scripts/cluster/nats.ts'
 import { launch, type Running, tavola } from '../contestants.ts'

@@ -1,6 +1,6 @@
 /**
- * `npm run test:oldest-kubernetes` runs the resource and chart tests on the oldest supported control plane. Arguments
- * replace the default test files. It needs micromamba.
+ * `npm run suite -- oldest-kubernetes` runs the resource and chart tests on the oldest supported control plane.
+ * Arguments replace the default test files. It needs micromamba.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** The suites of `npm test` and of CI. Each suite is a script in package.json. */
+/** The suites of `npm test` and of CI. Each is a choice of `npm run suite`, or a script in package.json. */
 
 /** The stages run one after another. The suites of one stage run at the same time. */
 export type Plan = string[][]
@@ -7,16 +7,16 @@ const TEST: Plan = [['check'], ['ava']]
 
 const CI: Plan = [
   ...TEST,
-  ['test:campaigns'],
-  ['test:partitions'],
-  ['test:roles'],
-  ['test:processes'],
+  ['campaigns'],
+  ['partitions'],
+  ['roles'],
+  ['processes'],
   // Packing writes into the checkout, which the pods of the later suites run from.
-  ['test:package'],
+  ['package'],
   // Each of these suites runs one test file at a time.
-  ['test:oldest-kubernetes', 'test:console'],
+  ['oldest-kubernetes', 'console'],
   // These suites often wait, and each of their clusters has its own network.
-  ['e2e', 'e2e:chart'],
+  ['operator', 'chart'],
 ]
 
 export const PLANS: Record<string, Plan> = { test: TEST, ci: CI }

@@ -39,9 +39,9 @@ export function titleWithReason(title: string, reason: string): string {
   return `${title} [because: ${reason.replace(/\s+/g, ' ')}]`
 }
 
-/** Returns the reason for skipping a test that belongs to another script. */
-export function separateSuite(script: string): string {
-  return `Only \`npm run ${script}\` runs these tests.`
+/** Returns the reason for skipping a test that belongs to another suite. */
+export function separateSuite(suite: string): string {
+  return `Only \`npm run suite -- ${suite}\` runs these tests.`
 }
 
 /** Returns the closing lines of a run: the time of each suite, the skipped and failed tests, and the totals. */

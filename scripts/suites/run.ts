@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { SUITES } from '../choices/suites.ts'
 import { PLANS } from './plans.ts'
 import { duration, type Outcome, Results, summary } from './results.ts'
 
@@ -14,7 +15,8 @@ const secondsSince = (time: number) => (performance.now() - time) / 1000
 async function runSuite(name: string, prefix: string): Promise<Outcome> {
   const began = performance.now()
   const results = new Results()
-  const child = spawn('npm', ['run', name], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const script = name in SUITES ? ['suite', '--', name] : [name]
+  const child = spawn('npm', ['run', ...script], { stdio: ['ignore', 'pipe', 'pipe'] })
   const outputs = [child.stdout, child.stderr]
   for (const input of outputs)
     createInterface({ input }).on('line', line => {

@@ -1,4 +1,4 @@
-/** `node test/campaigns/bulk.ts --kills 30 --seed 1 [--cluster]` */
+/** `npm run campaign -- bulk --kills 30 --seed 1 [--cluster]` */
 import { parseArgs } from 'node:util'
 import { runBulkCampaign } from './bulk/campaign.ts'
 

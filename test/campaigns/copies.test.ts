@@ -1,4 +1,4 @@
-/** A short campaign; `npm run copies` is the long one. */
+/** A short campaign; `npm run campaign -- copies` is the long one. */
 import test from 'ava'
 import { runCopiesCampaign } from './copies/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** `npm run copies -- --rounds 30 --seed 1` */
+/** `npm run campaign -- copies --rounds 30 --seed 1` */
 import { parseArgs } from 'node:util'
 import { runCopiesCampaign } from './copies/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** A short crash campaign; `npm run crash` is the long one. */
+/** A short crash campaign; `npm run campaign -- crash` is the long one. */
 import test from 'ava'
 import { runCampaign } from './crash/campaign.ts'
 

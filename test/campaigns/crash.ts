@@ -1,4 +1,4 @@
-/** `npm run crash -- --rounds 50 --seed 1` */
+/** `npm run campaign -- crash --rounds 50 --seed 1` */
 import { parseArgs } from 'node:util'
 import { runCampaign } from './crash/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** A short fuzz campaign; `npm run fuzz` is the long one. */
+/** A short fuzz campaign; `npm run campaign -- fuzz` is the long one. */
 import test from 'ava'
 import { runSession } from './fuzz/session.ts'
 

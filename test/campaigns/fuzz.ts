@@ -1,6 +1,6 @@
 /**
- * Sends valid and malformed requests to a real server: `npm run fuzz -- --requests 150000 --seed 7`. The seed and
- * request number determine each request. The server must respond correctly and in time, keep its memory stable, and
+ * Sends valid and malformed requests to a real server: `npm run campaign -- fuzz --requests 150000 --seed 7`. The seed
+ * and request number determine each request. The server must respond correctly and in time, keep its memory stable, and
  * retain its data across a restart.
  */
 import { parseArgs } from 'node:util'

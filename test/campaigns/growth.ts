@@ -1,4 +1,6 @@
-/** `npm run growth -- --partitions 64 --seed 1` grows and shrinks a table under load. It takes a few minutes. */
+/**
+ * `npm run campaign -- growth --partitions 64 --seed 1` grows and shrinks a table under load. It takes a few minutes.
+ */
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { runGrowth } from './growth/campaign.ts'

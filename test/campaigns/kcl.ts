@@ -1,4 +1,4 @@
-/** `npm run kcl -- [--scenario lagging|upgrade] [--from COMMIT] [--to COMMIT]`. It needs Maven and Java 17. */
+/** `npm run campaign -- kcl [--scenario lagging|upgrade] [--from COMMIT] [--to COMMIT]`. It needs Maven and Java 17. */
 import { parseArgs } from 'node:util'
 import { runKclCampaign, SCENARIOS, type Scenario } from './kcl/campaign.ts'
 

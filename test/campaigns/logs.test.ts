@@ -1,4 +1,4 @@
-/** Short fault campaigns for the cluster's logs; `npm run faults:log` is the long one. */
+/** Short fault campaigns for the cluster's logs; `npm run campaign -- logs` is the long one. */
 import test from 'ava'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { runLogCampaign } from './logs/campaign.ts'

@@ -1,4 +1,4 @@
-/** `npm run faults:log -- --faults 20 --seed 1 --log jetstream` */
+/** `npm run campaign -- logs --faults 20 --seed 1 --log jetstream` */
 import { parseArgs } from 'node:util'
 import { runLogCampaign } from './logs/campaign.ts'
 import { etcdSubject, jetstreamSubject } from './logs/subjects.ts'

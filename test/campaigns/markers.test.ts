@@ -1,4 +1,4 @@
-/** A short marker campaign; `npm run markers` is the long one. */
+/** A short marker campaign; `npm run campaign -- markers` is the long one. */
 import test from 'ava'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { runMarkerCampaign } from './markers/campaign.ts'

@@ -1,6 +1,7 @@
 /**
- * `npm run markers -- --kills 10 --seed 1 --log jetstream` searches an encrypted cluster's files for item data. The log
- * may also be `etcd`, or `local` for one process. `--no-encrypt` shows that the search finds the data without a key.
+ * `npm run campaign -- markers --kills 10 --seed 1 --log jetstream` searches an encrypted cluster's files for item
+ * data. The log may also be `etcd`, or `local` for one process. `--no-encrypt` shows that the search finds the data
+ * without a key.
  */
 import { parseArgs } from 'node:util'
 import { runMarkerCampaign } from './markers/campaign.ts'

@@ -1,4 +1,4 @@
-/** `node test/campaigns/moving.ts [--scenario faults|dynamodb-local] [--kills N] [--seed N]` tests `tavola copy`. */
+/** `npm run campaign -- moving [--scenario faults|dynamodb-local] [--kills N] [--seed N]` tests `tavola copy`. */
 import { parseArgs } from 'node:util'
 import { SCENARIOS } from './moving/scenarios.ts'
 

@@ -1,4 +1,4 @@
-/** A short comparison of statements with requests; `npm run partiql` is the long one. */
+/** A short comparison of statements with requests; `npm run campaign -- partiql` is the long one. */
 import test from 'ava'
 import { startTestNode } from '../helpers/node.ts'
 import { runCampaign } from './partiql/campaign.ts'

@@ -1,6 +1,6 @@
 /**
  * Runs random statements and the equivalent item requests on two identical tables, and compares items, pages, capacity
- * and errors. A seed repeats a run: `npm run partiql -- --statements 50000 --seed 7`.
+ * and errors. A seed repeats a run: `npm run campaign -- partiql --statements 50000 --seed 7`.
  */
 import { parseArgs } from 'node:util'
 import { startTestNode } from '../helpers/node.ts'

@@ -1,6 +1,6 @@
 /**
- * `npm run slow-disk -- [--only put,frozen] [--main OTHER/bin/tavola.js]` measures how long the request thread waits
- * for a throttled or frozen disk image. It takes two minutes, and needs root and the cgroup v1 blkio controller.
+ * `npm run campaign -- slow-disk [--only put,frozen] [--main OTHER/bin/tavola.js]` measures how long the request thread
+ * waits for a throttled or frozen disk image. It takes two minutes, and needs root and the cgroup v1 blkio controller.
  */
 import { randomBytes } from 'node:crypto'
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** Tests a short soak and the detection of drift. `npm run soak` runs the long one. */
+/** Tests a short soak and the detection of drift. `npm run campaign -- soak` runs the long one. */
 import test from 'ava'
 import { startTestNode } from '../helpers/node.ts'
 import { randomOf } from './random.ts'
@@ -8,7 +8,7 @@ import { askOf, CREATE_TABLES, fillOf } from './soak/mix.ts'
 import { openDriver } from './soak/pace.ts'
 import { runSoak } from './soak/soak.ts'
 
-/** Speed and drift depend on the machine's load, so only `npm run soak` judges them. */
+/** Speed and drift depend on the machine's load, so only `npm run campaign -- soak` judges them. */
 test('a short soak loses no acknowledged write', async t => {
   const seed = 3
   const { windows } = await runSoak({

@@ -1,6 +1,7 @@
 /**
- * An hour of mixed load at half of what the server can do: `npm run soak -- --minutes 60`. Looks for drift of latency and
- * memory, for a log that grows, and for anything acknowledged that is missing. Ctrl-C ends it early and judges what there is.
+ * An hour of mixed load at half of what the server can do: `npm run campaign -- soak --minutes 60`. Looks for drift of
+ * latency and memory, for a log that grows, and for anything acknowledged that is missing. Ctrl-C ends it early and
+ * judges what there is.
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

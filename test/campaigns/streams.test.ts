@@ -1,4 +1,4 @@
-/** A short campaign of streams and times to live; `npm run streams` is the long one. */
+/** A short campaign of streams and times to live; `npm run campaign -- streams` is the long one. */
 import test from 'ava'
 import { runStreamCampaign } from './streams/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** `npm run streams -- --rounds 50 --seed 1` */
+/** `npm run campaign -- streams --rounds 50 --seed 1` */
 import { parseArgs } from 'node:util'
 import { runStreamCampaign } from './streams/campaign.ts'
 

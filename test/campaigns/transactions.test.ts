@@ -1,4 +1,4 @@
-/** A short campaign; `npm run transactions` is the long one. */
+/** A short campaign; `npm run campaign -- transactions` is the long one. */
 import test from 'ava'
 import { runTransactionCampaign } from './transactions/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** `npm run transactions -- --rounds 60 --seed 1` */
+/** `npm run campaign -- transactions --rounds 60 --seed 1` */
 import { parseArgs } from 'node:util'
 import { runTransactionCampaign } from './transactions/campaign.ts'
 

@@ -1,4 +1,4 @@
-/** A short campaign of triggers and publishing; `npm run triggers` is the long one. */
+/** A short campaign of triggers and publishing; `npm run campaign -- triggers` is the long one. */
 import test from 'ava'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { runTriggerCampaign } from './triggers/campaign.ts'

@@ -1,4 +1,7 @@
-/** `npm run triggers -- --faults 20 --seed 1`; `--cluster` for a whole cluster, instead of one process and a nats-server */
+/**
+ * `npm run campaign -- triggers --faults 20 --seed 1`; `--cluster` for a whole cluster, instead of one process and a
+ * nats-server
+ */
 import { parseArgs } from 'node:util'
 import { runTriggerCampaign } from './triggers/campaign.ts'
 

@@ -1,5 +1,6 @@
 /**
- * `npm run upgrade -- --from COMMIT --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three builds.
+ * `npm run campaign -- upgrade --from COMMIT --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three
+ * builds.
  */
 
 import { parseArgs } from 'node:util'

@@ -1,6 +1,6 @@
 /**
- * Tests the chart on a real Kubernetes through zone loss, drain, scaling, upgrade and reinstall. Without `npm run
- * e2e:chart`, it runs only the tests that need no pods.
+ * Tests the chart on a real Kubernetes through zone loss, drain, scaling, upgrade and reinstall. Outside
+ * `npm run suite -- chart`, it runs only the tests that need no pods.
  */
 import { X509Certificate } from 'node:crypto'
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
@@ -16,7 +16,7 @@ const TableName = 'Orders'
 const TIMEOUT_MS = 300_000
 const STORAGE = 'app.kubernetes.io/component=storage'
 const UNHARMED = { failures: [], lost: [] }
-const withPods = endToEndTest('e2e:chart')
+const withPods = endToEndTest('chart')
 
 let kubernetes: Kubernetes
 let tavola: Installation

@@ -1,4 +1,4 @@
-/** Tests the chart on IPv6-only and dual-stack clusters. Run it with `npm run e2e:chart`. */
+/** Tests the chart on IPv6-only and dual-stack clusters. Run it with `npm run suite -- chart`. */
 import test from 'ava'
 import { type KubernetesOptions, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { endToEnd } from '../kubernetes/on-kubernetes.ts'

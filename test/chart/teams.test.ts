@@ -1,4 +1,4 @@
-/** Tests a new installation that two teams share. Run it with `npm run e2e:chart`. */
+/** Tests a new installation that two teams share. Run it with `npm run suite -- chart`. */
 import { join } from 'node:path'
 import test from 'ava'
 import { s3BinaryHere } from '../../scripts/s3-server.ts'

@@ -1,4 +1,7 @@
-/** Upgrades the released chart and image, then turns on each protection under load. Run it with `npm run e2e:chart`. */
+/**
+ * Upgrades the released chart and image, then turns on each protection under load. Run it with
+ * `npm run suite -- chart`.
+ */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'

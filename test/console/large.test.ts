@@ -1,6 +1,6 @@
 /**
  * Uses the console in Chromium with much data. The files in `large/` share one server, one browser and the table of
- * `large/orders.ts`. Run them with `npm run test:console`, and select some with `-- --match 'TITLE*'`.
+ * `large/orders.ts`. Run them with `npm run suite -- console`, and select some with `--match 'TITLE*'`.
  */
 import './large/monitoring.ts'
 import './large/navigation.ts'

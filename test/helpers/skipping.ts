@@ -37,13 +37,13 @@ export function whyMissing(find: () => unknown): string | undefined {
 
 export const isEndToEnd = process.env.TAVOLA_TEST_E2E === '1'
 
-/** Returns `test.serial` in the end-to-end suites. Elsewhere the declared tests are skipped with the name of `script`. */
-export function endToEndTest(script: string): Declare {
-  return isEndToEnd ? test.serial : skipped(separateSuite(script))
+/** Returns `test.serial` in the end-to-end suites. Elsewhere the tests are skipped with the name of `suite`. */
+export function endToEndTest(suite: string): Declare {
+  return isEndToEnd ? test.serial : skipped(separateSuite(suite))
 }
 
 /** Calls `declare` in the end-to-end suites. Elsewhere one skipped test with `title` stands for the group. */
-export function endToEndGroup(script: string, title: string, declare: () => void): void {
+export function endToEndGroup(suite: string, title: string, declare: () => void): void {
   if (isEndToEnd) declare()
-  else endToEndTest(script)(title, t => t.fail())
+  else endToEndTest(suite)(title, t => t.fail())
 }

@@ -1,4 +1,4 @@
-/** Builds the image in plain folders and runs it as a pod would. `npm run e2e:image` needs root on Linux. */
+/** Builds the image in plain folders and runs it as a pod would. `npm run suite -- image` needs root on Linux. */
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -31,7 +31,7 @@ const LOAD_ALL = `
   console.log(modules.length)
 `
 
-endToEndGroup('e2e:image', 'the built image', () => groupUnless(whyNot(), 'the built image', declareTests))
+endToEndGroup('image', 'the built image', () => groupUnless(whyNot(), 'the built image', declareTests))
 
 function declareTests(): void {
   let folder: Awaited<ReturnType<typeof makeTempFolder>>

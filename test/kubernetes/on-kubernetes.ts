@@ -9,9 +9,9 @@ export function onKubernetes(declare: () => void, { withHelm = false } = {}): vo
   groupUnless(missing ?? missingNamespaces(), 'the tests on Kubernetes', declare)
 }
 
-/** Declares tests that install the chart. They run only with `npm run e2e:chart`. */
+/** Declares tests that install the chart. They run only with `npm run suite -- chart`. */
 export function endToEnd(declare: () => void): void {
-  endToEndGroup('e2e:chart', 'the installed chart', () => onKubernetes(declare, { withHelm: true }))
+  endToEndGroup('chart', 'the installed chart', () => onKubernetes(declare, { withHelm: true }))
 }
 
 function missingNamespaces(): string | undefined {

@@ -1,4 +1,4 @@
-/** Tests Backups and all sources of restoreFrom. Run it with `npm run e2e`. */
+/** Tests Backups and all sources of restoreFrom. Run it with `npm run suite -- operator`. */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -24,7 +24,7 @@ const KEYS = {
 }
 const PLACE = { storage: { pool: 'small', size: '1Gi' }, deletionPolicy: 'Delete' }
 
-endToEndGroup('e2e', 'backups and restores', () =>
+endToEndGroup('operator', 'backups and restores', () =>
   onKubernetes(() => {
     let kubernetes: Kubernetes
     let installation: Installation

@@ -1,6 +1,6 @@
 /**
- * Tests a Table's lifecycle on a real Kubernetes with the AWS SDK. `npm test` runs the first tests, and `npm run e2e`
- * runs all.
+ * Tests a Table's lifecycle on a real Kubernetes with the AWS SDK. `npm test` runs the first tests, and
+ * `npm run suite -- operator` runs all.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -25,7 +25,7 @@ const SHOP = 'shop'
 const PATIENCE_MS = 300_000
 const POLL_MS = 300
 /** Declares a test that only the full suite runs. */
-const whole = endToEndTest('e2e')
+const whole = endToEndTest('operator')
 
 const ORDERS = {
   apiVersion: 'tavola.dev/v1alpha1',

@@ -1,4 +1,7 @@
-/** Checks that the operator converges without duplicates despite crashes and API faults. Run it with `npm run e2e`. */
+/**
+ * Checks that the operator converges without duplicates despite crashes and API faults. Run it with
+ * `npm run suite -- operator`.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { KubeError } from '../../operator/kube/errors.ts'
@@ -24,7 +27,7 @@ const SPEC = {
   deletionPolicy: 'Delete',
 }
 
-endToEndGroup('e2e', 'faults of the operator', () =>
+endToEndGroup('operator', 'faults of the operator', () =>
   onKubernetes(() => {
     let kubernetes: Kubernetes
     let installation: Installation

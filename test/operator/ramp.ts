@@ -1,7 +1,7 @@
 /**
  * Ramps the load on the tests' Kubernetes from 10 requests a second to the machine's limit and back, while the operator
  * scales storage pods, volumes, servers and provisioned capacity. No request may fail after the SDK's retries, and no
- * acknowledged write may be lost. It ends within three minutes: `npm run e2e:ramp`.
+ * acknowledged write may be lost. It ends within three minutes: `npm run suite -- ramp`.
  */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,6 @@
-/** Tests keys, accounts, quotas and rehearsals with required authentication. Run it with `npm run e2e`. */
+/**
+ * Tests keys, accounts, quotas and rehearsals with required authentication. Run it with `npm run suite -- operator`.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
@@ -18,7 +20,7 @@ const TEAMS = ['shop', 'bank']
 const TABLE = { ...PLAIN, replicas: 1 }
 const INDEX = { indexName: 'byId', keySchema: PLAIN.keySchema, projection: { projectionType: 'KEYS_ONLY' } }
 
-endToEndGroup('e2e', 'several teams', () =>
+endToEndGroup('operator', 'several teams', () =>
   onKubernetes(() => {
     let kubernetes: Kubernetes
     let operator: RunningOperator

@@ -1,6 +1,7 @@
 /**
- * Measures the operator's cost per Table for 40 accounts in the central pool. Run it with `npm run e2e:many`;
- * TAVOLA_TEST_TABLES sets the count. CPU time and heap include the test itself, which runs in the operator's process.
+ * Measures the operator's cost per Table for 40 accounts in the central pool. Run it with
+ * `npm run suite -- many-tables`; TAVOLA_TEST_TABLES sets the count. CPU time and heap include the test itself, which
+ * runs in the operator's process.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
@@ -33,7 +34,7 @@ type Mark = {
   megabytes: number
 }
 
-endToEndGroup('e2e:many', 'a thousand Tables', () =>
+endToEndGroup('many-tables', 'a thousand Tables', () =>
   onKubernetes(() => {
     let kubernetes: Kubernetes
     let installation: Installation

@@ -3,6 +3,7 @@ import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
+import { SUITES } from '../../../scripts/choices/suites.ts'
 import { PLANS } from '../../../scripts/suites/plans.ts'
 import { Results, summary } from '../../../scripts/suites/results.ts'
 import { run } from '../../clients/tools.ts'
@@ -50,12 +51,12 @@ test('a test that another suite of the run covers does not count as skipped', t 
     for (const line of lines) results.read(line)
     return { name, seconds: 1, succeeded: true, results }
   }
-  const skip = (script: string) => `  - [skip] one [because: Only \`npm run ${script}\` runs these tests.]`
-  const outcomes = [outcome('ava', skip('e2e'), skip('e2e:many')), outcome('e2e', '  ✔ one')]
+  const skip = (suite: string) => `  - [skip] one [because: Only \`npm run suite -- ${suite}\` runs these tests.]`
+  const outcomes = [outcome('ava', skip('operator'), skip('many-tables')), outcome('operator', '  ✔ one')]
   t.is(summary(outcomes).at(-1), '1 passed, 0 failed, 1 skipped')
 })
 
-test('every planned suite is a script', async t => {
+test('every planned suite is a script or a choice of `npm run suite`', async t => {
   const { scripts } = JSON.parse(await readFile(pathOf('package.json'), 'utf8'))
-  for (const suite of Object.values(PLANS).flat(2)) t.truthy(scripts[suite], suite)
+  for (const suite of Object.values(PLANS).flat(2)) t.truthy(SUITES[suite] ?? scripts[suite], suite)
 })
