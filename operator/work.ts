@@ -2,7 +2,7 @@
 
 import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
-import { ROLES, USERS } from '../server/gateway/access/records.ts'
+import { ROLES, USERS } from '../server/ports/metadata/keys.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import type { Mappings } from './dataplane/mappings.ts'

@@ -1,17 +1,18 @@
 /** The operator's cached view of the metadata. Tables are identified by their qualified names. */
 
-import {
-  holdersOf,
-  PARTITIONS,
-  parsePartition,
-  type Realm,
-  realmOf,
-  TABLES,
-} from '../../server/cluster/state/records.ts'
+import { holdersOf, parsePartition, type Realm, realmOf } from '../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT, parseQualifiedName, qualifiedName } from '../../server/data/model/account.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { accountOfNamespace, type NamespaceRecord } from '../../server/gateway/access/accounts.ts'
-import { NAMESPACES } from '../../server/gateway/access/records.ts'
+import {
+  DRAINS,
+  NAMESPACES,
+  PARTITIONS,
+  PLACEMENTS,
+  TABLE_CLAIMS,
+  TABLE_OWNERS,
+  TABLES,
+} from '../../server/ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
 import { type BackupRecord, backupsPrefix } from '../../server/services/backup/records.ts'
 import type { KubeObject } from '../kube/objects.ts'
@@ -31,10 +32,6 @@ export type Claim = { resource?: Table; former?: Table[] } & (
 /** The namespaces that may adopt or restore a table of the shared account. The record lasts as long as its backups. */
 export type Owner = { table: string; namespace: string; sharedWith: string[] }
 
-const OWNERS = 'owners/'
-const CLAIMS = 'claims/'
-const PLACEMENTS = 'placements/'
-const DRAINS = 'drains/'
 /** This marks the operator's drains, so that it never cancels those of an administrator. */
 const DRAINED_BY = 'operator'
 
@@ -56,7 +53,7 @@ export class Records {
 
   /** `changed` receives the name of each table whose record changes. */
   async start(changed: (table: string) => void): Promise<void> {
-    for (const prefix of [NAMESPACES, CLAIMS, OWNERS, PLACEMENTS, DRAINS, TABLES]) {
+    for (const prefix of [NAMESPACES, TABLE_CLAIMS, TABLE_OWNERS, PLACEMENTS, DRAINS, TABLES]) {
       const unwatch = await this.#metadata.watch(prefix, changes => {
         for (const { key, entry } of changes) {
           if (prefix !== TABLES) this.#take(key, entry)
@@ -131,17 +128,17 @@ export class Records {
   }
 
   owner(tableId: string): Owner | undefined {
-    return this.#read(OWNERS + tableId)
+    return this.#read(TABLE_OWNERS + tableId)
   }
 
   setOwner(tableId: string, owner: Owner): Promise<boolean> {
-    return this.#write(OWNERS + tableId, owner)
+    return this.#write(TABLE_OWNERS + tableId, owner)
   }
 
   /** Deletes the owner records of deleted tables that have no backups. Errors: MetadataUnavailable. */
   async pruneOwners(): Promise<void> {
-    for (const key of [...this.#entries.keys()].filter(key => key.startsWith(OWNERS))) {
-      const [id, table] = [key.slice(OWNERS.length), this.#read<Owner>(key)!.table]
+    for (const key of [...this.#entries.keys()].filter(key => key.startsWith(TABLE_OWNERS))) {
+      const [id, table] = [key.slice(TABLE_OWNERS.length), this.#read<Owner>(key)!.table]
       if (this.table(table)?.id === id) continue
       const backups = await this.#metadata.list(
         backupsPrefix({ account: DEFAULT_ACCOUNT, region: this.#region }, table),
@@ -180,7 +177,7 @@ export class Records {
 
   /** Undefined deletes the claim. All writes return false on a conflict. Errors: MetadataUnavailable. */
   setClaim(table: string, claim: Claim | undefined): Promise<boolean> {
-    return this.#write(CLAIMS + table, claim)
+    return this.#write(TABLE_CLAIMS + table, claim)
   }
 
   setPlacement(table: string, placement: Placement | undefined): Promise<boolean> {
@@ -232,8 +229,8 @@ export class Records {
     else this.#entries.delete(key)
     if (entry && key.startsWith(NAMESPACES))
       this.#takeAccount(key.slice(NAMESPACES.length), (JSON.parse(entry.value) as NamespaceRecord).account)
-    if (!key.startsWith(CLAIMS)) return
-    const name = key.slice(CLAIMS.length)
+    if (!key.startsWith(TABLE_CLAIMS)) return
+    const name = key.slice(TABLE_CLAIMS.length)
     if (entry) this.#claims.set(name, JSON.parse(entry.value) as Claim)
     else this.#claims.delete(name)
   }

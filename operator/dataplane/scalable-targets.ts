@@ -2,14 +2,13 @@
 
 import { realmOf } from '../../server/cluster/state/records.ts'
 import { qualifiedName } from '../../server/data/model/account.ts'
+import { SCALABLE_TARGETS, SCALING_ACTIVITIES, SCALING_REPORTED } from '../../server/ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
 import { WatchedMap } from '../../server/ports/metadata/watched-map.ts'
 import {
-  ACTIVITIES,
   type Activity,
   type ActivityLog,
   digestOf,
-  TARGETS,
   type Target,
   type TargetId,
   targetArn,
@@ -22,13 +21,10 @@ export type ScalingListener = {
   acted(table: string, target: TargetId, activity: Activity): void
 }
 
-/** The time of the newest activity that has been reported. The next operator continues from there. */
-const REPORTED = 'scaling/reported'
-
 export class ScalableTargets {
   readonly #metadata: Metadata
   readonly #region: string
-  readonly #targets = new WatchedMap(TARGETS, entry => this.#parse<Target>(entry))
+  readonly #targets = new WatchedMap(SCALABLE_TARGETS, entry => this.#parse<Target>(entry))
   /** The ID of the newest activity, by the key of its log. */
   readonly #newest = new Map<string, string>()
   #byTable: Map<string, Target[]> | undefined
@@ -44,9 +40,9 @@ export class ScalableTargets {
       this.#byTable = undefined
       for (const { value, previous } of changes) if (value ?? previous) changed(tableOf((value ?? previous)!))
     })
-    const since = Number((await this.#metadata.get(REPORTED))?.value ?? 0)
+    const since = Number((await this.#metadata.get(SCALING_REPORTED))?.value ?? 0)
     let reported = since
-    this.#unwatch = await this.#metadata.watch(ACTIVITIES, changes => {
+    this.#unwatch = await this.#metadata.watch(SCALING_ACTIVITIES, changes => {
       const before = reported
       for (const { key, entry } of changes) {
         const log = entry && this.#parse<ActivityLog>(entry)
@@ -57,7 +53,7 @@ export class ScalableTargets {
       }
       // If this fails, the next operator repeats some events.
       if (reported > before)
-        this.#metadata.commit({ guards: [], puts: [{ key: REPORTED, value: `${reported}` }] }).catch(() => {})
+        this.#metadata.commit({ guards: [], puts: [{ key: SCALING_REPORTED, value: `${reported}` }] }).catch(() => {})
     })
   }
 

@@ -1,13 +1,8 @@
 /** Turns all TableQuotas into one record per account, which the API servers enforce. */
 
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
-import {
-  QUOTA_NAMES,
-  QUOTAS,
-  type QuotaRecord,
-  type Quotas,
-  quotaKey,
-} from '../../server/gateway/admission/quota-record.ts'
+import { QUOTA_NAMES, type QuotaRecord, type Quotas, quotaKey } from '../../server/gateway/admission/quota-record.ts'
+import { QUOTAS } from '../../server/ports/metadata/keys.ts'
 import { isNotFound } from '../kube/errors.ts'
 import { bytesOf } from '../kube/quantity.ts'
 import { TABLE_QUOTAS, type TableQuota } from '../resources/quota.ts'

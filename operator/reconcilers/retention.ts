@@ -2,6 +2,7 @@
  * Applies the retention of a schedule. The metadata keeps the retention, and the backups whose resources were deleted by
  * accident, so that backups still expire after their schedule or namespace is gone.
  */
+import { ORPHANED_BACKUPS, RETENTIONS } from '../../server/ports/metadata/keys.ts'
 import { isBusy, isMissing } from '../dataplane/api.ts'
 import { partsOf } from '../kube/kinds.ts'
 import { BACKUPS, type Backup, isAvailable, type Retention } from '../resources/backup.ts'
@@ -11,15 +12,11 @@ import { inNamespace } from './account.ts'
 import type { Context } from './context.ts'
 import { backupsOf, scheduleOf } from './schedule.ts'
 
-/** The keys continue with `<namespace>/<schedule>`. */
-const RETENTIONS = 'retentions/'
-/** The keys continue with `<namespace>/<schedule>/<Backup UID>`, and the values are ARNs. */
-const ORPHANS = 'orphaned-backups/'
 const RECHECK_MS = 3_600_000
 
 /** Returns the keys of the schedules that the metadata knows, including deleted ones. Errors: MetadataUnavailable. */
 export async function recordedSchedules({ metadata }: Context): Promise<string[]> {
-  const entries = [...(await metadata.list(RETENTIONS)), ...(await metadata.list(ORPHANS))]
+  const entries = [...(await metadata.list(RETENTIONS)), ...(await metadata.list(ORPHANED_BACKUPS))]
   return entries.map(({ key }) => key.split('/').slice(1, 3).join('/'))
 }
 
@@ -27,7 +24,7 @@ export async function recordedSchedules({ metadata }: Context): Promise<string[]
 export async function recordOrphan(backup: Backup, arn: string, { metadata }: Context): Promise<void> {
   const schedule = scheduleOf(backup)
   if (schedule === undefined) return
-  const key = `${ORPHANS}${schedule}/${backup.metadata.uid}`
+  const key = `${ORPHANED_BACKUPS}${schedule}/${backup.metadata.uid}`
   await metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(arn) }] })
 }
 
@@ -37,7 +34,7 @@ export async function reconcileRetention(key: string, context: Context): Promise
   const [namespace, name] = partsOf(key)
   // A backup is recorded as an orphan before its resource goes, so this order misses none.
   const backups = backupsOf({ metadata: { namespace, name } }, context)
-  const orphans = await metadata.list(`${ORPHANS}${key}/`)
+  const orphans = await metadata.list(`${ORPHANED_BACKUPS}${key}/`)
   if (!caches.schedules.get(key) && backups.length + orphans.length === 0) {
     await metadata.commit({ guards: [], deletes: [RETENTIONS + key] })
     return undefined

@@ -1,8 +1,9 @@
-/** Generates the lists of options and metrics from their definitions. */
+/** Generates the lists of options, metrics and metadata keys from their definitions. */
 
 import type { Command, Option } from 'commander'
 import { accessMetrics } from '../../server/main/api/access.ts'
 import { createProgram } from '../../server/main/cli/config.ts'
+import { METADATA_KEYS } from '../../server/ports/metadata/keys.ts'
 import { triggerMetrics } from '../../server/services/triggers/metrics.ts'
 import type { Definition } from '../../server/telemetry/definition.ts'
 import {
@@ -22,6 +23,7 @@ const END = '<!-- End of the generated part. -->'
 export const REFERENCE_PAGES: [URL, () => string][] = [
   [new URL('../../docs/reference/configuration.md', import.meta.url), optionTables],
   [new URL('../../docs/operate/monitoring.md', import.meta.url), metricTables],
+  [new URL('../../docs/internals/metadata.md', import.meta.url), keyTable],
 ]
 
 /** Replaces the generated part of a page. */
@@ -88,6 +90,11 @@ function metricTables(): string {
   return Object.entries(groups)
     .map(([heading, metrics]) => table(heading, ['Metric', 'Type', 'Labels', 'Meaning'], metrics.map(metricRow)))
     .join('\n\n')
+}
+
+function keyTable(): string {
+  const rows = METADATA_KEYS.map(({ pattern, meaning }) => row([`\`${pattern}\``, meaning]))
+  return table('All keys', ['Key', 'Content'], rows)
 }
 
 function table(heading: string, columns: string[], rows: string[]): string {

@@ -1,7 +1,9 @@
 /** Publishes the load of a server or storage node while the operator asks for it. */
+
 import { systemFiles } from '../base/filesystem.ts'
 import { rateReporter } from '../cluster/state/rate-reporter.ts'
-import { LOAD_REQUEST, LOADS, type LoadRecord, type LoadRequest } from '../cluster/state/scaling-records.ts'
+import type { LoadRecord, LoadRequest } from '../cluster/state/scaling-records.ts'
+import { LOAD_REQUEST, LOADS } from '../ports/metadata/keys.ts'
 import type { Definition } from '../telemetry/definition.ts'
 import type { MergedMetrics } from '../telemetry/merged-metrics.ts'
 import type { Common } from './common.ts'

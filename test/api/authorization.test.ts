@@ -1,9 +1,10 @@
 /** The parts of a request that are authorized alone, what is checked before the policies, and shared tables. */
+
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { systemRandom } from '../../server/base/random.ts'
-import { TABLES } from '../../server/cluster/state/records.ts'
+import { TABLES } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'

@@ -7,7 +7,8 @@ import { promisify } from 'node:util'
 import { ApplicationAutoScaling, paginateDescribeScheduledActions } from '@aws-sdk/client-application-auto-scaling'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { digestOf, TARGETS } from '../../server/services/autoscaling/records.ts'
+import { SCALABLE_TARGETS } from '../../server/ports/metadata/keys.ts'
+import { digestOf } from '../../server/services/autoscaling/records.ts'
 import { TargetStore } from '../../server/services/autoscaling/store.ts'
 import { AWS, run, toolEnvironment } from '../clients/tools.ts'
 import { missingDebianTools } from '../helpers/debian-tools.ts'
@@ -241,7 +242,7 @@ test.serial('an account holds 5,000 targets, and a target 200 scheduled actions 
   const [first] = await store.targets()
   const puts = Array.from({ length: 4998 }, (_, n) => {
     const target = { ...first!, table: `gone-${n}`, uuid: `${n}`, actions: [], tags: [] }
-    return { key: `${TARGETS}${SHOP}/us-east-1/${digestOf(target)}`, value: JSON.stringify(target) }
+    return { key: `${SCALABLE_TARGETS}${SHOP}/us-east-1/${digestOf(target)}`, value: JSON.stringify(target) }
   })
   await world.metadata.commit({ guards: [], puts })
   const register = (more: object) => scaling.registerScalableTarget({ ...id, ...BOUNDS, ...more })

@@ -1,4 +1,5 @@
 /** A real cluster whose etcd loses its data, and gets it back. */
+
 import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -8,9 +9,10 @@ import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
 import { systemClock } from '../../server/base/clock.ts'
-import { fenceKey, INSTALLATION, readInstallation, readStrangers } from '../../server/cluster/state/installation.ts'
+import { fenceKey, readInstallation, readStrangers } from '../../server/cluster/state/installation.ts'
 import { readServiceProblems } from '../../server/cluster/state/service-problems.ts'
 import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
+import { INSTALLATION } from '../../server/ports/metadata/keys.ts'
 import { connect, eventually, makeTable } from '../api/api.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { tempFolder } from '../helpers/temp.ts'

@@ -1,4 +1,5 @@
 /** A storage node with two real processes. */
+
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
@@ -6,8 +7,8 @@ import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { systemClock } from '../../server/base/clock.ts'
-import { LEADERS } from '../../server/cluster/state/records.ts'
 import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
+import { LEADERS } from '../../server/ports/metadata/keys.ts'
 import { connect, eventually, makeTable, refusal } from '../api/api.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { spawnTavola } from '../helpers/process.ts'

@@ -1,4 +1,5 @@
 /** Encryption as users see it, on a server with real files. */
+
 import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
@@ -6,7 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { FatalError } from '../../server/base/fatal-error.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import { KEYS } from '../../server/ports/encryption/records.ts'
+import { TABLE_KEYS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { active, connect, create, drop, fill, refusal, type TableSpec, tableRequest } from '../api/api.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
@@ -167,7 +168,7 @@ test('swapped rows and an old file are refused, and keys that the metadata has l
   const path = await partitionFile(site)
   await cp(path, `${site.keyFile}.db`)
   const metadata = new LocalMetadata(join(site.dataDir, 'metadata.db'), systemRandom)
-  await metadata.commit({ guards: [], deletes: (await metadata.list(KEYS)).map(({ key }) => key) })
+  await metadata.commit({ guards: [], deletes: (await metadata.list(TABLE_KEYS)).map(({ key }) => key) })
   await metadata.close()
 
   const second = await start(site)
@@ -257,7 +258,7 @@ test('no table is encrypted while a storage node has no key', async t => {
   )
   await create(db, request)
   await until(() => world.metadata.get('problems/EncryptionWaiting/'))
-  t.deepEqual(await world.metadata.list(KEYS), [])
+  t.deepEqual(await world.metadata.list(TABLE_KEYS), [])
   await old.close()
-  await until(async () => (await world.metadata.list(KEYS))[0]?.value.includes('"isComplete":true'))
+  await until(async () => (await world.metadata.list(TABLE_KEYS))[0]?.value.includes('"isComplete":true'))
 })

@@ -8,7 +8,7 @@ import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { NEVER_ABORTED } from '../../server/base/signal.ts'
 import { untraced } from '../../server/base/tracer.ts'
-import { CONTROLLER_ELECTION_KEY, LeaderElection } from '../../server/cluster/controller/leader-election.ts'
+import { LeaderElection } from '../../server/cluster/controller/leader-election.ts'
 import { Rebalancer } from '../../server/cluster/controller/rebalance/rebalancer.ts'
 import { TableLifecycle } from '../../server/cluster/controller/table-lifecycle.ts'
 import { IdempotencyTokens } from '../../server/cluster/router/idempotency-tokens.ts'
@@ -19,7 +19,7 @@ import { TransactionCoordinator } from '../../server/cluster/router/transaction-
 import { indexPartitions, type PartitionReader, peers, type WholeLeader } from '../../server/cluster/state/leaders.ts'
 import { LeaseKeeper } from '../../server/cluster/state/lease-keeper.ts'
 import { overNodes } from '../../server/cluster/state/placement.ts'
-import { LEADERS, type LeaderRecord, partitionKey } from '../../server/cluster/state/records.ts'
+import { type LeaderRecord, partitionKey } from '../../server/cluster/state/records.ts'
 import type { Reporters } from '../../server/cluster/state/replica-reports.ts'
 import type { Grace } from '../../server/cluster/storage-node/follower-progress.ts'
 import { PartitionHost } from '../../server/cluster/storage-node/host.ts'
@@ -34,6 +34,7 @@ import { noCheckpointer, ThreadCheckpointer } from '../../server/engine/store/ch
 import type { Converter } from '../../server/engine/store/conversion/converter.ts'
 import type { LogStore } from '../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../server/ports/log/memory.ts'
+import { CONTROLLER_ELECTION, LEADERS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { clock as realClock, until } from '../unit/replica/fakes.ts'
 import { GatedMetadata, gatedClock, gatedLogs, ProcessGate, type Reach } from './faults.ts'
@@ -88,7 +89,7 @@ export class StorageNode {
       const keeping = { placement: WISH, ...options.keeping, paces: PACES }
       work.push(new Rebalancer({ ...shared, reporters: nodes.reporters }, keeping))
     }
-    this.#elected = new LeaderElection(shared, CONTROLLER_ELECTION_KEY, work)
+    this.#elected = new LeaderElection(shared, CONTROLLER_ELECTION, work)
     this.host = new PartitionHost({
       ...shared,
       node: name,

@@ -1,6 +1,7 @@
 /** Consumers that follow the table's streams during the faults. They lag, and change servers between rounds. */
-import { RUNNERS } from '../../server/cluster/state/records.ts'
+
 import { DynamoError } from '../../server/data/model/errors.ts'
+import { RUNNERS } from '../../server/ports/metadata/keys.ts'
 import { type Ask, StreamConsumer } from '../helpers/stream-consumer.ts'
 import { isTrouble } from './clients.ts'
 import { TABLE } from './requests.ts'

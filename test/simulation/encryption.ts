@@ -1,14 +1,15 @@
 /** The keys of a simulated cluster, and the checks of encryption. */
+
 import crypto from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { TABLES } from '../../server/cluster/state/records.ts'
 import { partitionIds } from '../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { DataKey, HEADER_BYTES } from '../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider, type NamedKey } from '../../server/ports/encryption/providers/file.ts'
-import { KEYS, type KeyRecord } from '../../server/ports/encryption/records.ts'
+import type { KeyRecord } from '../../server/ports/encryption/records.ts'
 import { TableKeys, type TableKeysDeps } from '../../server/ports/encryption/table-keys.ts'
+import { TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
 import type { Random } from '../campaigns/random.ts'
 import type { CheckContext } from './checks/checks.ts'
 import type { World } from './world.ts'
@@ -79,7 +80,7 @@ export function watchNonces(defects: string[]): () => void {
 export function checkEncryption(world: World, { wait }: CheckContext): void {
   const tables = () => world.metadata.list(TABLES).map(({ value }) => JSON.parse(value) as TableRecord)
   const isEncrypted = ({ id }: TableRecord) =>
-    world.metadata.list(KEYS + id).some(({ value }) => {
+    world.metadata.list(TABLE_KEYS + id).some(({ value }) => {
       const { isComplete, keys } = JSON.parse(value) as KeyRecord
       return isComplete && keys.master.version === world.keys!.version
     })

@@ -1,6 +1,8 @@
 /** Lists the conditions that must clear by themselves when the faults have ended. */
-import { type LeaderRecord, leaderKey, PARTITIONS, parsePartition } from '../../server/cluster/state/records.ts'
+
+import { type LeaderRecord, leaderKey, parsePartition } from '../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
+import { PARTITIONS } from '../../server/ports/metadata/keys.ts'
 import type { World } from './world.ts'
 
 /** Lists leaderless or moving partitions, tables in transition, and processes that are down. */

@@ -1,12 +1,7 @@
 /** Evaluates everything that scales, stores the plans in the metadata, and applies them. */
-import {
-  LOAD_REQUEST,
-  LOADS,
-  type LoadRecord,
-  type LoadRequest,
-  PLANS,
-  type ScalingPlan,
-} from '../../../server/cluster/state/scaling-records.ts'
+
+import type { LoadRecord, LoadRequest, ScalingPlan } from '../../../server/cluster/state/scaling-records.ts'
+import { LOAD_REQUEST, LOADS, SCALING_PLANS } from '../../../server/ports/metadata/keys.ts'
 import { decidePods, type PodDecision, quantityOf } from '../../specs/scaling-policy.ts'
 import type { Context } from '../context.ts'
 import { poolObservers } from './pools.ts'
@@ -18,7 +13,8 @@ const MAX_INTERVAL_MS = 15_000
 
 /** Call this before any pool is reconciled, which would otherwise shrink to its minimum. Errors: MetadataUnavailable. */
 export async function loadPlans({ metadata, plans }: Context): Promise<void> {
-  for (const { key, value } of await metadata.list(PLANS)) plans.set(key.slice(PLANS.length), JSON.parse(value))
+  for (const { key, value } of await metadata.list(SCALING_PLANS))
+    plans.set(key.slice(SCALING_PLANS.length), JSON.parse(value))
 }
 
 /** Returns the requeue delay in milliseconds. Errors: MetadataUnavailable. */
@@ -30,7 +26,7 @@ export async function reconcileScaling(context: Context): Promise<number> {
   await requestLoads(observers.size > 0 ? { intervalMs } : undefined, context)
   for (const name of plans.keys()) {
     if (observers.has(name)) continue
-    await metadata.commit({ guards: [], deletes: [PLANS + name] })
+    await metadata.commit({ guards: [], deletes: [SCALING_PLANS + name] })
     plans.delete(name)
   }
   const loads = (await metadata.list(LOADS)).map(({ value }) => JSON.parse(value) as LoadRecord)
@@ -82,7 +78,7 @@ async function evaluate(name: string, subject: Subject, context: Context): Promi
     isAtLimit: decision.isAtLimit || (diskUse > diskLimit && !changes && trend?.direction !== 1),
     at: new Date(clock.now()).toISOString(),
   }
-  await metadata.commit({ guards: [], puts: [{ key: PLANS + name, value: JSON.stringify(plan) }] })
+  await metadata.commit({ guards: [], puts: [{ key: SCALING_PLANS + name, value: JSON.stringify(plan) }] })
   plans.set(name, { ...plan, trend })
   if (!changes) return
   if (!dryRun) await subject.apply(plan.pods)

@@ -10,8 +10,6 @@ import { abortedWhen } from '../../base/signal.ts'
 import { type Lease, LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 
-export const CONTROLLER_ELECTION_KEY = 'duty/lifecycle'
-
 const RETRY_MS = 1000
 
 export type LeaderElectionDeps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }

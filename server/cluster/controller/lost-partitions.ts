@@ -4,9 +4,9 @@
  */
 
 import type { TableRecord } from '../../data/model/table.ts'
+import { CONTROLLER } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import {
-  CONTROLLER,
   type ControllerRecord,
   type NodeDownRecord,
   nodeDownKey,

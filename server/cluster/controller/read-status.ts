@@ -1,12 +1,13 @@
 /** Reads the current status of the cluster. */
 
 import type { Clock } from '../../base/clock.ts'
+import { SCALING_PLANS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { ClusterState } from '../state/cluster-state.ts'
 import { readInstallation } from '../state/installation.ts'
 import { type ControllerRecord, DEFAULT_POOL } from '../state/records.ts'
 import { askForReports, type Reporters } from '../state/replica-reports.ts'
-import { PLANS, type ScalingPlan } from '../state/scaling-records.ts'
+import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
 import { type ClusterStatus, statusOf } from './cluster-status.ts'
 import { clusterViewOf } from './rebalance/cluster-view.ts'
@@ -25,7 +26,7 @@ export async function readClusterStatus({ metadata, reporters, clock }: ReadStat
   const [state, serviceProblems, plans, installation] = await Promise.all([
     ClusterState.read(metadata),
     readServiceProblems(metadata, clock.now()),
-    metadata.list(PLANS),
+    metadata.list(SCALING_PLANS),
     readInstallation(metadata),
   ])
   const reports = await askForReports(reporters, state.nodes.values(), clock)

@@ -1,18 +1,10 @@
 /** Finds the leaders and replicas of partitions, in this process or on other nodes, from the metadata. */
 
+import { LEADERS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
-import {
-  formatOf,
-  LEADERS,
-  type LeaderRecord,
-  NODES,
-  type NodeRecord,
-  PARTITIONS,
-  parseNode,
-  parsePartition,
-} from '../state/records.ts'
+import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteLeader, remoteReader } from './leader.ts'
 import { processAddress } from './process-preface.ts'

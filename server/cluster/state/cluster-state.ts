@@ -1,26 +1,29 @@
 /** All records that describe the cluster, read once or kept up to date by watches. */
 
 import type { TableRecord } from '../../data/model/table.ts'
-import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
-import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import {
   CONTROLLER,
-  type ControllerRecord,
   DELETED_TABLES,
   DOWN_NODES,
   DRAINS,
-  type DrainRecord,
   LEADERS,
-  type LeaderRecord,
   NODES,
+  PARTITIONS,
+  PLACEMENTS,
+  SYSTEM_TABLES,
+  TABLES,
+} from '../../ports/metadata/keys.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import {
+  type ControllerRecord,
+  type DrainRecord,
+  type LeaderRecord,
   type NodeDownRecord,
   type NodeRecord,
-  PARTITIONS,
   type PartitionRecord,
-  PLACEMENTS,
   parseNode,
   parsePartition,
-  TABLES,
 } from './records.ts'
 
 /** A record and the version of its metadata key. */
@@ -40,7 +43,7 @@ export class ClusterState {
   readonly drains = new WatchedMap<DrainRecord>(DRAINS)
   readonly downNodes = new WatchedMap<NodeDownRecord>(DOWN_NODES)
   readonly #controller = new WatchedMap<ControllerRecord>(CONTROLLER)
-  readonly #tables = [TABLES, 'system/', DELETED_TABLES].map(prefix => new WatchedMap(prefix, parseTable))
+  readonly #tables = [TABLES, SYSTEM_TABLES, DELETED_TABLES].map(prefix => new WatchedMap(prefix, parseTable))
   readonly #maps = [
     this.nodes,
     this.partitions,
@@ -80,7 +83,7 @@ export class ClusterState {
 }
 
 function parseTable({ key, value }: MetadataEntry): TableRecord | undefined {
-  const isTable = !key.startsWith('system/') || key.endsWith('/tokens')
+  const isTable = !key.startsWith(SYSTEM_TABLES) || key.endsWith('/tokens')
   return isTable ? (JSON.parse(value) as TableRecord) : undefined
 }
 

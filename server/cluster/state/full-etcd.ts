@@ -2,15 +2,15 @@
  * Finds out whether requests fail because etcd is full. The requests themselves only see partitions without a leader.
  * API servers cannot reach a separate etcd for logs, so storage nodes record its refusals in the metadata.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { DynamoError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { FREE_ETCD_SPACE } from '../../ports/etcd/space.ts'
+import { LOG_FULL } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataLost } from '../../ports/metadata/metadata.ts'
 
-/** The value is the time of the last reported refusal, in epoch milliseconds. */
-const LOG_FULL_KEY = 'log-full'
 const REPORT_MS = 5000
 /** Replicas keep trying to lead, so they renew the report for as long as etcd is full. */
 const REPORT_LIFETIME_MS = 3 * REPORT_MS
@@ -26,13 +26,13 @@ export function fullLogReporter(metadata: Metadata, clock: Clock): () => void {
     if (clock.monotonic() - reportedAt < REPORT_MS) return
     reportedAt = clock.monotonic()
     // This fails if the metadata is in the same etcd, which the API servers then ask themselves.
-    metadata.commit({ guards: [], puts: [{ key: LOG_FULL_KEY, value: `${clock.now()}` }] }).catch(() => {})
+    metadata.commit({ guards: [], puts: [{ key: LOG_FULL, value: `${clock.now()}` }] }).catch(() => {})
   }
 }
 
 /** Errors: MetadataUnavailable. */
 export async function isLogFull(metadata: Metadata, now: number): Promise<boolean> {
-  const report = await metadata.get(LOG_FULL_KEY)
+  const report = await metadata.get(LOG_FULL)
   return report !== undefined && now - Number(report.value) < REPORT_LIFETIME_MS
 }
 

@@ -7,10 +7,12 @@
  * The fence of the etcd adapter enforces this for every call. The guard follows the state in order to report it. With
  * an adapter that has no fence, calls are refused from the moment the guard has noticed, and watches are not held back.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
+import { INSTALLATION, PARTITIONS, STRANGERS } from '../../ports/metadata/keys.ts'
 import {
   type Commit,
   type Lease,
@@ -19,8 +21,7 @@ import {
   type MetadataEntry,
   MetadataLost,
 } from '../../ports/metadata/metadata.ts'
-import { fenceKey, INSTALLATION, readInstallation, readStrangers, STRANGERS, type Stranger } from './installation.ts'
-import { PARTITIONS } from './records.ts'
+import { fenceKey, readInstallation, readStrangers, type Stranger } from './installation.ts'
 
 export type InstallationGuardDeps = { metadata: Metadata; clock: Clock; logger: Logger }
 

@@ -4,18 +4,15 @@
  * etcd holds the ID, and every process remembers it. A process that finds another ID, or none, is a stranger there. It
  * then changes nothing, and only leaves a leased note so that `tavola status` can name it.
  */
+import { FENCES, INSTALLATION, STRANGERS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-
-/** The value is `{ id }`. This text is also the prefix of the two other kinds of keys. */
-export const INSTALLATION = 'installation'
-export const STRANGERS = `${INSTALLATION}/strangers/`
 
 /** A process that belongs to another installation than etcd does. */
 export type Stranger = { name: string; isStorage?: boolean }
 
 /** This key exists only in the etcd of one installation, so a transaction can require it. */
 export function fenceKey(id: string): string {
-  return `${INSTALLATION}/id/${id}`
+  return FENCES + id
 }
 
 /** Returns the ID that etcd holds. Errors: MetadataUnavailable. */

@@ -5,8 +5,8 @@
 
 import type { TableRecord } from '../../data/model/table.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
+import { CONTROLLER, DOWN_NODES, DRAINS, LEADERS, NODES, PLACEMENTS, TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { CONTROLLER, DOWN_NODES, DRAINS, LEADERS, NODES, PLACEMENTS } from './records.ts'
 import { partitionIds } from './table-partitions.ts'
 
 const COPIED_PREFIXES = [CONTROLLER, NODES, DOWN_NODES, DRAINS, PLACEMENTS, LEADERS]
@@ -23,7 +23,7 @@ export type Inventory = {
 /** Errors: MetadataUnavailable. */
 export async function readInventory(metadata: Pick<Metadata, 'list' | 'space'>, region: string): Promise<Inventory> {
   const [tables, records, etcd] = await Promise.all([
-    metadata.list('tables/'),
+    metadata.list(TABLES),
     Promise.all(COPIED_PREFIXES.map(prefix => metadata.list(prefix))),
     // The records are worth having without the size.
     metadata.space?.().catch(() => undefined),

@@ -2,19 +2,18 @@
  * Chooses the storage nodes for new partitions, spread over the zones and nodes of the table's pool. Existing replicas
  * are moved by the rebalancer.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
+import { DRAINS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Guard, Metadata } from '../../ports/metadata/metadata.ts'
 import {
   DEFAULT_POOL,
-  DRAINS,
   holdersOf,
-  NODES,
   type NodeRecord,
-  PARTITIONS,
   type PartitionRecord,
   type PlacementRecord,
   parseNode,

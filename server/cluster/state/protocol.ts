@@ -4,8 +4,8 @@
  */
 
 import { validation } from '../../data/model/errors.ts'
+import { NODES, RUNNERS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { NODES, RUNNERS } from './records.ts'
 
 /** The revision that introduced each rule. Processes that announce no revision have revision 0. */
 const REVISIONS = {

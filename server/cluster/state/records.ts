@@ -1,6 +1,20 @@
-/** The keys and values of the metadata. Key texts and member names are a stored format and must not change. */
+/** The records of tables, partitions and nodes in the metadata. Member names are a stored format and must not change. */
+
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import type { HandedOver } from '../../engine/replica/seal.ts'
+import {
+  CREATED_FILES,
+  DELETED_TABLES,
+  DOWN_NODES,
+  DRAINS,
+  LEADERS,
+  NEXT_LEADERS,
+  NODES,
+  PARTITIONS,
+  PLACEMENTS,
+  SYSTEM_TABLES,
+  TABLES,
+} from '../../ports/metadata/keys.ts'
 
 /** A realm is the namespace of table names: one account in one region. */
 export type Realm = { account: string; region: string }
@@ -96,24 +110,7 @@ export type LeaderRecord = {
   sealed?: HandedOver
 }
 
-export const TABLES = 'tables/'
-export const DELETED_TABLES = 'remains/'
-export const PARTITIONS = 'partitions/'
-export const LEADERS = 'leaders/'
-/** These keys name the next leader of a partition whose leader has left. */
-export const NEXT = 'next/'
-/** A leased key under this prefix names the node that is converting its file of a partition. */
-export const CONVERSIONS = 'conversions/'
-export const NODES = 'nodes/'
-/** Each API server has a leased key under this prefix, named by its lease id. Triggers are divided among them. */
-export const RUNNERS = 'runners/'
-export const PLACEMENTS = 'placements/'
-export const DRAINS = 'drains/'
-export const DOWN_NODES = 'absences/'
-export const CONTROLLER = 'keeper/moves'
-/** These keys record on which nodes a partition's file was created. A file that is missing later is lost, not new. */
-export const MADE = 'made/'
-/** The values of those keys before and after the file is created. */
+/** The values of a key under `CREATED_FILES` before and after the file is created. */
 export const FILE_BEGUN = '{"begun":true}'
 export const FILE_MADE = '{}'
 
@@ -153,7 +150,7 @@ export function tableKey(realm: Realm, name: string): string {
 
 /** This key holds the record of the hidden table of client tokens (cluster/router/idempotency-tokens.ts). */
 export function tokensKey({ account, region }: Realm): string {
-  return `system/${account}/${region}/tokens`
+  return `${SYSTEM_TABLES}${account}/${region}/tokens`
 }
 
 export function partitionKey(id: string): string {
@@ -165,7 +162,7 @@ export function leaderKey(id: string): string {
 }
 
 export function nextKey(id: string): string {
-  return NEXT + id
+  return NEXT_LEADERS + id
 }
 
 export function nodeKey(node: string): string {
@@ -187,7 +184,7 @@ export function nodeDownKey(node: string): string {
 
 /** Without a node, the result is the prefix of all nodes' keys, and also the key that single-node versions wrote. */
 export function madeKey(id: string, node?: string): string {
-  return node === undefined ? MADE + id : `${MADE}${id}/${node}`
+  return node === undefined ? CREATED_FILES + id : `${CREATED_FILES}${id}/${node}`
 }
 
 /** Parses a partition record. Records written by single-node versions have `node` instead of `replicas`. */

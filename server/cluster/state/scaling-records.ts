@@ -1,10 +1,5 @@
 /** The records of cluster scaling. Servers and storage nodes write their load, and the operator writes its plans. */
 
-/** This key holds a `LoadRequest` while the operator scales something. Without it, nobody reports load. */
-export const LOAD_REQUEST = 'scaling/request'
-export const LOADS = 'scaling/loads/'
-export const PLANS = 'scaling/plans/'
-
 export type LoadRequest = { intervalMs: number }
 
 /** The average load of all processes of one pod during the last interval. The key is bound to the pod's lease. */

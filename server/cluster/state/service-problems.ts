@@ -2,7 +2,9 @@
  * Problems with the services that a cluster depends on. The controller records those of backups in the metadata, so
  * that `tavola status` needs no access to the backup store. A full etcd accepts no records and is asked directly.
  */
+
 import { type EtcdSpace, FREE_ETCD_SPACE, usedShare } from '../../ports/etcd/space.ts'
+import { PROBLEMS } from '../../ports/metadata/keys.ts'
 import { type Metadata, RESTORE_METADATA } from '../../ports/metadata/metadata.ts'
 import { isLogFull } from './full-etcd.ts'
 import { readStrangers, type Stranger } from './installation.ts'
@@ -30,7 +32,6 @@ export type ServiceProblem = {
 /** A past event is reported until `expiresAt`, in epoch milliseconds. Other problems last as long as their cause. */
 export type ProblemRecord = ServiceProblem & { expiresAt?: number }
 
-export const PROBLEMS = 'problems/'
 export const ENCRYPTION_PROBLEMS = `${PROBLEMS}Encryption`
 const ALMOST_FULL = 0.8
 const LOG_FULL: ServiceProblem = {

@@ -5,8 +5,9 @@ import type { TableRecord } from '../../data/model/table.ts'
 import { KeyRefused } from '../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import { NODES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { NODES, parseNode } from './records.ts'
+import { parseNode } from './records.ts'
 
 /** Returns the key that a table asks for. */
 export function keyRequestOf({ sse, sseChanges }: TableRecord): Pick<KeyRecord, 'requestedKey' | 'requestedAt'> {

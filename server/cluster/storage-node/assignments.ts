@@ -2,8 +2,9 @@
 
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
+import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
-import { holdersOf, PARTITIONS, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
+import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
 import { HostedPartition, REST_MS } from './hosted-partition.ts'
 import { removePartition } from './orphan-cleanup.ts'

@@ -4,11 +4,13 @@
  * INV-H2  A file or a shared log is deleted only if the metadata records that it was created and no longer has the
  * partition. Metadata that was lost, restored from an old backup or belongs to another cluster deletes nothing.
  */
+
 import type { Logger } from '../../base/logger.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { LogStore } from '../../ports/log/log.ts'
+import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { holdersOf, PARTITIONS, type PartitionRecord, parsePartition } from '../state/records.ts'
+import { holdersOf, type PartitionRecord, parsePartition } from '../state/records.ts'
 import type { PartitionFiles } from './partition-files.ts'
 
 type RemovalDeps = { logs: LogStore; files: PartitionFiles; logger: Logger }

@@ -6,8 +6,9 @@ import { type Checkpointer, noCheckpointer } from '../../engine/store/checkpoint
 import { FORMAT } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import { Store, setupOf, storeFiles } from '../../engine/store/store.ts'
+import { CREATED_FILES, FILE_POSITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { FILE_BEGUN, FILE_MADE, MADE, madeKey } from '../state/records.ts'
+import { FILE_BEGUN, FILE_MADE, madeKey } from '../state/records.ts'
 
 /** The suffix of a copy that is being received. */
 const INCOMING = '.incoming'
@@ -19,9 +20,6 @@ const OUTGOING = '.outgoing'
 /** The smaller of these two amounts is kept free for the existing partitions. */
 const RESERVE_BYTES = 1024 ** 3
 const RESERVE_SHARE = 0.05
-
-/** These metadata keys hold a position that is durable in a file whose log is local. */
-const POSITIONS = 'file-positions/'
 
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
@@ -161,7 +159,9 @@ export class PartitionFiles {
 
   /** Returns the partitions that have a mark for this node. */
   async made(): Promise<string[]> {
-    const marks = (await this.#metadata.list(MADE)).map(({ key }) => key.slice(MADE.length).split('/'))
+    const marks = (await this.#metadata.list(CREATED_FILES)).map(({ key }) =>
+      key.slice(CREATED_FILES.length).split('/'),
+    )
     return marks.flatMap(([partition, node]) => (node === this.#node ? partition! : []))
   }
 
@@ -180,11 +180,11 @@ export class PartitionFiles {
   /** A local log forgets its position when all entries are trimmed. This record then still reveals an old file. */
   async savePosition(partition: string, position: number): Promise<void> {
     if (position > (await this.savedPosition(partition)))
-      await this.#metadata.commit({ guards: [], puts: [{ key: POSITIONS + partition, value: String(position) }] })
+      await this.#metadata.commit({ guards: [], puts: [{ key: FILE_POSITIONS + partition, value: String(position) }] })
   }
 
   async savedPosition(partition: string): Promise<number> {
-    return Number((await this.#metadata.get(POSITIONS + partition))?.value ?? 0)
+    return Number((await this.#metadata.get(FILE_POSITIONS + partition))?.value ?? 0)
   }
 
   async #mark(partition: string, value: string): Promise<void> {
@@ -196,7 +196,7 @@ export class PartitionFiles {
     await this.#remove(partition)
     await this.#metadata.commit({
       guards: [],
-      deletes: [madeKey(partition), madeKey(partition, this.#node), POSITIONS + partition],
+      deletes: [madeKey(partition), madeKey(partition, this.#node), FILE_POSITIONS + partition],
     })
   }
 
@@ -216,9 +216,11 @@ export class PartitionFiles {
       if (await this.#markOf(partition)) await this.#remove(partition)
       else forgotten.push(partition)
     }
-    const marks = (await this.#metadata.list(MADE)).map(({ key }) => key).filter(key => this.#isOrphan(key, known))
-    const positions = (await this.#metadata.list(POSITIONS)).map(({ key }) => key)
-    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(POSITIONS.length)))]
+    const marks = (await this.#metadata.list(CREATED_FILES))
+      .map(({ key }) => key)
+      .filter(key => this.#isOrphan(key, known))
+    const positions = (await this.#metadata.list(FILE_POSITIONS)).map(({ key }) => key)
+    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(FILE_POSITIONS.length)))]
     if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
     return forgotten
   }
@@ -235,7 +237,7 @@ export class PartitionFiles {
   }
 
   #isOrphan(key: string, known: Set<string>): boolean {
-    const [partition, node = this.#node] = key.slice(MADE.length).split('/')
+    const [partition, node = this.#node] = key.slice(CREATED_FILES.length).split('/')
     return node === this.#node && !known.has(partition!)
   }
 }

@@ -1,22 +1,14 @@
 /** Assigns accounts to Kubernetes namespaces and gives the operator its key. */
+
 import { hash } from 'node:crypto'
+import { ACCOUNTS, NAMESPACES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import {
-  type AccessKey,
-  ALLOW_ALL,
-  DEFAULT_ACCOUNT,
-  NAMESPACES,
-  newAccessKey,
-  type UserRecord,
-  userKey,
-} from './records.ts'
+import { type AccessKey, ALLOW_ALL, DEFAULT_ACCOUNT, newAccessKey, type UserRecord, userKey } from './records.ts'
 
 type Store = Pick<Metadata, 'get' | 'commit'>
 
 export type NamespaceRecord = { account: string }
 
-/** A key under this prefix marks an account ID as taken. */
-const ACCOUNTS = 'access/accounts/'
 /** No Kubernetes resource can have this name, so no AccessKey can replace the record. */
 const OPERATOR = 'TavolaOperator'
 

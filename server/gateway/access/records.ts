@@ -1,5 +1,7 @@
 /** Users and roles as the metadata stores them. The operator writes these records, and API servers watch them. */
+
 import { randomBytes } from 'node:crypto'
+import { ROLES, USERS } from '../../ports/metadata/keys.ts'
 
 export { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 
@@ -7,10 +9,6 @@ export const ACCOUNT_ID = /^\d{12}$/
 
 /** An administrator signs this header to act inside another account. */
 export const ACCOUNT_HEADER = 'x-tavola-account'
-
-export const USERS = 'access/users/'
-export const ROLES = 'access/roles/'
-export const NAMESPACES = 'access/namespaces/'
 
 /** `expiresAt` is in epoch milliseconds. It ends the overlap after a rotation. */
 export type AccessKey = { accessKeyId: string; secretAccessKey: string; expiresAt?: number }

@@ -2,7 +2,9 @@
  * A session token carries its whole session, authenticated by a secret in the metadata. Every server and request
  * process can therefore accept it without storing anything. Deleting the secret ends all sessions.
  */
+
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { SECRETS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { SecretKey } from '../signing/secret-key.ts'
@@ -27,7 +29,6 @@ export type Session = {
 /** A token must fit into the 16 KB that a request's headers may have. */
 export const MAX_TOKEN_LENGTH = 8192
 
-const SECRETS = 'access/secrets/'
 const NAME = 'sessions'
 const FORMAT = 'v1.'
 const MAC_LENGTH = 43

@@ -1,11 +1,13 @@
 /** Exchanges the reports of a ledger with all other request-handling processes, through leased keys in the metadata. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { Ledger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
+import { CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import { REPORTS, type ReportPublisher } from './report-keys.ts'
+import type { ReportPublisher } from './report-keys.ts'
 
 export type ExchangeDeps = { metadata: Metadata; clock: Clock; logger: Logger; publish: ReportPublisher }
 
@@ -27,7 +29,7 @@ export class Exchange {
   readonly #deps: ExchangeDeps
   readonly #member: string
   readonly #rounds: Periodic
-  readonly #reports = new WatchedMap(REPORTS, ({ value, version }) => ({ version, entries: decode(value) }))
+  readonly #reports = new WatchedMap(CAPACITY_REPORTS, ({ value, version }) => ({ version, entries: decode(value) }))
   #isPublishing = false
   #unconfirmedRounds = 0
 

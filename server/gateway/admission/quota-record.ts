@@ -1,6 +1,6 @@
 /** The metadata record that overrides the quota flags for one account. The operator writes it. */
 
-export const QUOTAS = 'quotas/'
+import { QUOTAS } from '../../ports/metadata/keys.ts'
 
 export const QUOTA_NAMES = ['tables', 'bytes', 'readUnits', 'writeUnits', 'tableUnits'] as const
 

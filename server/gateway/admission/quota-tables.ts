@@ -2,15 +2,16 @@
  * Checks an account's quotas of tables and provisioned units when its tables are created or changed. A request first
  * records a claim in the metadata, so that simultaneous requests on different servers count each other.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import type { TableChange, TableStatistics, Tables, UnitQuotas } from '../../cluster/state/database.ts'
 import { DEFAULT_ACCOUNT_UNITS } from '../../data/capacity/limits.ts'
 import type { TableRecord } from '../../data/model/table.ts'
+import { QUOTA_CLAIMS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { type AccountQuotas, quotaExceeded } from './quotas.ts'
 
-const CLAIMS = 'quota-claims/'
 /** The claim of a server that died is ignored after this long. */
 const CLAIM_MS = 30_000
 
@@ -137,7 +138,7 @@ export class QuotaTables implements Tables {
 
   async #commitClaims(update: (claims: Claim[]) => Claim[]): Promise<void> {
     const { metadata, clock } = this.#deps
-    const key = CLAIMS + this.#account
+    const key = QUOTA_CLAIMS + this.#account
     while (true) {
       const entry = await metadata.get(key)
       const stored = JSON.parse(entry?.value ?? '[]') as Claim[]

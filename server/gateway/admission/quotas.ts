@@ -1,11 +1,13 @@
 /** The quotas of all accounts, and the check of stored bytes. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Tables } from '../../cluster/state/database.ts'
 import { type DynamoError, dynamo } from '../../data/model/errors.ts'
+import { QUOTAS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { AdmissionOptions } from './options.ts'
-import { parseQuotas, QUOTAS, type Quotas } from './quota-record.ts'
+import { parseQuotas, type Quotas } from './quota-record.ts'
 
 /** A write starts a new measurement of its account's size if the last one is this old. */
 const MEASURE_MS = 10_000

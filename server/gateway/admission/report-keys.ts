@@ -1,8 +1,8 @@
 /** Writes capacity reports under the lease of an API server. Its main process does so for its request processes too. */
-import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
-import { LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
 
-export const REPORTS = 'capacity-reports/'
+import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
+import { CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
+import { LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
 
 /** Errors: LeaseLost, MetadataUnavailable. */
 export type ReportPublisher = (member: string, report: string) => Promise<void>
@@ -21,7 +21,7 @@ export function reportPublisher({ metadata, leaseKeeper }: Deps, ended?: Promise
   return async (member, value) => {
     const { lease } = leaseKeeper
     if (!lease) throw new LeaseLost('the server has no lease')
-    key = REPORTS + member
+    key = CAPACITY_REPORTS + member
     written = metadata.commit({ guards: [], puts: [{ key, value, lease }] })
     await written
   }

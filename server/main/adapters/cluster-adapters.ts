@@ -8,12 +8,13 @@ import { Periodic } from '../../base/periodic.ts'
 import { readPem } from '../../base/text-file.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
-import { FILE_MADE, MADE } from '../../cluster/state/records.ts'
+import { FILE_MADE } from '../../cluster/state/records.ts'
 import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
 import { type LogStore, LogUnavailable } from '../../ports/log/log.ts'
 import { EtcdMetadata } from '../../ports/metadata/etcd/etcd.ts'
+import { CREATED_FILES } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { StorageBackend } from '../storage/storage-host.ts'
 import { partitionsFolder } from './data-folder.ts'
@@ -121,7 +122,7 @@ async function openLogs(
 ): Promise<LogStore> {
   const { log, prefix, nats = [], logReplicas: replicas, tls: files, logEtcd: etcd = options.etcd } = options
   const made = async (partition: string) =>
-    (await metadata.list(MADE + partition)).some(({ value }) => value === FILE_MADE)
+    (await metadata.list(CREATED_FILES + partition)).some(({ value }) => value === FILE_MADE)
   try {
     if (log === 'etcd')
       return await EtcdLogStore.open({

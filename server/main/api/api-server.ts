@@ -2,12 +2,13 @@
 
 import type { Socket } from 'node:net'
 import type { Shutdown } from '../../base/shutdown.ts'
-import { CONTROLLER_ELECTION_KEY, LeaderElection } from '../../cluster/controller/leader-election.ts'
+import { LeaderElection } from '../../cluster/controller/leader-election.ts'
 import { ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
 import { readClusterStatus } from '../../cluster/controller/read-status.ts'
 import { Insights } from '../../cluster/router/contributor-insights.ts'
 import { reportPublisher } from '../../gateway/admission/report-keys.ts'
 import type { App } from '../../gateway/http/message.ts'
+import { CONTROLLER_ELECTION } from '../../ports/metadata/keys.ts'
 import { getWhole, type ObjectEntry } from '../../ports/objects/objects.ts'
 import { activityReporter } from '../../telemetry/activity.ts'
 import { ClusterHistory } from '../../telemetry/history/cluster-history.ts'
@@ -75,7 +76,7 @@ export async function serveApi(
   const path = await buildRequestPath({ ...base, metadata }, options, pathDeps, shutdown)
   const problems = new ProblemMonitor({ ...base, reporters })
   const tasks = await controllerTasks(base, options, { ...deps, path, problems })
-  await shutdown.start(new LeaderElection(base, CONTROLLER_ELECTION_KEY, tasks))
+  await shutdown.start(new LeaderElection(base, CONTROLLER_ELECTION, tasks))
 
   const metrics = new MergedMetrics(
     [

@@ -1,11 +1,12 @@
 /** A request process: it answers the connections that the main process hands over. It holds no data and no lease. */
+
 import type { Socket } from 'node:net'
 import { Periodic } from '../../base/periodic.ts'
 import { InsightsBuffer } from '../../cluster/router/contributor-insights.ts'
 import type { RpcCaller } from '../../cluster/rpc/client.ts'
 import { Connection } from '../../cluster/rpc/connection.ts'
 import { remoteLeader } from '../../cluster/rpc/leader.ts'
-import { PARTITIONS } from '../../cluster/state/records.ts'
+import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 import { snapshotOf } from '../../telemetry/merged-metrics.ts'

@@ -1,21 +1,19 @@
 /** Fills a new database before its port opens. A database that has ever served with tables is never touched. */
+
 import { FatalError } from '../../base/fatal-error.ts'
-import { TABLES } from '../../cluster/state/records.ts'
 import type { ApiHandler } from '../../gateway/http/message.ts'
+import { SEED, TABLES } from '../../ports/metadata/keys.ts'
 import type { Common } from '../common.ts'
 import type { RequestPath } from './assemble.ts'
 
 /** Writes the seed. The handler neither authenticates nor throttles. Errors: FatalError. */
 export type Seed = (api: ApiHandler) => Promise<void>
 
-/** Its value is `started` or `finished`. */
-const SEED_KEY = 'seed'
-
 /** Errors: FatalError. */
 export async function seedOnce({ metadata, logger }: Common, path: RequestPath, seed: Seed): Promise<void> {
-  const mark = (value: string) => metadata.commit({ guards: [], puts: [{ key: SEED_KEY, value }] })
+  const mark = (value: string) => metadata.commit({ guards: [], puts: [{ key: SEED, value }] })
   const hasTables = async () => (await metadata.list(TABLES)).length > 0
-  const state = (await metadata.get(SEED_KEY))?.value
+  const state = (await metadata.get(SEED))?.value
   if (state === 'finished') return
   if (await hasTables()) {
     // Clients may have changed the incomplete tables during a start without a seed, so they are not replaced.
@@ -32,7 +30,7 @@ export async function seedOnce({ metadata, logger }: Common, path: RequestPath, 
   } catch (error) {
     // All tables come from this attempt, because no client could connect yet.
     await Promise.allSettled(path.tables.list().map(name => path.tables.delete(name, () => {})))
-    if (!(await hasTables())) await metadata.commit({ guards: [], deletes: [SEED_KEY] })
+    if (!(await hasTables())) await metadata.commit({ guards: [], deletes: [SEED] })
     throw error
   }
   await mark('finished')

@@ -8,7 +8,7 @@ import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
 import { createInstallation } from '../../cluster/state/installation.ts'
 import type { Member } from '../../cluster/state/installation-guard.ts'
-import { MADE, PARTITIONS } from '../../cluster/state/records.ts'
+import { CREATED_FILES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { partitionsFolder } from '../adapters/data-folder.ts'
 import { type InstallationOptions, identifyAsNew } from '../installation.ts'
@@ -54,6 +54,6 @@ async function readRemembered(dataDir: string): Promise<string | undefined> {
 }
 
 async function knowsAny(metadata: Metadata, partitions: Set<string>): Promise<boolean> {
-  const entries = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(MADE))]
+  const entries = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(CREATED_FILES))]
   return entries.some(({ key }) => partitions.has(key.split('/')[1]!))
 }

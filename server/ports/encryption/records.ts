@@ -1,9 +1,6 @@
 /** The stored form of a table's keys. The member names must not change. */
 import type { MasterKey } from './provider.ts'
 
-/** The metadata has one `KeyRecord` per encrypted table under this prefix, by table id. */
-export const KEYS = 'table-keys/'
-
 /** All data keys of a table. Partition files and backup objects carry a copy. */
 export type WrappedKeys = {
   master: MasterKey

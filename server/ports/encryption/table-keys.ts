@@ -2,16 +2,18 @@
  * A process's access to the keys of all tables. It also exists without a provider, so that a process without a key
  * refuses encrypted tables instead of writing their data in clear text.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
+import { TABLE_KEYS } from '../metadata/keys.ts'
 import type { Metadata } from '../metadata/metadata.ts'
 import { WatchedMap } from '../metadata/watched-map.ts'
 import type { DataKey } from './data-key.ts'
 import { Keyring } from './keyring.ts'
 import type { KeyProvider } from './provider.ts'
-import { KEYS, type KeyRecord, type WrappedKeys } from './records.ts'
+import type { KeyRecord, WrappedKeys } from './records.ts'
 import { KeyWrapper } from './wrapping.ts'
 
 export type EncryptionSettings = {
@@ -38,7 +40,7 @@ export class TableKeys {
   readonly settings: EncryptionSettings
   readonly wrapper: KeyWrapper
   /** The cached records by table id. */
-  readonly records = new WatchedMap<KeyRecord>(KEYS)
+  readonly records = new WatchedMap<KeyRecord>(TABLE_KEYS)
   readonly #deps: TableKeysDeps
   readonly #keyrings = new Map<string, { keyring: Keyring; loading: SingleFlight<void> }>()
   readonly #refresh: Periodic
@@ -83,13 +85,13 @@ export class TableKeys {
 
   /** Reads a record without the cache. */
   async read(tableId: string): Promise<StoredKeys | undefined> {
-    const entry = await this.#deps.metadata.get(KEYS + tableId)
+    const entry = await this.#deps.metadata.get(TABLE_KEYS + tableId)
     return entry && { record: JSON.parse(entry.value) as KeyRecord, version: entry.version }
   }
 
   /** Stores or deletes a record, and returns false if it has changed since `before` was read. */
   write(tableId: string, before: StoredKeys | undefined, record: KeyRecord | undefined): Promise<boolean> {
-    const key = KEYS + tableId
+    const key = TABLE_KEYS + tableId
     const change = record ? { puts: [{ key, value: JSON.stringify(record) }] } : { deletes: [key] }
     return this.#deps.metadata.commit({ guards: [{ key, version: before?.version ?? 0 }], ...change })
   }

@@ -4,11 +4,12 @@ import { DynamoError } from '../../data/model/errors.ts'
 import type { NamespaceRecord } from '../../gateway/access/accounts.ts'
 import { type Caller, callerArn } from '../../gateway/access/caller.ts'
 import { adminPermission, type Permission } from '../../gateway/access/permission.ts'
-import { DEFAULT_ACCOUNT, NAMESPACES } from '../../gateway/access/records.ts'
+import { DEFAULT_ACCOUNT } from '../../gateway/access/records.ts'
 import { type HttpRequest, NOT_FOUND, type Reply } from '../../gateway/http/message.ts'
 import { hasMetricsToken } from '../../gateway/http/metrics-token.ts'
 import { METRICS_TYPE, type StatusOptions } from '../../gateway/http/status.ts'
 import type { Gate, Gates } from '../../gateway/request-auth.ts'
+import { NAMESPACES } from '../../ports/metadata/keys.ts'
 
 /** A page needs the action `tavola:<action>` and an administrator. `read` returns JSON. */
 export type AdminPage = { action: string; read(url: string): Promise<string> }

@@ -3,9 +3,6 @@ import { hash } from 'node:crypto'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { Tag } from '../../data/model/table.ts'
 
-export const TARGETS = 'scalable-targets/'
-export const ACTIVITIES = 'scaling-activities/'
-
 /** Identifies the read or write capacity of a table or of one of its global indexes. */
 export type TargetId = { account: string; table: string; index?: string; access: 'read' | 'write' }
 

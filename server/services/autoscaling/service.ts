@@ -9,10 +9,11 @@ import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { ApiDeps } from '../../gateway/http/api-endpoint.ts'
 import type { Common } from '../../main/common.ts'
+import { SCALABLE_TARGETS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { AdminPage } from '../admin/service.ts'
 import { UsageMeter } from '../usage/meter.ts'
-import { TARGETS, type Target } from './records.ts'
+import type { Target } from './records.ts'
 import type { TableScaling } from './table-scaling.ts'
 
 export type ScalingOptions = {
@@ -63,7 +64,7 @@ async function usageJson(url: string, meter: UsageMeter, deps: ScalingDeps): Pro
 /** The task only watches the metadata until the first target is registered. */
 function tableScalingTask(deps: ScalingDeps): BackgroundTask {
   const { clock, logger, metadata, region, periodMs } = deps
-  const targets = new WatchedMap<Target>(TARGETS, ({ key, value }) =>
+  const targets = new WatchedMap<Target>(SCALABLE_TARGETS, ({ key, value }) =>
     realmOf(key).region === region ? JSON.parse(value) : undefined,
   )
   let scaling: TableScaling | undefined

@@ -1,13 +1,12 @@
 import type { Realm } from '../../cluster/state/records.ts'
 import { DynamoError } from '../../data/model/errors.ts'
+import { SCALABLE_TARGETS, SCALING_ACTIVITIES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import {
-  ACTIVITIES,
   ACTIVITY_LIFETIME_MS,
   type Activity,
   type ActivityLog,
   digestOf,
-  TARGETS,
   type Target,
   type TargetId,
 } from './records.ts'
@@ -28,8 +27,8 @@ export class TargetStore {
 
   constructor(metadata: Store, { account, region }: Realm) {
     this.#metadata = metadata
-    this.#targets = `${TARGETS}${account}/${region}/`
-    this.#activities = `${ACTIVITIES}${account}/${region}/`
+    this.#targets = `${SCALABLE_TARGETS}${account}/${region}/`
+    this.#activities = `${SCALING_ACTIVITIES}${account}/${region}/`
   }
 
   /** Returns the targets with these digests, or all. */
@@ -93,7 +92,7 @@ function isSameFailure(activity: Activity, previous: Activity | undefined): bool
 
 /** Deletes the logs, of all accounts, whose newest activity has expired. Errors: MetadataUnavailable. */
 export async function pruneActivities(metadata: Store, now: number): Promise<void> {
-  for (const { key, value, version } of await metadata.list(ACTIVITIES)) {
+  for (const { key, value, version } of await metadata.list(SCALING_ACTIVITIES)) {
     const [newest] = (JSON.parse(value) as ActivityLog).activities
     if (now - newest!.at > ACTIVITY_LIFETIME_MS) await metadata.commit({ guards: [{ key, version }], deletes: [key] })
   }

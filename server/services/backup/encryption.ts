@@ -4,11 +4,12 @@ import { qualifiedName } from '../../data/model/account.ts'
 import { type DataKey, keyIdOf, MARK } from '../../ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../ports/encryption/errors.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import { ARCHIVES, BACKUPS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 import type { ExportRequest } from './exports/exports.ts'
 import { FileRefused } from './formats/lines.ts'
-import { ARCHIVES, type ArchiveRecord, BACKUPS, type BackupRecord } from './records.ts'
+import type { ArchiveRecord, BackupRecord } from './records.ts'
 
 const EXPORT_CONTEXT = 'export'
 /** An encrypted file is authenticated in memory before any of it is used. Exported files are far smaller. */

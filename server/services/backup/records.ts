@@ -1,7 +1,9 @@
 /** Metadata records of backups and archives. Keys contain the table, so that a prefix selects one table's records. */
+
 import type { Realm } from '../../cluster/state/records.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
+import { ARCHIVES, BACKUPS } from '../../ports/metadata/keys.ts'
 import type { Sealed } from './snapshots/sealed.ts'
 
 export type BackupRecord = {
@@ -38,9 +40,6 @@ export type ArchiveRecord = {
 }
 
 export type Base = { time: number; manifest: Sealed; bytes: number }
-
-export const BACKUPS = 'backups/'
-export const ARCHIVES = 'archives/'
 
 /** Returns the key prefix of one table's backups, or of all backups. */
 export function backupsPrefix({ account, region }: Realm, table?: string): string {

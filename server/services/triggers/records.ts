@@ -1,6 +1,8 @@
 /** Metadata records of triggers, their checkpoints, and the owners of their shards. */
-import { type Realm, RUNNERS } from '../../cluster/state/records.ts'
+
+import type { Realm } from '../../cluster/state/records.ts'
 import type { Tag } from '../../data/model/table.ts'
+import { CHECKPOINTS, RUNNERS, RUNNING_SHARDS, TRIGGER_NAMES, TRIGGERS } from '../../ports/metadata/keys.ts'
 import { targetKey } from './targets.ts'
 
 export type TriggerState = 'Creating' | 'Enabling' | 'Enabled' | 'Disabling' | 'Disabled' | 'Updating' | 'Deleting'
@@ -82,11 +84,6 @@ export type Checkpoint = {
   result?: { text: string; time: number }
 }
 
-/** Leased keys under this prefix name the owner of each shard. */
-export const RUNNING = 'running/'
-export const TRIGGERS = 'triggers/'
-const CHECKPOINTS = 'checkpoints/'
-
 export function triggersPrefix({ account, region }: Realm): string {
   return `${TRIGGERS}${account}/${region}/`
 }
@@ -101,7 +98,7 @@ export function triggerNameKey(
   trigger: Pick<TriggerRecord, 'table' | 'label' | 'functionName'>,
 ): string {
   const { table, label, functionName } = trigger
-  return `trigger-names/${account}/${region}/${table}/${label}/${targetKey(functionName)}`
+  return `${TRIGGER_NAMES}${account}/${region}/${table}/${label}/${targetKey(functionName)}`
 }
 
 export function runnerKey(lease: string): string {
@@ -110,7 +107,7 @@ export function runnerKey(lease: string): string {
 
 /** Without `shard`, the result is the prefix for all shards. */
 export function runningKey(trigger: string, shard = ''): string {
-  return `${RUNNING}${trigger}/${shard}`
+  return `${RUNNING_SHARDS}${trigger}/${shard}`
 }
 
 /** Without `shard`, the result is the prefix for all shards. */

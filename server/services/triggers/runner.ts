@@ -10,16 +10,16 @@ import type { Random } from '../../base/random.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import { PROTOCOL } from '../../cluster/state/protocol.ts'
-import { RUNNERS } from '../../cluster/state/records.ts'
 import { hashKey } from '../../data/codec/hash.ts'
 import { accountOf, qualifiedName } from '../../data/model/account.ts'
+import { RUNNERS, RUNNING_SHARDS } from '../../ports/metadata/keys.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parentsOf, shardsOf } from '../streams/shards.ts'
 import type { Caller } from './call/caller.ts'
 import { TriggerCounters } from './counters.ts'
 import { functionArnOf, streamArnOf } from './names.ts'
-import { type Checkpoint, checkpointKey, RUNNING, runnerKey, runningKey, type TriggerRecord } from './records.ts'
+import { type Checkpoint, checkpointKey, runnerKey, runningKey, type TriggerRecord } from './records.ts'
 import { Checkpoints } from './run/checkpoints.ts'
 import { Limiter } from './run/limiter.ts'
 import { ShardRun, type ShardTask } from './run/shard.ts'
@@ -58,7 +58,7 @@ export class Runner {
   /** The pending state transitions, by trigger id. */
   readonly #transitions = new Map<string, Promise<void>>()
   /** The owner keys of all processes. */
-  readonly #keys = new WatchedMap(RUNNING, entry => entry)
+  readonly #keys = new WatchedMap(RUNNING_SHARDS, entry => entry)
   #lease: Lease | undefined
   #runners: string[] = []
   #unwatch: (() => void)[] = []

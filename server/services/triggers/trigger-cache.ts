@@ -2,9 +2,10 @@
 
 import { type Realm, realmOf } from '../../cluster/state/records.ts'
 import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
+import { TRIGGERS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import { TRIGGERS, type TriggerRecord } from './records.ts'
+import type { TriggerRecord } from './records.ts'
 
 export type CachedTrigger = { record: TriggerRecord; account: string; key: string; version: number }
 

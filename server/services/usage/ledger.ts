@@ -2,7 +2,7 @@
 
 import { DEFAULT_ACCOUNT, parseQualifiedName } from '../../data/model/account.ts'
 import type { NamespaceRecord } from '../../gateway/access/accounts.ts'
-import { NAMESPACES } from '../../gateway/access/records.ts'
+import { NAMESPACES, TABLE_CLAIMS } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import {
   chunksOf,
@@ -23,8 +23,6 @@ type DatedLine = UsageLine & { month: string; day: number }
 /** The reports of one commit, and their lines by the key of the monthly record. */
 type Batch = { reports: MetadataEntry[]; lines: Map<string, DatedLine[]> }
 
-/** The operator records here which resource owns a table. */
-const CLAIMS = 'claims/'
 const RECEIPT_LIFETIME_MS = 7 * 86_400_000
 const MAX_ATTEMPTS = 3
 
@@ -64,7 +62,7 @@ function* batchesOf(reports: MetadataEntry[], { region, months }: Ledger): Itera
 async function book(batch: Batch, namespaces: Map<string, string>, { metadata, region }: Ledger): Promise<boolean> {
   const update = async ([key, lines]: [string, DatedLine[]]) => {
     const { table, month } = lines[0]!
-    const [entry, claim] = await Promise.all([metadata.get(key), metadata.get(CLAIMS + table)])
+    const [entry, claim] = await Promise.all([metadata.get(key), metadata.get(TABLE_CLAIMS + table)])
     const claimed = claim && (JSON.parse(claim.value) as { namespace?: string }).namespace
     const record: MonthRecord = entry ? JSON.parse(entry.value) : {}
     for (const line of lines) addLine(record, line, namespaces.get(parseQualifiedName(table).account) ?? claimed)

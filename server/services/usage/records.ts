@@ -3,6 +3,8 @@
  * reports to one record per table and month, and deletes them in the same commit, so that each is counted once.
  */
 
+import { USAGE } from '../../ports/metadata/keys.ts'
+
 /** The order is that of the stored arrays, so new measures go at the end. */
 export const MEASURES = [
   'readUnits',
@@ -31,7 +33,7 @@ export type Receipt = { sequence: number; at: number }
 export const LINES_PER_REPORT = 500
 
 export function usageKeys(region: string) {
-  const root = `usage/${region}/`
+  const root = `${USAGE}${region}/`
   return {
     reports: `${root}reports/`,
     receipts: `${root}receipts/`,

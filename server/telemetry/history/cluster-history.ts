@@ -2,18 +2,17 @@
  * Adds up the histories of all API servers. They do not connect to each other, so the one that was asked puts a
  * question into the metadata, and the others answer there. Nothing is written unless somebody looks at a chart.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
-import { RUNNERS } from '../../cluster/state/records.ts'
+import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../ports/metadata/keys.ts'
 import type { Lease, Metadata, MetadataChange } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Figures } from '../activity-rates.ts'
 import { figuresOf, sumOfCounts } from './counts.ts'
 import { type Answer, type Question, questionAt, RANGES, type Range, type RequestHistory } from './request-history.ts'
 
-const QUESTIONS = 'activity/questions/'
-const ANSWERS = 'activity/answers/'
 const ANSWER_MS = 2000
 /** A server writes at most this much to the metadata. Beyond it, the server neither asks nor answers. */
 const BYTES_PER_MS = 2
@@ -55,7 +54,7 @@ export class ClusterHistory {
 
   async start(): Promise<void> {
     await this.#servers.start(this.#deps.metadata)
-    this.#unwatch = await this.#deps.metadata.watch(QUESTIONS, changes => {
+    this.#unwatch = await this.#deps.metadata.watch(HISTORY_QUESTIONS, changes => {
       for (const change of changes) this.#react(change).catch(this.#logFailure)
     })
   }
@@ -79,9 +78,9 @@ export class ClusterHistory {
   async #ask(question: Question, expected: number, lease: Lease): Promise<Answer[]> {
     const { metadata, clock } = this.#deps
     const id = `${lease.id}/${++this.#questions}`
-    const put = { key: QUESTIONS + id, value: JSON.stringify(question), lease }
+    const put = { key: HISTORY_QUESTIONS + id, value: JSON.stringify(question), lease }
     if (!this.#mayWrite(put.value)) return []
-    const answers = new WatchedMap<Answer>(`${ANSWERS + id}/`)
+    const answers = new WatchedMap<Answer>(`${HISTORY_ANSWERS + id}/`)
     const done = Promise.withResolvers<void>()
     const cancelTimer = clock.after(ANSWER_MS, done.resolve)
     const asking = answers
@@ -99,7 +98,7 @@ export class ClusterHistory {
   async #react({ key, entry }: MetadataChange): Promise<void> {
     const { metadata, leaseKeeper } = this.#deps
     const { lease } = leaseKeeper
-    const id = key.slice(QUESTIONS.length)
+    const id = key.slice(HISTORY_QUESTIONS.length)
     const written = this.#answers.get(id)
     if (!entry && written) {
       this.#answers.delete(id)
@@ -108,7 +107,7 @@ export class ClusterHistory {
     if (!entry || written || !lease || id.startsWith(`${lease.id}/`)) return
     const value = JSON.stringify(this.#own.answer(JSON.parse(entry.value)))
     if (!this.#mayWrite(value)) return
-    const put = { key: `${ANSWERS + id}/${lease.id}`, value, lease }
+    const put = { key: `${HISTORY_ANSWERS + id}/${lease.id}`, value, lease }
     const writing = metadata.commit({ guards: [{ key, version: entry.version }], puts: [put] }).catch(this.#logFailure)
     this.#answers.set(
       id,

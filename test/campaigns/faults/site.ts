@@ -1,4 +1,5 @@
 /** A cluster of real processes, and what the campaign does to it. */
+
 import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,14 +9,13 @@ import { systemClock } from '../../../server/base/clock.ts'
 import {
   drainKey,
   holdersOf,
-  LEADERS,
   type LeaderRecord,
-  PARTITIONS as PARTITION_RECORDS,
   parsePartition,
   tableKey,
 } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder, type TempFolder } from '../../helpers/temp.ts'
 import { TABLE } from '../crash/api.ts'
 import { Disk } from './disk.ts'

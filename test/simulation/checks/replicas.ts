@@ -1,7 +1,9 @@
 /** Checks that all replicas of a partition become identical. */
+
 import { readdirSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
-import { PARTITIONS, parsePartition } from '../../../server/cluster/state/records.ts'
+import { parsePartition } from '../../../server/cluster/state/records.ts'
+import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import type { World } from '../world.ts'
 import type { CheckContext } from './checks.ts'
 

@@ -1,6 +1,8 @@
 /** Checks that created tables exist and that deleted ones leave nothing behind. */
+
 import { readdirSync } from 'node:fs'
-import { holdersOf, PARTITIONS, parsePartition } from '../../../server/cluster/state/records.ts'
+import { holdersOf, parsePartition } from '../../../server/cluster/state/records.ts'
+import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import type { History } from '../history.ts'
 import type { World } from '../world.ts'
 import type { CheckContext } from './checks.ts'

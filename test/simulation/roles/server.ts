@@ -2,7 +2,7 @@
 
 import { DeletedTables } from '../../../server/cluster/controller/deleted-tables.ts'
 import { KeyManager } from '../../../server/cluster/controller/encryption/key-manager.ts'
-import { CONTROLLER_ELECTION_KEY, LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
+import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
 import { type RebalanceIntervals, Rebalancer } from '../../../server/cluster/controller/rebalance/rebalancer.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { TableLifecycle } from '../../../server/cluster/controller/table-lifecycle.ts'
@@ -22,6 +22,7 @@ import { JsonText, type Operation } from '../../../server/gateway/operation.ts'
 import type { JsonObject } from '../../../server/gateway/shape/convert.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import { peersOf } from '../../../server/main/api/routing.ts'
+import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
 import type { BackupServices } from '../../../server/services/backup/services.ts'
 import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
@@ -71,7 +72,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const lifecycle = new TableLifecycle(metadata, placement, clock, logger)
   const keyDeps = { ...base, reporters: remoteReporters(client), backedUpTables: async () => [] }
   const keyManagers = encryption ? [new KeyManager({ ...keyDeps, encryption })] : []
-  const elected = new LeaderElection(base, CONTROLLER_ELECTION_KEY, [
+  const elected = new LeaderElection(base, CONTROLLER_ELECTION, [
     lifecycle,
     tokens,
     remains.cleanup,

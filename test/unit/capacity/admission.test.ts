@@ -17,7 +17,8 @@ import { MeteredItems } from '../../../server/gateway/admission/metered.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
 import { QuotaTables } from '../../../server/gateway/admission/quota-tables.ts'
 import { AccountQuotas } from '../../../server/gateway/admission/quotas.ts'
-import { REPORTS, reportPublisher } from '../../../server/gateway/admission/report-keys.ts'
+import { reportPublisher } from '../../../server/gateway/admission/report-keys.ts'
+import { CAPACITY_REPORTS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
@@ -133,13 +134,13 @@ test("servers learn each other's debts, write nothing while idle, and remove the
   await clock.advance(2000)
   t.is(await second(2), 'provisioned TableWriteProvisionedThroughputExceeded')
   await clock.advance(20_000)
-  const idle = await metadata.list(REPORTS)
+  const idle = await metadata.list(CAPACITY_REPORTS)
   await clock.advance(90_000)
-  t.deepEqual(await metadata.list(REPORTS), idle)
+  t.deepEqual(await metadata.list(CAPACITY_REPORTS), idle)
   t.is(await second(2), 'done')
   end.resolve()
   await flushTasks()
-  t.deepEqual([idle.length, (await metadata.list(REPORTS)).length], [2, 1])
+  t.deepEqual([idle.length, (await metadata.list(CAPACITY_REPORTS)).length], [2, 1])
 })
 
 test('a hot key of a table or of an index is refused, and other keys are not', async t => {

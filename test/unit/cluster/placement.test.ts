@@ -2,16 +2,11 @@ import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/state/placement.ts'
-import {
-  type NodeRecord,
-  nodeKey,
-  PARTITIONS,
-  parsePartition,
-  partitionKey,
-} from '../../../server/cluster/state/records.ts'
+import { type NodeRecord, nodeKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
 import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, globalIndex, table } from './fixtures.ts'

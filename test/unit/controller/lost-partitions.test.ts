@@ -1,8 +1,10 @@
 /** What becomes of a deleted table's partitions that are lost. */
+
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { removeLostPartitions } from '../../../server/cluster/controller/lost-partitions.ts'
-import { CONTROLLER, nodeDownKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { nodeDownKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { CONTROLLER } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 

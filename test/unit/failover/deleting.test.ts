@@ -1,10 +1,12 @@
 /** Deleting tables during faults. */
+
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
-import { PARTITIONS, placementKey } from '../../../server/cluster/state/records.ts'
+import { placementKey } from '../../../server/cluster/state/records.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
+import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { item, put } from '../partition/fixtures.ts'

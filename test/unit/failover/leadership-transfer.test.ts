@@ -1,8 +1,10 @@
 /** Leadership transfers pass the key directly to the target and redirect callers. */
+
 import test from 'ava'
-import { LEADERS, type LeaderRecord, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
+import { type LeaderRecord, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
+import { LEADERS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes, type StorageNode } from '../../helpers/nodes.ts'
 import { until } from '../replica/fakes.ts'
 import { request } from './clients.ts'

@@ -1,4 +1,5 @@
 /** Tests the operator's scaling of pods, volumes and provisioned capacity. */
+
 import test, { type ExecutionContext } from 'ava'
 import { ApiError } from '../../../operator/dataplane/api.ts'
 import type { StatefulSet } from '../../../operator/kube/objects.ts'
@@ -9,8 +10,9 @@ import { clusterScalingOf } from '../../../operator/specs/scaling-settings.ts'
 import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
 import { statusText } from '../../../server/cluster/controller/status-text.ts'
 import type { Database } from '../../../server/cluster/state/database.ts'
-import { LOADS, type LoadRecord } from '../../../server/cluster/state/scaling-records.ts'
+import type { LoadRecord } from '../../../server/cluster/state/scaling-records.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import { LOADS } from '../../../server/ports/metadata/keys.ts'
 import { scalingOperations } from '../../../server/services/autoscaling/api/operations.ts'
 import { TargetStore } from '../../../server/services/autoscaling/store.ts'
 import { problemMetrics } from '../../../server/telemetry/problem-metrics.ts'

@@ -1,4 +1,5 @@
 /** Tests accounts, keys, roles, quotas, the central pool and backup checks against a fake Kubernetes. */
+
 import test from 'ava'
 import { ApiError } from '../../../operator/dataplane/api.ts'
 import { KubeError } from '../../../operator/kube/errors.ts'
@@ -10,8 +11,9 @@ import { TABLE_QUOTAS } from '../../../operator/resources/quota.ts'
 import { CENTRAL, DEDICATED, SHARED_WITH, TABLES } from '../../../operator/resources/table.ts'
 import { conditionOf } from '../../../operator/specs/conditions.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
-import { ALLOW_ALL as policy, roleKey, USERS, userKey } from '../../../server/gateway/access/records.ts'
+import { ALLOW_ALL as policy, roleKey, userKey } from '../../../server/gateway/access/records.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
+import { USERS } from '../../../server/ports/metadata/keys.ts'
 import { BACKUP_ARN, BANK, ISOLATED, OWN_POOL, SHOP, start } from './teams.ts'
 
 test('namespaces have separate accounts and share a central pool that they cannot configure', async t => {

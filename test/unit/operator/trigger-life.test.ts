@@ -1,4 +1,5 @@
 /** Tests the API client and the StreamTrigger reconciler against a real server and a fake Kubernetes. */
+
 import { createHmac } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -18,7 +19,7 @@ import { reconcileTrigger } from '../../../operator/reconcilers/trigger/reconcil
 import type { StreamTrigger, StreamTriggerSpec } from '../../../operator/resources/stream-trigger.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
-import { USERS } from '../../../server/gateway/access/records.ts'
+import { USERS } from '../../../server/ports/metadata/keys.ts'
 import { issue } from '../../helpers/certificates.ts'
 import { sdkClient } from '../../helpers/node.ts'
 import { Receiver } from '../../helpers/receiver.ts'

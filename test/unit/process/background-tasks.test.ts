@@ -1,7 +1,8 @@
 /** The background tasks of a cluster with several servers. */
+
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { CONTROLLER_ELECTION_KEY } from '../../../server/cluster/controller/leader-election.ts'
+import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
 import { create } from '../../api/api.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { makeWorld } from '../../helpers/world.ts'
@@ -36,7 +37,7 @@ test('backups and restores continue after the controller has stopped', async t =
     t.teardown(() => db.destroy())
     return db
   }) as [DynamoDB, DynamoDB]
-  const worker = async () => (await world.metadata.get(CONTROLLER_ELECTION_KEY))?.value
+  const worker = async () => (await world.metadata.get(CONTROLLER_ELECTION))?.value
   await create(first, TABLE)
   for (const pk of KEYS) await first.putItem({ TableName: 'Table', Item: { pk: { S: pk } } })
   // Another server receives the request, and the controller does the work.

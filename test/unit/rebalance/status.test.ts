@@ -1,10 +1,10 @@
 /** The cluster status, as data and as text. */
+
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
 import { statusText } from '../../../server/cluster/controller/status-text.ts'
 import {
-  CONTROLLER,
   drainKey,
   leaderKey,
   nodeDownKey,
@@ -14,6 +14,7 @@ import {
   tableKey,
 } from '../../../server/cluster/state/records.ts'
 import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
+import { CONTROLLER } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'

@@ -1,9 +1,10 @@
 /** The request history: sampling, its bounds, and the sum over servers. */
+
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { RUNNERS } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { RUNNERS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { ClusterHistory } from '../../../server/telemetry/history/cluster-history.ts'
 import { questionAt, RequestHistory } from '../../../server/telemetry/history/request-history.ts'

@@ -1,10 +1,11 @@
 /** Finds everything that needs keys: tables, the streams of deleted tables, backups and archives. */
+
 import type { Clock } from '../../../base/clock.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { DELETED_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import { DELETED_TABLES, TABLES } from '../../state/records.ts'
 
 /** `name` is for messages. `table` is absent if only backups are left. */
 export type KeyUser = { tableId: string; name: string; table?: TableRecord }

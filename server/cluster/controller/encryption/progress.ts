@@ -5,8 +5,9 @@ import type { Logger } from '../../../base/logger.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { EncryptedObjects } from '../../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import { NODES, PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { holdersOf, NODES, PARTITIONS, parseNode, parsePartition } from '../../state/records.ts'
+import { holdersOf, parseNode, parsePartition } from '../../state/records.ts'
 import { askForReports, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
 
 export type ProgressDeps = {

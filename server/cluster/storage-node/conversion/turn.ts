@@ -1,7 +1,8 @@
 /** Lets the replicas of a partition convert their files one after the other, and only while the others are healthy. */
+
 import { withTimeout } from '../../../base/timeout.ts'
+import { CONVERSIONS } from '../../../ports/metadata/keys.ts'
 import type { Lease } from '../../../ports/metadata/metadata.ts'
-import { CONVERSIONS } from '../../state/records.ts'
 import { SMALL_LAG } from '../../state/replica-reports.ts'
 import type { HostedDeps } from '../deps.ts'
 import type { HostedPartition } from '../hosted-partition.ts'

@@ -1,11 +1,11 @@
 import { deflateSync, inflateSync } from 'node:zlib'
 import { Periodic } from '../../../base/periodic.ts'
 import { SingleFlight } from '../../../base/single-flight.ts'
+import { RECENT_AUDIT } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import type { AccessDeps } from '../directory.ts'
 import type { AuditEntry, AuditSink } from './audit-log.ts'
 
-const KEY = 'access/recent-audit'
 const FLUSH_MS = 10_000
 const KEPT_PER_KIND = 100
 
@@ -34,7 +34,7 @@ export class RecentEntries implements AuditSink {
   /** Returns the newest entry first. Errors: MetadataUnavailable. */
   async read(): Promise<AuditEntry[]> {
     const pending = this.#pending
-    return latest([...decode(await this.#deps.metadata.get(KEY)), ...pending]).reverse()
+    return latest([...decode(await this.#deps.metadata.get(RECENT_AUDIT)), ...pending]).reverse()
   }
 
   close(): Promise<void> {
@@ -47,10 +47,15 @@ export class RecentEntries implements AuditSink {
     if (this.#pending.length === 0) return
     const { metadata, logger } = this.#deps
     try {
-      const stored = await metadata.get(KEY)
+      const stored = await metadata.get(RECENT_AUDIT)
       const batch = new Set(this.#pending)
       const value = encode(latest([...decode(stored), ...batch]))
-      if (await metadata.commit({ guards: [{ key: KEY, version: stored?.version ?? 0 }], puts: [{ key: KEY, value }] }))
+      if (
+        await metadata.commit({
+          guards: [{ key: RECENT_AUDIT, version: stored?.version ?? 0 }],
+          puts: [{ key: RECENT_AUDIT, value }],
+        })
+      )
         this.#pending = this.#pending.filter(entry => !batch.has(entry))
     } catch (error) {
       logger.debug({ err: error }, 'Cannot share recent audit entries with other servers')

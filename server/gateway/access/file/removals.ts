@@ -3,15 +3,16 @@
  * The file cannot tell, because an entry that was added again looks like one that was always there. The metadata also
  * keeps the names of the last contents, which reveals the removals that happened while no server was running.
  */
+
 import { hash } from 'node:crypto'
 import { Periodic } from '../../../base/periodic.ts'
+import { CREDENTIALS_FILE } from '../../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { AccessDeps } from '../directory.ts'
 
 /** Names are stored as short digests, so that those of the largest file fit into one record. */
 type FileRecord = { present: string[]; removedAt: Record<string, number> }
 
-const PREFIX = 'access/credentials-file/'
 const NAME = 'entries'
 const EMPTY: FileRecord = { present: [], removedAt: {} }
 /** No session lasts longer than 36 hours. */
@@ -20,7 +21,7 @@ const RETRY_MS = 1000
 
 export class Removals {
   readonly #deps: AccessDeps
-  readonly #stored = new WatchedMap<FileRecord>(PREFIX)
+  readonly #stored = new WatchedMap<FileRecord>(CREDENTIALS_FILE)
   readonly #saving: Periodic
   /** The removals that this process saw. They apply at once, even while the metadata is unavailable. */
   #removedAt: FileRecord['removedAt'] = {}
@@ -65,7 +66,7 @@ export class Removals {
   async save(): Promise<void> {
     if (this.#unsavedSince === undefined) return this.#saving.stop()
     const { metadata, logger } = this.#deps
-    const key = PREFIX + NAME
+    const key = CREDENTIALS_FILE + NAME
     try {
       const entry = await metadata.get(key)
       const [present, now] = [this.#present, this.#unsavedSince]

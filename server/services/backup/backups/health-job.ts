@@ -7,17 +7,13 @@ import type { Signal } from '../../../base/signal.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { causeOf, type JobSource, type Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
-import {
-  ENCRYPTION_PROBLEMS,
-  PROBLEMS,
-  type ProblemRecord,
-  problemEntry,
-} from '../../../cluster/state/service-problems.ts'
+import { ENCRYPTION_PROBLEMS, type ProblemRecord, problemEntry } from '../../../cluster/state/service-problems.ts'
+import { ARCHIVES, PROBLEMS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
 import { isArchived } from '../archives/archives.ts'
-import { ARCHIVES, type ArchiveRecord, archiveKey } from '../records.ts'
+import { type ArchiveRecord, archiveKey } from '../records.ts'
 
 export type HealthJobDeps = {
   metadata: Metadata

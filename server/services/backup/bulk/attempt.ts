@@ -1,14 +1,13 @@
 /** Gives one run of a bulk job the sole right to change the operation's records in the metadata. */
 
 import { Aborted } from '../../../base/signal.ts'
+import { BULK_OBJECTS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { type BulkRecord, type Checkpoint, isRunning } from './records.ts'
 
 /** The number of records that were read from an input object, and whether that was all of them. */
 export type ObjectResult = [records: number, isComplete: boolean]
 
-/** The results of input objects are kept under this prefix until the manifest is written. */
-const BULK_OBJECTS = 'bulk-objects/'
 /** The results are stored in pages, so that a checkpoint does not write all of them again. */
 const PAGE = 1000
 

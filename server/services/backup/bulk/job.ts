@@ -6,13 +6,14 @@ import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
+import { BULK_OPERATIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { ObjectMissing, openExisting } from '../../../ports/objects/objects.ts'
 import { storageFailure } from '../storage-failure.ts'
 import { Attempt } from './attempt.ts'
 import { Ingestion, type IngestionDeps, type JobParts } from './ingestion.ts'
 import { BulkInput } from './input.ts'
-import { BULK_OPERATIONS, BulkFailure, type BulkRecord, DAY_MS, type Failure, isRunning } from './records.ts'
+import { BulkFailure, type BulkRecord, DAY_MS, type Failure, isRunning } from './records.ts'
 import { BulkWriter, type BulkWriterDeps, TableDeleted } from './writer.ts'
 
 export type BulkJobDeps = IngestionDeps & BulkWriterDeps & { metadata: Metadata; realm: Realm }

@@ -1,4 +1,5 @@
 /** Starts, finds and cancels the bulk operations of one account on behalf of requests. */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
@@ -6,15 +7,9 @@ import { requireEverywhere } from '../../../cluster/state/protocol.ts'
 import { type Realm, stampedId } from '../../../cluster/state/records.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { BULK_STARTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import {
-  BULK_STARTS,
-  type BulkParameters,
-  type BulkRecord,
-  bulkPrefix,
-  FIRST_CHECKPOINT,
-  isRunning,
-} from './records.ts'
+import { type BulkParameters, type BulkRecord, bulkPrefix, FIRST_CHECKPOINT, isRunning } from './records.ts'
 
 export type BulkOperationDeps = { metadata: Metadata; clock: Clock; random: Random; realm: Realm }
 

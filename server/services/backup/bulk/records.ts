@@ -1,5 +1,7 @@
 /** The metadata records of bulk operations. */
+
 import type { Realm } from '../../../cluster/state/records.ts'
+import { BULK_OPERATIONS } from '../../../ports/metadata/keys.ts'
 import type { Compression } from '../formats/lines.ts'
 
 export type OutputType = 'ERROR' | 'CONDITION_CHECK_FAILURE'
@@ -94,10 +96,6 @@ export class BulkFailure extends Error {
 export const DAY_MS = 24 * 3600 * 1000
 /** An operation fails after this time. Partitions keep its receipts for a day longer. */
 export const MAX_DURATION_MS = 30 * DAY_MS
-
-export const BULK_OPERATIONS = 'bulk-operations/'
-/** An account's key under this prefix changes with every start. It orders the starts, and wakes the job runner. */
-export const BULK_STARTS = 'bulk-starts/'
 
 export function bulkPrefix({ account, region }: Realm): string {
   return `${BULK_OPERATIONS}${account}/${region}/`

@@ -1,10 +1,12 @@
 /** Reads and creates export records on behalf of requests. */
+
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
 import { requireEverywhere } from '../../../cluster/state/protocol.ts'
 import { type Realm, stampedId } from '../../../cluster/state/records.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { Filling } from '../../../data/model/table.ts'
+import { EXPORTS, FILTERED_EXPORTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import type { FilterSpecification } from './export-filter.ts'
 
@@ -51,9 +53,7 @@ export type ExportDeps = { metadata: Metadata; clock: Clock; random: Random; rea
 
 /** How long a client token is remembered. */
 const TOKEN_MS = 8 * 3600 * 1000
-const EXPORTS = 'exports/'
-/** Earlier versions would ignore the filter and export everything, so these records are kept where they do not look. */
-const FILTERED_EXPORTS = 'filtered-exports/'
+/** Earlier versions would ignore a filter and export everything, so such records are kept where they do not look. */
 export const EXPORT_ROOTS = [EXPORTS, FILTERED_EXPORTS]
 
 export class Exports {

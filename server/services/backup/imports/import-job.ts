@@ -20,6 +20,7 @@ import { validateItemKey } from '../../../data/model/key.ts'
 import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
 import { validateItemToWrite } from '../../../data/model/value.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import { IMPORTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { BucketDenied, BucketMissing, type Buckets, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { decryptedFile } from '../encryption.ts'
@@ -29,7 +30,7 @@ import { FileRefused, isDecompression, type Line, linesOf } from '../formats/lin
 import { untilActive, untilIndexed } from '../restores/readiness.ts'
 import { same } from '../restores/restore-job.ts'
 import { type Failure, ImportErrors } from './import-errors.ts'
-import { IMPORTS, type ImportCounts, type ImportRecord, type ImportRequest } from './imports.ts'
+import type { ImportCounts, ImportRecord, ImportRequest } from './imports.ts'
 
 export type ImportJobDeps = {
   metadata: Metadata

@@ -1,8 +1,10 @@
 /** Reads and creates import records on behalf of requests. */
+
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
 import { type Realm, stampedId } from '../../../cluster/state/records.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { IMPORTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 
 export type ImportRequest = {
@@ -37,7 +39,6 @@ export type ImportRecord = {
 export type ImportDeps = { metadata: Metadata; clock: Clock; random: Random; realm: Realm }
 
 const TOKEN_MS = 8 * 3600 * 1000
-export const IMPORTS = 'imports/'
 
 export class Imports {
   readonly #deps: ImportDeps

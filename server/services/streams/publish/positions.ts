@@ -4,16 +4,16 @@
  */
 
 import type { Clock } from '../../../base/clock.ts'
+import { PUBLISHING } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 
-const POSITIONS = 'publishing/'
 const INTERVAL_MS = 30_000
 
 export class Positions {
   readonly #metadata: Metadata
   readonly #clock: Clock
-  readonly #saved = new WatchedMap(POSITIONS, ({ value }) => BigInt((JSON.parse(value) as { from: string }).from))
+  readonly #saved = new WatchedMap(PUBLISHING, ({ value }) => BigInt((JSON.parse(value) as { from: string }).from))
   #savedAt: number
 
   constructor(metadata: Metadata, clock: Clock) {
@@ -44,7 +44,7 @@ export class Positions {
     this.#savedAt = this.#clock.monotonic()
     const moved = [...shards].filter(([shard, from]) => from !== this.of(shard))
     const puts = moved.map(([shard, from]) => ({
-      key: POSITIONS + shard,
+      key: PUBLISHING + shard,
       value: JSON.stringify({ from: String(from) }),
     }))
     if (puts.length > 0) await this.#metadata.commit({ guards: [], puts })
@@ -52,7 +52,7 @@ export class Positions {
 
   /** Deletes the positions of shards that no longer exist. Errors: MetadataUnavailable. */
   async forgetAllBut(shards: Set<string>): Promise<void> {
-    const deletes = [...this.#saved.keys()].filter(shard => !shards.has(shard)).map(shard => POSITIONS + shard)
+    const deletes = [...this.#saved.keys()].filter(shard => !shards.has(shard)).map(shard => PUBLISHING + shard)
     if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
   }
 }

@@ -11,6 +11,7 @@ import type { Realm } from '../../../cluster/state/records.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
+import { PUBLISHED } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import { isRetired, parentsOf, type Shard, shardsOf } from '../shards.ts'
@@ -35,8 +36,6 @@ export type PublishersDeps = {
 }
 
 const INTERVAL_MS = 500
-/** Keys under this prefix mark retired shards as fully published. */
-const PUBLISHED = 'published/'
 
 export class Publishers {
   /** Changes published since the process began, by qualified table name. */

@@ -1,9 +1,10 @@
 /** Caches the streams of the live and deleted tables of all accounts in a region. */
 
 import type { Clock } from '../../../base/clock.ts'
-import { DELETED_TABLES, type Realm, realmOf, TABLES } from '../../../cluster/state/records.ts'
+import { type Realm, realmOf } from '../../../cluster/state/records.ts'
 import { type StreamRecord, streamsOf } from '../../../cluster/state/table-streams.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { DELETED_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 
