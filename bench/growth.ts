@@ -16,7 +16,7 @@ const FULL_TABLE = 5_000_000
 
 const { values } = parseArgs({
   options: {
-    out: { type: 'string', default: 'docs/images/growth' },
+    out: { type: 'string', default: 'bench/results/growth' },
     /** Goes on to a table of 5 million items: about 10 GB of disk. */
     full: { type: 'boolean', default: false },
     only: {

@@ -3,7 +3,7 @@
 # Chooses the settings that are `auto` below: `secure` turns them all on, and `compatible` leaves them off. The profile
 # is fixed at installation. With `auto`, Helm installs `secure` and keeps existing installations as they are.
 # `helm template` and Argo CD cannot tell the two apart and choose `compatible`: SET `secure` FOR A NEW INSTALLATION.
-# See docs/operate/kubernetes-security.md.
+# See docs/operate/security.md.
 profile: auto
 
 # No image is published. Build it from the Dockerfile and push it to your registry.

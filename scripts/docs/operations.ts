@@ -89,7 +89,7 @@ export const OPERATIONS: OperationRow[] = [
   { name: 'DisableKinesisStreamingDestination', state: 'refused', differences: NO_KINESIS },
   {
     name: 'EnableKinesisStreamingDestination',
-    state: 'refused',
+    state: 'off',
     differences: 'It returns ENABLING, and the destination becomes ENABLE_FAILED.',
   },
   { name: 'ExecuteStatement', state: 'works', limits: '8,192 characters, 1 MB per page' },

@@ -37,6 +37,7 @@ function optionTables(): string {
   const sharedBy = (commands: readonly Command[]) =>
     rowsOf(commands[0]!).filter(row => commands.every(command => rowsOf(command).includes(row)))
   const clusterCommands = program.commands.filter(({ options }) => options.some(option => option.name() === 'etcd'))
+  const clusterNames = clusterCommands.map(command => `\`${command.name()}\``)
   const all = sharedBy([program, ...clusterCommands])
   const cluster = sharedBy(clusterCommands)
   const server = program.commands.find(command => command.name() === 'server')!
@@ -58,7 +59,7 @@ function optionTables(): string {
     section('`tavola` and all cluster commands', all, []),
     section(`\`tavola\`\n\n${program.description()}`, rowsOf(program), serving),
     section('`tavola` and `tavola server`', serving, all),
-    section('All cluster commands', cluster, all),
+    section(`All cluster commands\n\nThese are ${clusterNames.join(', ')}.`, cluster, all),
     ...program.commands.map(ofCommand),
   ].join('\n\n')
 }

@@ -10,8 +10,10 @@ const STATES: Record<State, string> = {
 const HEAD = `# API reference
 
 Tavola serves the DynamoDB and DynamoDB Streams APIs with DynamoDB's limits, error texts and capacity units. This page
-lists the differences. \`npm run docs\` generates it from \`scripts/docs/operations.ts\` and \`scripts/docs/table.ts\`. A test fails when the
-installed AWS SDK has an operation, input member or enum value that the server does not know.
+lists the differences. Other pages cover the operations of [STS](../use/access.md#sessions),
+[Lambda](../use/streams.md#triggers) and [Application Auto Scaling](../operate/scaling.md#provisioned-capacity).
+
+<!-- npm run docs generates this page from scripts/docs/operations.ts and scripts/docs/table.ts. -->
 
 ## Settings that are not enforced
 
@@ -24,7 +26,7 @@ installed AWS SDK has an operation, input member or enum value that the server d
 ## Consistency
 
 A single process lets reads of a global index wait for earlier writes. A cluster does not, and neither does DynamoDB.
-[\`--index-lag-ms\`](configuration.md#consistency-on-a-laptop) makes a single process lag as well.
+[\`--index-lag-ms\`](../use/concepts.md#a-laptop-and-a-cluster) makes a single process lag as well.
 
 ## Unavailable features
 
@@ -45,7 +47,7 @@ Backups and point-in-time recovery are refused in a cluster without a [backup st
 - As in DynamoDB, binary values may omit base64 padding, except in PartiQL parameters. URL-safe base64 is refused,
   or is decoded to other bytes if its only \`-\` is in a padded last group.
 - As in DynamoDB, a Query page that ends on an inclusive bound of the table's sort key has no \`LastEvaluatedKey\`, and a
-  start key on that bound is refused. A table that an earlier version created accepts it and returns an empty page.
+  start key on that bound is refused. A table that version 0.1 or 0.2 created accepts it and returns an empty page.
 - As in DynamoDB, an update with only REMOVE or DELETE creates no item, and \`list_append\` cannot be nested.
 - DynamoDB words the same error differently per operation. \`server/data/model/error-texts.ts\` contains these rules.
 
@@ -70,10 +72,12 @@ their partition's leader, so around a change of leader the position is only as e
 
 ## Very wide requests
 
-The maps, sets and lists of a request may have 250,000 members in total, not counting the first 256 of each or the
-elements of \`L\` values. Each write of a batch and each action of a transaction has this limit to itself. An item of
-400 KB cannot reach it. A wider request is refused before its other checks, with DynamoDB's size error if the parameter
-has one. Checking it would delay other requests by seconds.
+The maps, sets and lists of a request may have 250,000 members in total. The first 256 members of each are free,
+and so are all elements of \`L\` values: a map with 1,000 members counts as 744. Each write of a batch and each action of a
+transaction has this limit to itself. An item of 400 KB cannot reach it.
+
+A wider request is refused before its other checks, with DynamoDB's size error if the parameter has one. Checking it
+would delay other requests by seconds.
 
 ## Changing several table settings
 
@@ -84,7 +88,8 @@ UpdateTable request. Terraform's AWS provider 5.100 combines \`deletion_protecti
 ## Operations
 
 - **works**: the operation behaves as in DynamoDB, apart from the listed differences.
-- **disabled**: the feature is unavailable, and the response is the one DynamoDB gives when it is not in use.
+- **disabled**: the feature is unavailable, and the response is the one DynamoDB gives when it is not in use or cannot
+  be turned on.
 - **refused**: the feature is unavailable, and the request fails.
 
 | operation | state | limits | differences |

@@ -30,7 +30,7 @@ compatible: { auth: open, https: disabled, tls: disabled, encryption: 'false', c
 {{- if eq $profile "auto" }}
 {{- $profile = $recorded | default (and $online (not $exists) | ternary "secure" "compatible") }}
 {{- else if and $recorded (ne $recorded $profile) }}
-{{- fail (printf "profile: this installation has the profile %s, which cannot change. Change its settings one by one; see docs/operate/kubernetes-security.md" $recorded) }}
+{{- fail (printf "profile: this installation has the profile %s, which cannot change. Change its settings one by one; see docs/operate/security.md" $recorded) }}
 {{- end }}
 
 {{- $previous := (lookup "v1" "ConfigMap" $namespace (print $name "-settings")).data | default dict }}

@@ -28,7 +28,7 @@ data: {{ toJson (index . 3) }}
   "tls" "tls.existingSecret (or certManager.enabled)" "https" "https.existingSecret (or certManager.enabled)" }}
 {{- $missing := list }}
 {{- range $settings.generated }}{{ $missing = append $missing (get $values .) }}{{ end }}
-{{- fail (printf "Without cluster access, as in helm template and Argo CD, the chart generates no keys, because each render would replace them. Set %s; see docs/operate/kubernetes-security.md" (join ", " $missing)) }}
+{{- fail (printf "Without cluster access, as in helm template and Argo CD, the chart generates no keys, because each render would replace them. Set %s; see docs/operate/security.md" (join ", " $missing)) }}
 {{- end }}
 
 {{- $ca := dict }}
