@@ -1,4 +1,4 @@
-/** The options of the commands. `npm run docs` lists them in docs/configuration.md. */
+/** The options of the commands. `npm run docs` lists them in docs/reference/configuration.md. */
 import { LOG_LEVELS } from '../logger.ts'
 import { option } from './declaration.ts'
 import {
