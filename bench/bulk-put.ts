@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import { ask } from './client.ts'
-import { dismiss, launch, type Running, TAVOLA } from './contestants.ts'
+import { launch, type Running, stopAll, TAVOLA } from './contestants.ts'
 import { isPinned, load, makeFolder, residentMb } from './process.ts'
 import { median } from './statistics.ts'
 import { createTable, itemOf, tableOf } from './workload.ts'
@@ -67,7 +67,7 @@ async function rateOf(name: string, fill: (server: Running) => Promise<string>):
     console.log(`${name}: ${Math.round(rate)} items/s${remark}`)
     return rate
   } finally {
-    await dismiss([server])
+    await stopAll([server])
   }
 }
 

@@ -5,9 +5,9 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { prepareExports, remove, WAYS, type Way } from './bulk/ways.ts'
+import { METHODS, type Method, prepareExports, remove } from './bulk/methods.ts'
 import { Refusal } from './client.ts'
-import { dismiss, FLOOR, gather, launch, NAMES, type Running } from './contestants.ts'
+import { FLOOR, gather, launch, NAMES, type Running, stopAll } from './contestants.ts'
 import { isPinned } from './process.ts'
 import { table as printed } from './report.ts'
 import { median } from './statistics.ts'
@@ -26,7 +26,7 @@ const { values } = parseArgs({
 })
 const table = tableOf(Number(values.items), Number(values.bytes))
 const rounds = Number(values.rounds)
-const ways = Object.keys(WAYS) as Way[]
+const methods = Object.keys(METHODS) as Method[]
 const running: Running[] = []
 /** MB a second of each round, by contestant and way. */
 const speeds = new Map<string, number[]>()
@@ -34,7 +34,7 @@ const speeds = new Map<string, number[]>()
 try {
   await main()
 } finally {
-  await dismiss(running)
+  await stopAll(running)
 }
 
 async function main(): Promise<void> {
@@ -66,8 +66,8 @@ async function turn(server: Running, round: number): Promise<void> {
 }
 
 /** Prints a note and returns false if the server does not support it. */
-async function timed(server: Running, way: Way, round: number): Promise<boolean> {
-  const label = `round ${round}, ${server.name}, ${way}`
+async function timed(server: Running, method: Method, round: number): Promise<boolean> {
+  const label = `round ${round}, ${server.name}, ${method}`
   const begin = performance.now()
   let shown = begin
   const progress = (items: number) => {
@@ -76,27 +76,27 @@ async function timed(server: Running, way: Way, round: number): Promise<boolean>
     console.log(`${label}: ${Math.round((100 * items) / table.items)} %`)
   }
   try {
-    await WAYS[way](server, table, progress)
+    await METHODS[method](server, table, progress)
   } catch (error) {
     console.log(`${label}: ${(error as Error).message}`)
     return false
   }
   const speed = (table.items * table.bytes) / 1e6 / ((performance.now() - begin) / 1000)
   console.log(`${label}: ${speed.toFixed(1)} MB/s`)
-  const key = `${server.name} ${way}`
+  const key = `${server.name} ${method}`
   speeds.set(key, [...(speeds.get(key) ?? []), speed])
   return true
 }
 
 /** Shows the medians, and how much faster export and import are than ordinary requests. */
 function report(): string {
-  const of = (name: string, way: Way) => median(speeds.get(`${name} ${way}`) ?? [])
+  const of = (name: string, method: Method) => median(speeds.get(`${name} ${method}`) ?? [])
   const figure = (value: number) => (Number.isNaN(value) ? '-' : value.toFixed(1))
   const lines = running.map(({ name }) => [
     name,
-    ...ways.map(way => figure(of(name, way))),
+    ...methods.map(method => figure(of(name, method))),
     figure(of(name, 'export') / of(name, 'Scan')),
     figure(of(name, 'import') / of(name, 'BatchWriteItem')),
   ])
-  return printed(['MB/s', ...ways, 'export of Scan', 'import of BatchWriteItem'], lines)
+  return printed(['MB/s', ...methods, 'export of Scan', 'import of BatchWriteItem'], lines)
 }

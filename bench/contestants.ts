@@ -95,7 +95,7 @@ export function memory(running: Running[]): Memory {
 }
 
 /** Ends them all and removes their folders. */
-export async function dismiss(running: Running[]): Promise<void> {
+export async function stopAll(running: Running[]): Promise<void> {
   await Promise.all(
     running.map(async server => {
       await endServer(server)

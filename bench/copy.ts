@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { spawnTavola } from '../test/helpers/process.ts'
-import { remove } from './bulk/ways.ts'
-import { dismiss, launch, tavola } from './contestants.ts'
+import { remove } from './bulk/methods.ts'
+import { launch, stopAll, tavola } from './contestants.ts'
 import { cpuMicroseconds, isPinned, load, makeFolder, readProc } from './process.ts'
 import { median } from './statistics.ts'
 import { tableOf } from './workload.ts'
@@ -55,7 +55,7 @@ try {
     console.log(`That misses the target of ${TARGET.ratio * 100}% with less than ${TARGET.megabytes} MB.`)
 } finally {
   await source.kill()
-  await dismiss([target])
+  await stopAll([target])
 }
 
 async function rateOf(work: () => Promise<unknown>): Promise<number> {

@@ -9,7 +9,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Cell, cellOf, middle, ratio } from './cells.ts'
-import { dismiss, launch, type Running, tavola } from './contestants.ts'
+import { launch, type Running, stopAll, tavola } from './contestants.ts'
 import { isPinned, load, makeFolder } from './process.ts'
 import { median } from './statistics.ts'
 import { takeTurns } from './turns.ts'
@@ -43,7 +43,7 @@ try {
     console.log(`| ${[operation, ...rates, ratio(cells[1]!, cells[0]!, 'perSecond').toFixed(2), ...cpu].join(' | ')} |`)
   }
 } finally {
-  await dismiss(running)
+  await stopAll(running)
 }
 
 /** Starts a server, fills its table, and returns a function that creates its cells. */

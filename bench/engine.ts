@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process'
 import { Connection } from './client.ts'
-import { dismiss, launch, tavola } from './contestants.ts'
+import { launch, stopAll, tavola } from './contestants.ts'
 import { load, mainThreadMicroseconds, processTree, useAllCores } from './process.ts'
 import { table as markdownTable } from './report.ts'
 import { poolOf } from './request-pool.ts'
@@ -24,7 +24,7 @@ try {
   for (const operation of ['GetItem', 'Query', 'PutItem', 'UpdateItem'] as const) lines.push(await measure(operation))
   console.log(markdownTable(['operation', 'engine µs', 'request process µs', 'ceiling /s'], lines))
 } finally {
-  await dismiss([server])
+  await stopAll([server])
 }
 
 async function measure(operation: Operation): Promise<string[]> {

@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { toPlainJson } from '../server/data/item-files/plain-json.ts'
 import type { AttributeValue, Item } from '../server/data/model/item.ts'
-import { remove } from './bulk/ways.ts'
-import { dismiss, gather, launch } from './contestants.ts'
+import { remove } from './bulk/methods.ts'
+import { gather, launch, stopAll } from './contestants.ts'
 import { drop, load, makeFolder, residentMb } from './process.ts'
 import { table as printed } from './report.ts'
 import { median } from './statistics.ts'
@@ -48,7 +48,7 @@ try {
   for (let round = 1; round <= Number(values.rounds); round++) await measureRound()
   console.log(`\n${table.items} items of ${table.bytes} bytes\n\n${report()}`)
 } finally {
-  await dismiss([server])
+  await stopAll([server])
   await drop(folder)
 }
 

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { cellOf } from './cells.ts'
-import { dismiss, FLOOR, launch, type Running } from './contestants.ts'
+import { FLOOR, launch, type Running, stopAll } from './contestants.ts'
 import { fetchedMb, lockAll, readAll } from './growth/page-cache.ts'
 import { chartOf, figuresOf, type Pair, sectionOf } from './growth/report.ts'
 import { LIMITS, type Sweep, starter, sweepsOf } from './growth/sweeps.ts'
@@ -93,7 +93,7 @@ async function run(sweep: Sweep): Promise<Pair[]> {
     console.error(`fetched from the disk meanwhile: ${(fetched() - before).toFixed(0)} MB`)
     return pairs
   } finally {
-    await dismiss(running)
+    await stopAll(running)
   }
 }
 

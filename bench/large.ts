@@ -1,6 +1,6 @@
 /** `npm run bench -- large` measures memory and the latency of small requests while many batches of 10 MB arrive. */
 import { parseArgs } from 'node:util'
-import { dismiss, launch, TAVOLA } from './contestants.ts'
+import { launch, stopAll, TAVOLA } from './contestants.ts'
 import { flood, peakMb } from './large/flood.ts'
 import { median } from './statistics.ts'
 import { BATCH, batchOf, keyOf, tableOf } from './workload.ts'
@@ -24,7 +24,7 @@ try {
   )
   console.log(`peak resident memory: ${peakMb(server.process.pid!) ?? 'unknown'} MiB`)
 } finally {
-  await dismiss([server])
+  await stopAll([server])
 }
 
 function denseBatch(): object {

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Profiler, Runtime } from 'node:inspector'
 import { join } from 'node:path'
-import { dismiss, launch, tavola } from './contestants.ts'
+import { launch, stopAll, tavola } from './contestants.ts'
 import type { RunTask } from './load.ts'
 import { load, makeFolder } from './process.ts'
 import { operationOf, tableOf } from './workload.ts'
@@ -55,7 +55,7 @@ async function runTurns(): Promise<Turn[]> {
     const { perSecond } = await wrkTurn(task, server.process.pid!, 1)
     turns.push({ title: `${name}: ${perSecond.toFixed(0)} requests/s`, from, to: now() })
   }
-  await dismiss([server])
+  await stopAll([server])
   return turns
 }
 

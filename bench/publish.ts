@@ -6,12 +6,12 @@ import { parseArgs } from 'node:util'
 import { binariesHere } from '../scripts/cluster/binaries.ts'
 import { NatsCluster } from '../scripts/cluster/nats.ts'
 import { freePorts } from '../scripts/cluster/ports.ts'
-import { dismiss } from './contestants.ts'
+import { stopAll } from './contestants.ts'
 import { isPinned, makeFolder } from './process.ts'
 import { type Cost, cost } from './publish/cost.ts'
 import { type Delivery, toFunction, toSubscriber } from './publish/delivery.ts'
 import { drain } from './publish/drain.ts'
-import type { World } from './publish/world.ts'
+import type { Servers } from './publish/servers.ts'
 
 const { values } = parseArgs({
   options: {
@@ -35,7 +35,7 @@ const nats = new NatsCluster({
   servers,
   sync: values.sync,
 })
-const world: World = { nats, bytes: Number(values.bytes), running: [] }
+const setup: Servers = { nats, bytes: Number(values.bytes), running: [] }
 
 try {
   if (!isPinned()) console.error('servers and load cannot be pinned to separate cores, so the figures are unreliable')
@@ -44,12 +44,12 @@ try {
   console.log(`| changes of ${values.bytes} bytes, ${servers} nats-server ${place}, synced ${values.sync} | |`)
   console.log('| --- | --- |')
   console.log(
-    `| published, of ${values.changes} that waited | ${(await drain(world, Number(values.changes))).toFixed(0)}/s |`,
+    `| published, of ${values.changes} that waited | ${(await drain(setup, Number(values.changes))).toFixed(0)}/s |`,
   )
   const pace = { rate: Number(values.rate), seconds: Number(values.seconds) }
-  console.log(`| from write to a subscriber of NATS | ${deliveryText(await part(toSubscriber(world, pace)))} |`)
-  console.log(`| from write to the function of a trigger | ${deliveryText(await part(toFunction(world, pace)))} |`)
-  const paid = costText(await part(cost(world, Number(values.rounds))))
+  console.log(`| from write to a subscriber of NATS | ${deliveryText(await part(toSubscriber(setup, pace)))} |`)
+  console.log(`| from write to the function of a trigger | ${deliveryText(await part(toFunction(setup, pace)))} |`)
+  const paid = costText(await part(cost(setup, Number(values.rounds))))
   console.log(`| PutItem where changes are published, of that where they are not | ${paid} |`)
 } finally {
   await nats.stop('SIGKILL')
@@ -60,7 +60,7 @@ async function part<T>(work: Promise<T>): Promise<T> {
   try {
     return await work
   } finally {
-    await dismiss(world.running.splice(0))
+    await stopAll(setup.running.splice(0))
   }
 }
 

@@ -25,7 +25,7 @@ export type Row = {
 }
 
 /** Tavola's figures as multiples of its fastest opponent's. */
-export type Duel = { operation: string; peer: string } & Record<Measure, number>
+export type Matchup = { operation: string; peer: string } & Record<Measure, number>
 
 export type Cost = { contestant: string; version: string; startMs: number; idleMb?: number; loadedMb?: number }
 
@@ -54,7 +54,7 @@ export function rowsOf(cells: Cell[]): Row[] {
     })
 }
 
-export function duelsOf(cells: Cell[], isOpponent = isPeer): Duel[] {
+export function matchupsOf(cells: Cell[], isOpponent = isPeer): Matchup[] {
   return cells
     .filter(({ contestant, results }) => contestant === 'tavola' && results.length > 0)
     .flatMap(tavola => {
@@ -77,7 +77,7 @@ function ratios(of: (measure: Measure) => number): Record<Measure, number> {
 }
 
 /** Checks the targets for which this run has results. */
-export function verdictsOf(duels: Duel[], costs: Cost[]): Verdict[] {
+export function verdictsOf(matchups: Matchup[], costs: Cost[]): Verdict[] {
   const verdicts: Verdict[] = []
   const atLeast = (what: string, wanted: number | undefined, got: number | undefined) => {
     if (wanted === undefined || got === undefined) return
@@ -87,9 +87,9 @@ export function verdictsOf(duels: Duel[], costs: Cost[]): Verdict[] {
     if (got === undefined) return
     verdicts.push({ what, wanted: `below ${wanted} ${unit}`, got: `${Math.round(got)} ${unit}`, met: got < wanted })
   }
-  for (const { operation, peer, perSecond } of duels)
+  for (const { operation, peer, perSecond } of matchups)
     atLeast(`${operation}, times the best peer (${peer})`, OF_BEST_PEER[operation as Operation], perSecond)
-  for (const { operation, peer, p99 } of duels) {
+  for (const { operation, peer, p99 } of matchups) {
     const most = P99_OF_BEST_PEER[operation as Operation]
     if (most === undefined) continue
     const what = `${operation}, p99 times the best peer's (${peer})`
@@ -110,7 +110,7 @@ export function costOf(contestant: string, version: string, startMs: number, idl
 /** A section for each operation, then Tavola against the best peers, costs, and targets. */
 export function markdown(cells: Cell[], costs: Cost[]): string {
   const rows = rowsOf(cells)
-  const duels = duelsOf(cells)
+  const matchups = matchupsOf(cells)
   const parts = [
     table(
       ['operation', 'contestant', '/s', 'range', 'of floor', 'p50 ms', 'p99 ms', 'CPU µs', 'errors'],
@@ -124,13 +124,17 @@ export function markdown(cells: Cell[], costs: Cost[]): string {
     ),
   ]
   const variants = new Set(cells.map(({ contestant }) => contestant).filter(name => name.startsWith('tavola-')))
-  const compared = [...duels, ...[...variants].flatMap(variant => duelsOf(cells, name => name === variant))]
+  const compared = [...matchups, ...[...variants].flatMap(variant => matchupsOf(cells, name => name === variant))]
   if (compared.length > 0)
     parts.push(
       '## Tavola against the best peer and its own variants',
       table(
         ['operation', 'against', 'requests/s', 'p50', 'p99'],
-        compared.map(duel => [duel.operation, duel.peer, ...MEASURES.map(measure => `x ${duel[measure].toFixed(2)}`)]),
+        compared.map(matchup => [
+          matchup.operation,
+          matchup.peer,
+          ...MEASURES.map(measure => `x ${matchup[measure].toFixed(2)}`),
+        ]),
       ),
     )
   parts.push(
@@ -140,7 +144,7 @@ export function markdown(cells: Cell[], costs: Cost[]): string {
       costs.map(cost => [cost.contestant, cost.version, ...[cost.startMs, cost.idleMb, cost.loadedMb].map(whole)]),
     ),
   )
-  const verdicts = verdictsOf(duels, costs)
+  const verdicts = verdictsOf(matchups, costs)
   if (verdicts.length > 0)
     parts.push(
       '## Targets',

@@ -7,18 +7,18 @@ import { type Cell, cellOf, isPeer } from './cells.ts'
 import { ask, Refusal } from './client.ts'
 import {
   type Contestant,
-  dismiss,
   gather,
   idleMemory,
   launch,
   memory,
   NAMES,
   type Running,
+  stopAll,
   variant,
 } from './contestants.ts'
 import { CORES, isPinned, load, useAllCores } from './process.ts'
 import { requesterOf } from './records.ts'
-import { type Cost, costOf, duelsOf, markdown, rowsOf, verdictsOf } from './report.ts'
+import { type Cost, costOf, markdown, matchupsOf, rowsOf, verdictsOf } from './report.ts'
 import { takeTurns } from './turns.ts'
 import { OPERATIONS, type Operation, operationOf, tableOf } from './workload.ts'
 import { hasWrk, wrkTurn } from './wrk.ts'
@@ -68,7 +68,7 @@ const running: Running[] = []
 try {
   await main()
 } finally {
-  await dismiss(running)
+  await stopAll(running)
 }
 
 async function main(): Promise<void> {
@@ -84,7 +84,7 @@ async function main(): Promise<void> {
   const passes: Pass[] = []
   for (const mode of isPinned() ? modes : ['all']) {
     const pass = await measure(contestants, mode === 'all')
-    await dismiss(running.splice(0))
+    await stopAll(running.splice(0))
     console.log(`\n${textOf(pass)}`)
     passes.push(pass)
   }
@@ -135,7 +135,7 @@ async function orWithout(name: string, work: () => Promise<unknown>): Promise<vo
     if (!isPeer(name)) throw new Error(`${name}: ${message}`)
     note(`without ${name}: ${message}`)
     const place = running.findIndex(server => server.name === name)
-    if (place >= 0) await dismiss(running.splice(place, 1))
+    if (place >= 0) await stopAll(running.splice(place, 1))
   }
 }
 
@@ -175,8 +175,8 @@ async function save(passes: Pass[], folder: string): Promise<void> {
   const machine = { cpu: cpus()[0]?.model, cores: CORES, node: process.version, pinned: isPinned() }
   const when = new Date().toISOString()
   const results = passes.map(({ title, cells, costs }) => {
-    const duels = duelsOf(cells)
-    return { title, rows: rowsOf(cells), duels, costs, verdicts: verdictsOf(duels, costs) }
+    const matchups = matchupsOf(cells)
+    return { title, rows: rowsOf(cells), matchups, costs, verdicts: verdictsOf(matchups, costs) }
   })
   const head = [`${when}, ${CORES} x ${machine.cpu}, Node ${machine.node}.`, notes.map(line => `- ${line}`).join('\n')]
   await mkdir(folder, { recursive: true })

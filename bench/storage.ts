@@ -9,7 +9,7 @@ import { untraced } from '../server/base/tracer.ts'
 import { callLeader, sliceOf } from '../server/cluster/router/leader-client.ts'
 import { type RpcCaller, RpcClient } from '../server/cluster/rpc/client.ts'
 import { nothing } from '../server/cluster/rpc/codecs.ts'
-import { Directory } from '../server/cluster/rpc/directory.ts'
+import { PartitionDirectory } from '../server/cluster/rpc/directory.ts'
 import type { PartitionLeader } from '../server/cluster/state/leaders.ts'
 import { tableKey } from '../server/cluster/state/records.ts'
 import { rowKey } from '../server/data/codec/key.ts'
@@ -30,7 +30,12 @@ const TURN_SECONDS = 2
 /** `auto` needs this long to add a process and to decide whether it stays. */
 const TRIAL_SECONDS = 16
 
-type Node = { processes: string; pid: number; directory: Directory; rows: { partition: string; key: Buffer }[] }
+type Node = {
+  processes: string
+  pid: number
+  directory: PartitionDirectory
+  rows: { partition: string; key: Buffer }[]
+}
 type Turn = { rate: number; mainCost: number; longestMs: number }
 
 const rpc = new RpcClient({ clock, tracer: untraced, logger: silent, tls: undefined })
@@ -78,7 +83,7 @@ async function startNode(processes: string): Promise<Node> {
   await server.stop()
   const metadata = new EtcdMetadata({ endpoints: site.etcd.urls, prefix: `${prefix}/`, leaseSeconds: 5, clock })
   const entry = await metadata.get(tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, TABLE.name))
-  const directory = new Directory({
+  const directory = new PartitionDirectory({
     metadata,
     client,
     zone: '',

@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util'
 import { type Cell, cellOf, ratio } from './cells.ts'
-import { dismiss, launch, type Running, TAVOLA } from './contestants.ts'
+import { launch, type Running, stopAll, TAVOLA } from './contestants.ts'
 import { isPinned, load } from './process.ts'
 import { takeTurns } from './turns.ts'
 import { type Operation, operationOf, tableOf } from './workload.ts'
@@ -35,7 +35,7 @@ try {
   console.log('| --- | --- | --- | --- |')
   for (const [without, withStream] of pairs) console.log(lineOf(without, withStream))
 } finally {
-  await dismiss(running)
+  await stopAll(running)
 }
 
 /** Starts a server, fills its table, and returns a function that creates its cells. */

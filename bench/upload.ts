@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { clientOf, countItems, createPlainTable, writeInBatches } from '../test/console/sdk-batches.ts'
 import { openPage } from './chromium.ts'
-import { dismiss, launch, tavola } from './contestants.ts'
+import { launch, stopAll, tavola } from './contestants.ts'
 import { unpin } from './process.ts'
 import { table as printed } from './report.ts'
 import { median } from './statistics.ts'
@@ -34,7 +34,7 @@ const server = await launch(tavola())
 const endpoint = `http://127.0.0.1:${server.port}`
 const file = join(server.folder, 'items.jsonl')
 
-const WAYS: Record<string, (table: string) => Promise<number>> = {
+const METHODS: Record<string, (table: string) => Promise<number>> = {
   SDK: table =>
     secondsOf(async () => writeInBatches(clientOf(endpoint), table, await readItems(), Number(values.connections))),
   'console, overwriting': table => uploadSeconds(table, true),
@@ -43,24 +43,24 @@ const WAYS: Record<string, (table: string) => Promise<number>> = {
 
 try {
   await writeFile(file, items.map(Item => `${JSON.stringify({ Item })}\n`).join(''))
-  const seconds = new Map(Object.keys(WAYS).map(way => [way, [] as number[]]))
+  const seconds = new Map(Object.keys(METHODS).map(method => [method, [] as number[]]))
   let tables = 0
   for (let round = 0; round < Number(values.rounds); round++)
-    for (const [way, times] of seconds) {
+    for (const [method, times] of seconds) {
       const table = `upload-${++tables}`
       await createPlainTable(endpoint, table)
-      times.push(await WAYS[way]!(table))
-      console.log(`round ${round + 1}, ${way}: ${times[round]!.toFixed(1)} s`)
-      if ((await countItems(endpoint, table)) !== items.length) throw new Error(`Items are missing after: ${way}`)
+      times.push(await METHODS[method]!(table))
+      console.log(`round ${round + 1}, ${method}: ${times[round]!.toFixed(1)} s`)
+      if ((await countItems(endpoint, table)) !== items.length) throw new Error(`Items are missing after: ${method}`)
     }
-  const rows = [...seconds].map(([way, times]) => [
-    way,
+  const rows = [...seconds].map(([method, times]) => [
+    method,
     median(times).toFixed(1),
     median(times.map((time, round) => time / seconds.get('SDK')![round]!)).toFixed(2),
   ])
   console.log(printed([`${items.length} items`, 'seconds', 'ratio'], rows))
 } finally {
-  await dismiss([server])
+  await stopAll([server])
 }
 
 async function readItems(): Promise<typeof items> {

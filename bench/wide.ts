@@ -1,7 +1,7 @@
 /** `npm run bench -- wide [PATTERN]` measures how long one request of 16 MB with very many members delays a GetItem. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ask, Connection, encodeRequest } from './client.ts'
-import { dismiss, launch, TAVOLA } from './contestants.ts'
+import { launch, stopAll, TAVOLA } from './contestants.ts'
 import { peakMb } from './large/flood.ts'
 import { load } from './process.ts'
 import { table as markdownTable } from './report.ts'
@@ -69,7 +69,7 @@ try {
   console.log(markdownTable(['request', 'slowest GetItem, ms', 'answer'], lines))
   console.log(`peak resident memory: ${peakMb(server.process.pid!) ?? 'unknown'} MiB`)
 } finally {
-  await dismiss([server])
+  await stopAll([server])
 }
 
 async function measure(request: Buffer): Promise<string[]> {

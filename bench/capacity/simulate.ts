@@ -1,6 +1,7 @@
 /** Runs the admission code of several processes over a trace of writes, in simulated time. */
-import { Gate } from '../../server/data/capacity/gate.ts'
-import { Ledger, type ReportEntry, ROUND_MS } from '../../server/data/capacity/ledger.ts'
+
+import { CapacityLedger, type ReportEntry, ROUND_MS } from '../../server/data/capacity/ledger.ts'
+import { CapacityLimiter } from '../../server/data/capacity/limiter.ts'
 import {
   DEFAULT_TABLE_UNITS,
   earnedThroughput,
@@ -29,7 +30,7 @@ export type Trace = {
 /** The units of one second. */
 export type Sample = { offered: number; admitted: number; limit: number }
 
-type Process = { ledger: Ledger; gate: Gate; nextRound: number; report?: ReportEntry[] }
+type Process = { ledger: CapacityLedger; limiter: CapacityLimiter; nextRound: number; report?: ReportEntry[] }
 
 const STEP_MS = 50
 const LEASE_MS = 2000
@@ -71,30 +72,30 @@ class Simulation {
       for (const [id, process] of this.#processes) {
         if (weights[id] === undefined) continue
         if (now >= process.nextRound) this.#endRound(id, process, now)
-        this.#send(process.gate, Math.floor((perStep * weights[id]) / total + this.#random()), now, sample)
+        this.#send(process.limiter, Math.floor((perStep * weights[id]) / total + this.#random()), now, sample)
       }
     }
     return sample
   }
 
-  #send(gate: Gate, count: number, now: number, sample: Sample): void {
+  #send(limiter: CapacityLimiter, count: number, now: number, sample: Sample): void {
     const { units } = this.#trace
     sample.offered += count * units
     for (let i = 0; i < count; i++) {
       const range = this.#trace.range?.(now / 1000, this.#random())
-      if (gate.check(now + (i * STEP_MS) / count, range, units) !== undefined) continue
-      gate.charge(range, units)
+      if (limiter.check(now + (i * STEP_MS) / count, range, units) !== undefined) continue
+      limiter.charge(range, units)
       sample.admitted += units
     }
   }
 
   #start(id: number, now: number): void {
-    const ledger = new Ledger(now)
+    const ledger = new CapacityLedger(now)
     for (const [other, process] of this.#processes) {
       process.ledger.receive(String(id), [])
       ledger.receive(String(other), process.report ?? [])
     }
-    this.#processes.set(id, { ledger, gate: this.#gate(ledger), nextRound: now + this.#random() * ROUND_MS })
+    this.#processes.set(id, { ledger, limiter: this.#limiter(ledger), nextRound: now + this.#random() * ROUND_MS })
   }
 
   #expire(id: number, now: number): void {
@@ -112,12 +113,12 @@ class Simulation {
     this.#peak = trackPeak(this.#peak, process.ledger.throughput(TABLE), this.#warm, now)
     this.#warm = earnedThroughput(this.#peak, now) ?? this.#warm
     process.report = report
-    process.gate = this.#gate(process.ledger)
+    process.limiter = this.#limiter(process.ledger)
     process.nextRound += ROUND_MS + this.#random() * JITTER_MS
   }
 
-  #gate(ledger: Ledger): Gate {
-    return new Gate(ledger, { id: TABLE, access: 'write', limit: this.#limit() })
+  #limiter(ledger: CapacityLedger): CapacityLimiter {
+    return new CapacityLimiter(ledger, { id: TABLE, access: 'write', limit: this.#limit() })
   }
 
   #limit(): Limit {

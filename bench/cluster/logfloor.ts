@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { JetStream } from '../../server/ports/log/jetstream/connection.ts'
+import type { Deployment } from './deployment.ts'
 import type { Light } from './measures.ts'
-import type { World } from './world.ts'
 
 /**
  * `rate` is the entries per second over all streams, timed from when each was due. Without it, they are sent one by
@@ -17,7 +17,7 @@ const REPLICAS = 3
 let made = 0
 
 /** Errors: those of NATS. */
-export async function logFloor({ cluster }: World, { streams, bytes, seconds, rate }: FloorTask): Promise<Light> {
+export async function logFloor({ cluster }: Deployment, { streams, bytes, seconds, rate }: FloorTask): Promise<Light> {
   const jetstream = await JetStream.connect({ servers: cluster.nats!.urls })
   try {
     const latencies: number[] = []

@@ -1,14 +1,14 @@
 /** The measurements of the cluster benchmark. Each starts and stops its own cluster. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ask } from '../client.ts'
-import { dismiss, launch, TAVOLA } from '../contestants.ts'
+import { launch, stopAll, TAVOLA } from '../contestants.ts'
 import type { LoadResult, RunTask } from '../load.ts'
 import { cpuMicroseconds, load } from '../process.ts'
 import { median } from '../statistics.ts'
 import { type BenchTable, createTable, OPERATIONS } from '../workload.ts'
+import { appended, areActive, busyShare, type Deployment, startDeployment } from './deployment.ts'
 import { logFloor } from './logfloor.ts'
 import { measureStops, type Stop } from './stops.ts'
-import { appended, areActive, busyShare, startWorld, type World } from './world.ts'
 
 export type Bench = {
   table: BenchTable
@@ -62,35 +62,35 @@ const FAILOVER_MS = 30_000
 /** Embedded and cluster take turns. */
 export async function measureNodes(bench: Bench, nodes: number): Promise<NodesFigures> {
   const embedded = await launch(TAVOLA, 1, bench.disk)
-  const world = await startWorld({ port: bench.port, storageNodes: nodes, disk: bench.disk }, bench.table)
+  const deployment = await startDeployment({ port: bench.port, storageNodes: nodes, disk: bench.disk }, bench.table)
   try {
     await load({ kind: 'fill', port: embedded.port, table: bench.table })
     const alone: Target = { port: embedded.port, pids: () => [embedded.process.pid!] }
-    const get = await compare(bench, alone, world, GET)
-    const before = await appended(world)
-    const put = await compare(bench, alone, world, PUT)
-    const putsPerAppend = put.requests / ((await appended(world)) - before)
+    const get = await compare(bench, alone, deployment, GET)
+    const before = await appended(deployment)
+    const put = await compare(bench, alone, deployment, PUT)
+    const putsPerAppend = put.requests / ((await appended(deployment)) - before)
     const rate = put.cluster.heavy.perSecond / 2
-    return { nodes, get, put, putsPerAppend, ...(await besideFloor(bench, world, rate)) }
+    return { nodes, get, put, putsPerAppend, ...(await besideFloor(bench, deployment, rate)) }
   } finally {
-    await world.stop()
-    await dismiss([embedded])
+    await deployment.stop()
+    await stopAll([embedded])
   }
 }
 
 /** Alternates between puts and direct log appends at the given rate. */
 async function besideFloor(
   bench: Bench,
-  world: World,
+  deployment: Deployment,
   rate: number,
 ): Promise<Pick<NodesFigures, 'halfLoad' | 'floor'>> {
   const { connections, seconds, table } = bench
   const bare = { bytes: table.bytes, seconds }
   const [puts, alone, half]: [Light[], Light[], Light[]] = [[], [], []]
   for (let round = 0; round < bench.rounds; round++) {
-    puts.push(await run(bench, world, { ...PUT, rate, connections }))
-    alone.push(await logFloor(world, { ...bare, streams: 1 }))
-    half.push(await logFloor(world, { ...bare, streams: PARTITIONS, rate }))
+    puts.push(await run(bench, deployment, { ...PUT, rate, connections }))
+    alone.push(await logFloor(deployment, { ...bare, streams: 1 }))
+    half.push(await logFloor(deployment, { ...bare, streams: PARTITIONS, rate }))
   }
   return { halfLoad: lightOf(puts), floor: { light: lightOf(alone), halfLoad: lightOf(half) } }
 }
@@ -98,47 +98,47 @@ async function besideFloor(
 /** Measures graceful stops. The table has enough partitions for every node to lead some. */
 export async function stopNodes(bench: Bench, times: number, main?: string): Promise<Stop[]> {
   const { port, disk, table } = bench
-  const world = await startWorld({ port, storageNodes: 3, disk, partitions: STOP_PARTITIONS, main }, table)
+  const deployment = await startDeployment({ port, storageNodes: 3, disk, partitions: STOP_PARTITIONS, main }, table)
   try {
-    return await measureStops(world, table, times)
+    return await measureStops(deployment, table, times)
   } finally {
-    await world.stop()
+    await deployment.stop()
   }
 }
 
 /** Measures CPU per request and without load, with and without additional idle tables. */
 export async function measureGrowth(bench: Bench, tables: number): Promise<GrowthPoint[]> {
-  const world = await startWorld({ port: bench.port, storageNodes: 3, disk: bench.disk }, bench.table)
+  const deployment = await startDeployment({ port: bench.port, storageNodes: 3, disk: bench.disk }, bench.table)
   try {
     // Code that is not compiled yet costs several times as much.
-    await growthPoint(bench, world, PARTITIONS)
-    const points = [await growthPoint(bench, world, PARTITIONS)]
+    await growthPoint(bench, deployment, PARTITIONS)
+    const points = [await growthPoint(bench, deployment, PARTITIONS)]
     const names = Array.from({ length: tables }, (_, i) => `Idle.${i}`)
-    for (const name of names) await ask(world.port, 'CreateTable', createTable({ ...bench.table, name }))
-    await areActive(world.port, names)
-    points.push(await growthPoint(bench, world, PARTITIONS * (1 + tables)))
+    for (const name of names) await ask(deployment.port, 'CreateTable', createTable({ ...bench.table, name }))
+    await areActive(deployment.port, names)
+    points.push(await growthPoint(bench, deployment, PARTITIONS * (1 + tables)))
     return points
   } finally {
-    await world.stop()
+    await deployment.stop()
   }
 }
 
 /** Kills one storage node after the other, each of which leads some of the partitions, while puts go on. */
 export async function measureFailover(bench: Bench, times: number): Promise<number[]> {
-  const world = await startWorld({ port: bench.port, storageNodes: 3, disk: bench.disk }, bench.table)
+  const deployment = await startDeployment({ port: bench.port, storageNodes: 3, disk: bench.disk }, bench.table)
   try {
     const gaps: number[] = []
     for (let i = 0; i < times; i++) {
-      const node = world.cluster.storage[i % world.cluster.storage.length]!
+      const node = deployment.cluster.storage[i % deployment.cluster.storage.length]!
       const killed = performance.now()
       await node.kill()
-      gaps.push(await untilAllServe(bench, world, killed))
+      gaps.push(await untilAllServe(bench, deployment, killed))
       await node.start()
       await sleep(RECOVERY_MS)
     }
     return gaps
   } finally {
-    await world.stop()
+    await deployment.stop()
   }
 }
 
@@ -157,20 +157,20 @@ async function compare(bench: Bench, alone: Target, cluster: Target, what: Pick<
   return { embedded: sideOf(results.embedded), cluster: sideOf(results.cluster), requests }
 }
 
-async function growthPoint(bench: Bench, world: World, partitions: number): Promise<GrowthPoint> {
+async function growthPoint(bench: Bench, deployment: Deployment, partitions: number): Promise<GrowthPoint> {
   const heavy = async (what: Pick<RunTask, 'operation' | 'more'>) => {
     const results: Run[] = []
     for (let round = 0; round < bench.rounds; round++)
-      results.push(await run(bench, world, { ...what, connections: bench.connections }))
+      results.push(await run(bench, deployment, { ...what, connections: bench.connections }))
     return heavyOf(results)
   }
   const [get, put] = [await heavy(GET), await heavy(PUT)]
   await sleep(RECOVERY_MS)
-  return { partitions, get, put, idle: await busyShare(world.pids(), bench.seconds * bench.rounds) }
+  return { partitions, get, put, idle: await busyShare(deployment.pids(), bench.seconds * bench.rounds) }
 }
 
 /** Returns the milliseconds from `since` until every partition has accepted a put. The keys cover all partitions. */
-async function untilAllServe({ table }: Bench, { port }: World, since: number): Promise<number> {
+async function untilAllServe({ table }: Bench, { port }: Deployment, since: number): Promise<number> {
   const puts = Array.from({ length: 20 * PARTITIONS }, (_, i) =>
     OPERATIONS.PutItem.request(table, (i * 997) % table.items),
   )

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Connection, encodeRequest } from '../client.ts'
 import type { BenchTable } from '../workload.ts'
 import { OPERATIONS } from '../workload.ts'
-import type { World } from './world.ts'
+import type { Deployment } from './deployment.ts'
 
 /** The result of one stop, with each client's longest wait in milliseconds. */
 export type Stop = {
@@ -26,13 +26,13 @@ const EVEN_MS = 30_000
 const STATUS_PORTS = 50
 
 /** Stops each storage node in turn. */
-export async function measureStops(world: World, table: BenchTable, times: number): Promise<Stop[]> {
-  const clients = await Promise.all(Array.from({ length: CLIENTS }, () => Putting.start(world.port, table)))
+export async function measureStops(deployment: Deployment, table: BenchTable, times: number): Promise<Stop[]> {
+  const clients = await Promise.all(Array.from({ length: CLIENTS }, () => Putting.start(deployment.port, table)))
   const stops: Stop[] = []
   for (let i = 0; i < times; i++) {
-    const at = i % world.cluster.storage.length
-    const node = world.cluster.storage[at]!
-    const led = await leadsAgain(world, at)
+    const at = i % deployment.cluster.storage.length
+    const node = deployment.cluster.storage[at]!
+    const led = await leadsAgain(deployment, at)
     take(clients)
     await sleep(CALM_MS)
     const calm = take(clients).longest
@@ -97,7 +97,7 @@ class Putting {
 }
 
 /** Waits until the node leads its share of the partitions or the time is up. Returns how many it leads. */
-async function leadsAgain({ port, cluster, partitions }: World, at: number): Promise<number> {
+async function leadsAgain({ port, cluster, partitions }: Deployment, at: number): Promise<number> {
   const share = Math.floor(partitions / cluster.storage.length)
   let led = 0
   for (const end = performance.now() + EVEN_MS; led < share && performance.now() < end; await sleep(200)) {

@@ -3,7 +3,7 @@ import type { LoadResult, RunTask } from '../load.ts'
 import { cpuMicroseconds, load, mainThreadMicroseconds } from '../process.ts'
 import { median } from '../statistics.ts'
 import { operationOf, tableOf } from '../workload.ts'
-import { begin, publishing, type World } from './world.ts'
+import { begin, publishing, type Servers } from './servers.ts'
 
 /**
  * The figures are relative to a process that does not publish. CPU is per PutItem, for the main thread and for all
@@ -13,9 +13,9 @@ export type Cost = { throughput: number; thread: number; processor: number }
 
 const TASK = { connections: 64, seconds: 2, warmup: 0.4 }
 
-export async function cost(world: World, rounds: number): Promise<Cost> {
-  const without = await asked(world, [])
-  const publisher = await asked(world, publishing(world))
+export async function cost(setup: Servers, rounds: number): Promise<Cost> {
+  const without = await asked(setup, [])
+  const publisher = await asked(setup, publishing(setup))
   const relations: Cost[] = []
   for (let round = 0; round < rounds; round++) relations.push(relation(await turn(publisher), await turn(without)))
   const of = (part: keyof Cost) => median(relations.map(relation => relation[part]))
@@ -24,9 +24,9 @@ export async function cost(world: World, rounds: number): Promise<Cost> {
 
 type Asked = { pid: number; task: RunTask }
 
-async function asked(world: World, args: string[]): Promise<Asked> {
-  const { port, process } = await begin(world, args)
-  const table = { ...tableOf(10_000, world.bytes), viewType: 'NEW_AND_OLD_IMAGES' }
+async function asked(setup: Servers, args: string[]): Promise<Asked> {
+  const { port, process } = await begin(setup, args)
+  const table = { ...tableOf(10_000, setup.bytes), viewType: 'NEW_AND_OLD_IMAGES' }
   await load({ kind: 'fill', port, table })
   return { pid: process.pid!, task: { kind: 'run', port, table, operation: operationOf('PutItem'), ...TASK } }
 }

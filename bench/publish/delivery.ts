@@ -7,7 +7,7 @@ import { ask, Connection, encodeRequest } from '../client.ts'
 import type { Running } from '../contestants.ts'
 import { load } from '../process.ts'
 import { tableOf } from '../workload.ts'
-import { begin, publishing, type World, withNats } from './world.ts'
+import { begin, publishing, type Servers, withNats } from './servers.ts'
 
 export type Pace = { rate: number; seconds: number }
 /** Milliseconds, from when a PutItem was due. */
@@ -21,19 +21,19 @@ const LATE_MS = 1000
 /** Code that is not compiled yet costs several times as much: puts of these seconds do not count. */
 const WARMUP = 3
 
-export async function toSubscriber(world: World, pace: Pace): Promise<Delivery> {
-  const { port } = await serving(world, publishing(world))
-  return withNats(world, async connection => {
+export async function toSubscriber(setup: Servers, pace: Pace): Promise<Delivery> {
+  const { port } = await serving(setup, publishing(setup))
+  return withNats(setup, async connection => {
     const watch = new Watch()
     connection.subscribe(`tavola.changes.*.${TABLE}.*`, { callback: (_, message) => watch.see(message.string()) })
     await connection.flush()
-    return measure(port, world.bytes, pace, watch)
+    return measure(port, setup.bytes, pace, watch)
   })
 }
 
 /** Without NATS: triggers read changes where they are recorded. */
-export async function toFunction(world: World, pace: Pace): Promise<Delivery> {
-  const { port } = await serving(world, [])
+export async function toFunction(setup: Servers, pace: Pace): Promise<Delivery> {
+  const { port } = await serving(setup, [])
   const watch = new Watch()
   const target = createServer(async (request: IncomingMessage, response: ServerResponse) => {
     let event = ''
@@ -44,16 +44,16 @@ export async function toFunction(world: World, pace: Pace): Promise<Delivery> {
   await once(target, 'listening')
   try {
     await makeTrigger(port, `http://127.0.0.1:${(target.address() as AddressInfo).port}/`)
-    return await measure(port, world.bytes, pace, watch)
+    return await measure(port, setup.bytes, pace, watch)
   } finally {
     target.closeAllConnections()
     target.close()
   }
 }
 
-async function serving(world: World, args: string[]): Promise<Running> {
-  const started = await begin(world, args)
-  const table = { ...tableOf(1, world.bytes), name: TABLE, viewType: 'NEW_IMAGE' }
+async function serving(setup: Servers, args: string[]): Promise<Running> {
+  const started = await begin(setup, args)
+  const table = { ...tableOf(1, setup.bytes), name: TABLE, viewType: 'NEW_IMAGE' }
   await load({ kind: 'fill', port: started.port, table })
   return started
 }

@@ -9,7 +9,7 @@ import {
   type Activity,
   type ActivityLog,
   digestOf,
-  type Target,
+  type ScalableTarget,
   type TargetId,
   targetArn,
 } from '../../server/services/autoscaling/records.ts'
@@ -24,10 +24,10 @@ export type ScalingListener = {
 export class ScalableTargets {
   readonly #metadata: Metadata
   readonly #region: string
-  readonly #targets = new WatchedMap(SCALABLE_TARGETS, entry => this.#parse<Target>(entry))
+  readonly #targets = new WatchedMap(SCALABLE_TARGETS, entry => this.#parse<ScalableTarget>(entry))
   /** The ID of the newest activity, by the key of its log. */
   readonly #newest = new Map<string, string>()
-  #byTable: Map<string, Target[]> | undefined
+  #byTable: Map<string, ScalableTarget[]> | undefined
   #unwatch = () => {}
 
   constructor(metadata: Metadata, region: string) {
@@ -63,13 +63,13 @@ export class ScalableTargets {
   }
 
   /** Returns the cached targets of a table and its indexes. */
-  of(table: string): Target[] {
+  of(table: string): ScalableTarget[] {
     this.#byTable ??= Map.groupBy(this.#targets.values(), tableOf)
     return this.#byTable.get(table) ?? []
   }
 
   /** Bypasses the cache. Errors: MetadataUnavailable. */
-  async latest(id: TargetId): Promise<Target | undefined> {
+  async latest(id: TargetId): Promise<ScalableTarget | undefined> {
     return (await this.#storeOf(id).targets([digestOf(id)]))[0]
   }
 

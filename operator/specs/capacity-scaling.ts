@@ -1,6 +1,6 @@
 /** Translates `spec.autoScaling` into calls of the Application Auto Scaling API. Pure. */
 import { isDeepStrictEqual } from 'node:util'
-import { metricOf, type Target, type TargetId, wireId } from '../../server/services/autoscaling/records.ts'
+import { metricOf, type ScalableTarget, type TargetId, wireId } from '../../server/services/autoscaling/records.ts'
 import type { CapacityScaling, CapacitySchedule } from '../resources/scaling.ts'
 import { GROUP } from '../resources/table.ts'
 import type { Normal } from './settings.ts'
@@ -10,7 +10,7 @@ export type ScalingRequest = [operation: string, input: object]
 /** This tag marks the operator's targets. Its value holds the bounds that the operator set last. */
 const BOUNDS_TAG = `${GROUP}/bounds`
 
-export function isManaged({ tags }: Target): boolean {
+export function isManaged({ tags }: ScalableTarget): boolean {
   return tags.some(({ Key }) => Key === BOUNDS_TAG)
 }
 
@@ -19,7 +19,7 @@ export function scalingRequests(
   id: TargetId,
   arn: string,
   spec: CapacityScaling,
-  actual: Target | undefined,
+  actual: ScalableTarget | undefined,
 ): ScalingRequest[] {
   const requests = [
     ...targetRequests(arn, spec, actual),
@@ -29,7 +29,11 @@ export function scalingRequests(
   return requests.map(([operation, input]) => [operation, 'ResourceARN' in input ? input : { ...wireId(id), ...input }])
 }
 
-function* targetRequests(arn: string, spec: CapacityScaling, actual: Target | undefined): Iterable<ScalingRequest> {
+function* targetRequests(
+  arn: string,
+  spec: CapacityScaling,
+  actual: ScalableTarget | undefined,
+): Iterable<ScalingRequest> {
   const { minCapacity: MinCapacity, maxCapacity: MaxCapacity, suspended = {} } = spec
   const SuspendedState = {
     DynamicScalingInSuspended: suspended.scaleIn ?? false,
@@ -50,7 +54,7 @@ function* targetRequests(arn: string, spec: CapacityScaling, actual: Target | un
 function* policyRequests(
   id: TargetId,
   { targetTracking }: CapacityScaling,
-  actual: Target | undefined,
+  actual: ScalableTarget | undefined,
 ): Iterable<ScalingRequest> {
   const PolicyName = actual?.policy?.name ?? metricOf(id)
   if (!targetTracking) {
@@ -73,7 +77,7 @@ function* policyRequests(
 
 function* actionRequests(
   { scheduledActions = [] }: CapacityScaling,
-  actual: Target | undefined,
+  actual: ScalableTarget | undefined,
 ): Iterable<ScalingRequest> {
   const existing = actual?.actions ?? []
   for (const { name } of existing)

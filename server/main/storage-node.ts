@@ -85,7 +85,7 @@ export async function startStorage(
     )
     const metrics = async () => scraper(await merged.definitions())()
     let isClosing = false
-    const ready = () => storage.host.isWhole && !isClosing && !metadata.isLost?.()
+    const ready = () => storage.host.isReady && !isClosing && !metadata.isLost?.()
     // The health endpoint comes first, so that a liveness probe does not mistake a long start for a failure.
     const server = await listen(
       createStatusApp({ ready, metrics, metricsTokenFile: options.metricsTokenFile }),

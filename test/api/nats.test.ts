@@ -15,12 +15,12 @@ import { ChannelCleanup } from '../../server/services/streams/publish/channel-cl
 import { NatsBus } from '../../server/services/streams/publish/nats/bus.ts'
 import { channelOf } from '../../server/services/streams/publish/subjects.ts'
 import { startNats } from '../helpers/cluster.ts'
+import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { scrape } from '../helpers/metrics.ts'
 import { NatsReader, type StoredMessage } from '../helpers/nats-reader.ts'
 import { onClusters } from '../helpers/on-clusters.ts'
 import { Receiver } from '../helpers/receiver.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { makeWorld } from '../helpers/world.ts'
 import { BANK, keyOf, SHOP, tableOf, writeCredentials } from './access.ts'
 import { create, makeTable, startOwnApi } from './api.ts'
 import { type Event, Mappings, numbersOf, until } from './mappings.ts'
@@ -85,7 +85,7 @@ onClusters(() => {
 
   test('equal table names in two accounts have their own placements and subjects', async t => {
     t.timeout(PATIENCE_MS)
-    const world = makeWorld()
+    const world = makeCluster()
     t.teardown(world.close)
     const publish = { servers: nats.urls, prefix: 'teams', replicas: 1, retentionHours: 24, limitHours: 48 }
     const keys = { [SHOP]: { account: SHOP }, [BANK]: { account: BANK } }

@@ -12,10 +12,10 @@ import { digestOf } from '../../server/services/autoscaling/records.ts'
 import { TargetStore } from '../../server/services/autoscaling/store.ts'
 import { AWS, run, toolEnvironment } from '../clients/tools.ts'
 import { missingDebianTools } from '../helpers/debian-tools.ts'
+import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { testUnless } from '../helpers/skipping.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
-import { makeWorld } from '../helpers/world.ts'
 import { BANK, keyOf, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 
 const toolTest = testUnless(missingDebianTools('clients'))
@@ -218,7 +218,7 @@ test('invalid requests are refused with their reason', async t => {
 })
 
 test.serial('an account holds 5,000 targets, and a target 200 scheduled actions and 50 tags', async t => {
-  const world = makeWorld()
+  const world = makeCluster()
   t.teardown(world.close)
   const store = new TargetStore(world.metadata, { account: SHOP, region: 'us-east-1' })
   await world.storage('one')

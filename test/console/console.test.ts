@@ -4,8 +4,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
 import { ExportFiles } from '../../server/services/backup/exports/export-files.ts'
+import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { Receiver } from '../helpers/receiver.ts'
-import { makeWorld } from '../helpers/world.ts'
 import { PHONE, textOf } from './browser.ts'
 import {
   ADMIN,
@@ -300,7 +300,7 @@ scenario('on a phone in the dark theme: keys, policies, accounts, and a cluster 
     { ...READER, account: TEAM_ACCOUNT, policy },
   ]
   await writeFile(credentials, JSON.stringify({ accessKeys }))
-  const world = makeWorld()
+  const world = makeCluster()
   t.teardown(() => world.close())
   const nodes = await Promise.all(['one', 'two', 'three'].map(name => world.storage(name)))
   const { endpoint } = await world.server({ credentials, console: 'on' })

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import { marshall } from '@aws-sdk/util-dynamodb'
 import { missingDebianTools } from '../helpers/debian-tools.ts'
-import { makeWorld } from '../helpers/world.ts'
+import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { launchBrowser, User } from './browser.ts'
 
 const FOLDER = fileURLToPath(new URL('../../docs/images/', import.meta.url))
@@ -14,7 +14,7 @@ const WINDOW = { width: 1280, height: 720 }
 
 const missing = missingDebianTools('browser')
 if (missing) throw new Error(missing)
-const world = makeWorld()
+const world = makeCluster()
 const nodes = await Promise.all([...'abcabc'].map((zone, i) => world.storage(`storage-${i}`, { zone: `zone-${zone}` })))
 const { endpoint } = await world.server({ console: 'on', partitions: 8 })
 const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }

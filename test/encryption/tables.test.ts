@@ -10,9 +10,9 @@ import { systemRandom } from '../../server/base/random.ts'
 import { TABLE_KEYS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { active, connect, create, drop, fill, refusal, type TableSpec, tableRequest } from '../api/api.ts'
+import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { makeWorld } from '../helpers/world.ts'
 import { filesIn, filesWith, MARKER, newKey, until, writeKeys } from './helpers.ts'
 
 const TableName = 'secrets'
@@ -246,7 +246,7 @@ test('hashed partition keys are in no file, and are queried and restored like ot
 
 test('no table is encrypted while a storage node has no key', async t => {
   const options = { encryptionKeyFile: (await newSite(t)).keyFile, encryptionCheckSeconds: 0.1 }
-  const world = makeWorld()
+  const world = makeCluster()
   t.teardown(world.close)
   await world.storage('new', options)
   const old = await world.storage('old', { pool: 'other' })

@@ -3,8 +3,8 @@ import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynam
 import { type Logger, silent } from '../../server/base/logger.ts'
 import type { RunningNode } from '../../server/main/common.ts'
 import { type NodeOptions, startNode } from '../../server/main/embedded.ts'
+import { makeCluster } from './in-process-cluster.ts'
 import { makeTempFolder } from './temp.ts'
-import { makeWorld } from './world.ts'
 
 export type TestNode = {
   endpoint: string
@@ -61,7 +61,7 @@ function isApart({ dataDir, aroundLogs }: TestNodeOptions): boolean {
 }
 
 async function startApart(options: NodeOptions): Promise<RunningNode> {
-  const world = makeWorld(options.logger)
+  const world = makeCluster(options.logger)
   await Promise.all([
     world.storage('one', { region: options.region }),
     world.storage('two', { region: options.region }),

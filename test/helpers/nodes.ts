@@ -54,7 +54,7 @@ export type NodesOptions = {
   /** Without these settings, replicas are not compared. */
   scrubbing?: ScrubSettings
   /** Returns the newest format that a node reads, to simulate mixed versions. */
-  reads?: (node: string) => number
+  maxFormat?: (node: string) => number
   converter?: (node: string) => Converter
   fileSystem?: FileSystem
   /** These settings enable the rebalancer. */
@@ -67,7 +67,7 @@ export class StorageNode {
   readonly fate = new ProcessGate()
   readonly host: PartitionHost
   readonly clock: Clock
-  readonly reads: number | undefined
+  readonly maxFormat: number | undefined
   readonly #leaseKeeper: LeaseKeeper
   readonly #registration: NodeRegistration
   readonly #elected: LeaderElection
@@ -76,7 +76,7 @@ export class StorageNode {
     const { options } = nodes
     this.name = name
     this.clock = gatedClock(realClock, this.fate)
-    this.reads = options.reads?.(name)
+    this.maxFormat = options.maxFormat?.(name)
     const { clock } = this
     const metadata = new GatedMetadata(nodes.metadata, this.fate, realClock, nodes.reach, options.ttl ?? 400)
     const logger = silent
@@ -106,8 +106,9 @@ export class StorageNode {
       scrubbing: options.scrubbing,
       converter: options.converter?.(name),
       fileSystem: options.fileSystem,
-      reads: options.reads?.(name),
-      formats: options.reads && (() => new Map([...nodes.running].map(([name, { reads }]) => [name, reads!]))),
+      maxFormat: options.maxFormat?.(name),
+      formats:
+        options.maxFormat && (() => new Map([...nodes.running].map(([name, { maxFormat }]) => [name, maxFormat!]))),
     })
   }
 

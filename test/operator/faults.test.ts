@@ -11,7 +11,7 @@ import { endToEndGroup } from '../helpers/skipping.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { onKubernetes } from '../kubernetes/on-kubernetes.ts'
 import { type Installation, install, NAMESPACE } from './installation.ts'
-import { Mortal } from './mortal.ts'
+import { KillSwitch } from './kill-switch.ts'
 import { type OperatorSettings, type RunningOperator, runOperator } from './running.ts'
 
 const TABLES = '/apis/tavola.dev/v1alpha1/namespaces/default/tables'
@@ -96,14 +96,14 @@ endToEndGroup('operator', 'faults of the operator', () =>
         let steps = 0
         for (let last = 1; ; last++) {
           const name = `${prefix}-${last}`
-          const mortal = new Mortal(last, isAfter)
+          const killSwitch = new KillSwitch(last, isAfter)
           await make(name)
-          const operator = await run({ mortal })
+          const operator = await run({ killSwitch })
           await until(
             'dead, or done',
-            async () => mortal.isDead || isReady(await kubernetes.client.get<Table>(`${TABLES}/${name}`)),
+            async () => killSwitch.isDead || isReady(await kubernetes.client.get<Table>(`${TABLES}/${name}`)),
           )
-          const isOver = !mortal.isDead
+          const isOver = !killSwitch.isDead
           steps = last
           await end(operator)
           if (isOver || last >= 20) break
@@ -114,9 +114,10 @@ endToEndGroup('operator', 'faults of the operator', () =>
         for (let last = 1; last <= steps; last++) await remove(`${prefix}-${last}`)
         await end(operator)
         for (let last = 1; last <= 6; last++) {
-          const mortal = new Mortal(last, isAfter)
-          const dying = await run({ mortal })
-          for (const end = performance.now() + DYING_MS; !mortal.isDead && performance.now() < end; ) await sleep(200)
+          const killSwitch = new KillSwitch(last, isAfter)
+          const dying = await run({ killSwitch })
+          for (const end = performance.now() + DYING_MS; !killSwitch.isDead && performance.now() < end; )
+            await sleep(200)
           await end(dying)
         }
         const survivor = await run()
@@ -125,8 +126,8 @@ endToEndGroup('operator', 'faults of the operator', () =>
       })
 
     test.serial('of two operators one works, and the other one takes over', async t => {
-      const [first, second] = [new Mortal(), new Mortal()]
-      const operators = [await run({ mortal: first }), await run({ mortal: second })]
+      const [first, second] = [new KillSwitch(), new KillSwitch()]
+      const operators = [await run({ killSwitch: first }), await run({ killSwitch: second })]
       await make('two')
       await ready('two')
       const [working, waiting] = first.effects > 0 ? [first, second] : [second, first]

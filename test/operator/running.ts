@@ -9,7 +9,7 @@ import { openMetadata } from '../../server/main/adapters/cluster-adapters.ts'
 import type { RunningNode } from '../../server/main/common.ts'
 import type { Kubernetes } from '../kubernetes/kubernetes.ts'
 import { ETCD, type Installation, NAMESPACE } from './installation.ts'
-import { Mortal } from './mortal.ts'
+import { KillSwitch } from './kill-switch.ts'
 
 export type RunningOperator = RunningNode & {
   /** Whether it ended by itself, because it was not elected any more. */
@@ -21,7 +21,7 @@ export type OperatorSettings = {
   /** Stands between the operator and the API server. */
   through?: (transport: Transport) => Transport
   /** Counts what it does, and breaks it off. */
-  mortal?: Mortal
+  killSwitch?: KillSwitch
   electionSeconds?: number
   poolNodes?: number
   image?: string
@@ -35,14 +35,14 @@ export async function runOperator(
   settings: OperatorSettings = {},
 ): Promise<RunningOperator> {
   const {
-    mortal = new Mortal(),
+    killSwitch = new KillSwitch(),
     logger = silent,
     through = transport => transport,
     electionSeconds = 15,
     poolNodes = 0,
     image = 'tavola',
   } = settings
-  const transport = mortal.transport(through(httpTransport(await connection(kubernetes.kubeconfig))))
+  const transport = killSwitch.transport(through(httpTransport(await connection(kubernetes.kubeconfig))))
   const cluster = { etcd: [installation.etcd], prefix: 'tavola', leaseSeconds: 5, tls: undefined }
   const storage = { image, etcd: [ETCD], nats: [], log: 'etcd' as const, logReplicas: 1, prefix: 'tavola' }
   const region = 'us-east-1'
@@ -61,8 +61,8 @@ export async function runOperator(
       },
     },
     {
-      metadata: mortal.metadata(metadata),
-      api: mortal.api(httpApi({ endpoint: installation.api, region, metadata })),
+      metadata: killSwitch.metadata(metadata),
+      api: killSwitch.api(httpApi({ endpoint: installation.api, region, metadata })),
       transport,
       lost: () => {
         isLost = true

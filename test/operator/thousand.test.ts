@@ -12,7 +12,7 @@ import { endToEndGroup } from '../helpers/skipping.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { onKubernetes } from '../kubernetes/on-kubernetes.ts'
 import { type Installation, install, NAMESPACE } from './installation.ts'
-import { Mortal } from './mortal.ts'
+import { KillSwitch } from './kill-switch.ts'
 import { type RunningOperator, runOperator } from './running.ts'
 
 const API = '/apis/tavola.dev/v1beta1'
@@ -55,8 +55,8 @@ endToEndGroup('many-tables', 'a thousand Tables', () =>
 
     test(`${COUNT} Tables of ${NAMESPACES} namespaces share one pool`, async t => {
       t.timeout(BUDGET_MS + 2 * PATIENCE_MS)
-      const mortal = new Mortal()
-      operator = await runOperator(kubernetes, installation, { mortal, poolNodes: 3 })
+      const killSwitch = new KillSwitch()
+      operator = await runOperator(kubernetes, installation, { killSwitch, poolNodes: 3 })
       const make = (i: number) =>
         kubernetes.client.create(`${API}/namespaces/team-${i % NAMESPACES}/tables`, {
           ...{
@@ -118,8 +118,8 @@ endToEndGroup('many-tables', 'a thousand Tables', () =>
       t.true(perTable < 0.2, `${(perTable * 1024).toFixed(0)} KB of memory for each`)
 
       function counts() {
-        const kubernetes = [...mortal.requests.values()].reduce((sum, n) => sum + n, 0)
-        return { kubernetes, dynamodb: mortal.calls }
+        const kubernetes = [...killSwitch.requests.values()].reduce((sum, n) => sum + n, 0)
+        return { kubernetes, dynamodb: killSwitch.calls }
       }
 
       async function settled(wanted: number): Promise<void> {

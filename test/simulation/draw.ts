@@ -3,8 +3,8 @@ import { type Random, randomOf } from '../campaigns/random.ts'
 import type { FaultStep } from './fault.ts'
 import { FAULT_KINDS, type FaultKind, faultOf, WITH_A_LOSS } from './faults.ts'
 import { drawMix } from './mix.ts'
-import { MOMENT_KINDS } from './moments.ts'
 import type { Request, Script, Setup, Step } from './script.ts'
+import { TIMED_KINDS } from './timed-faults.ts'
 
 type Chances = readonly (readonly [weight: number, value: number])[]
 
@@ -217,8 +217,8 @@ function drawFaults(
   const drawn = possible.filter(() => choices.chance(likely))
   const loses = wished === undefined && drawn.includes('log loses its end')
   const kinds = loses ? drawn.filter(kind => WITH_A_LOSS.has(kind)) : drawn
-  const moments: FaultKind[] = MOMENT_KINDS.filter(kind => possible.includes(kind))
-  const drawnOften = !loses && moments.length > 0 && choices.chance(0.5) ? [choices.pick(moments)] : kinds
+  const timed: FaultKind[] = TIMED_KINDS.filter(kind => possible.includes(kind))
+  const drawnOften = !loses && timed.length > 0 && choices.chance(0.5) ? [choices.pick(timed)] : kinds
   const often = wished === undefined || !possible.includes(wished) ? drawnOften : [wished]
   const count = kinds.length + often.length === 0 ? 0 : choices.weighted(size.faults)
   const used = new Map<FaultKind, number>()
@@ -237,6 +237,6 @@ function drawFault(choices: Random, setup: Setup, kind: FaultKind, span: number)
   const place = choices.below(setup.nodes)
   const other = `n${(place + choices.between(1, Math.max(1, setup.nodes - 1))) % setup.nodes}`
   const params = { choices, setup, node: `n${place}`, other, server: `s${choices.below(setup.servers)}` }
-  const latest = (MOMENT_KINDS as FaultKind[]).includes(kind) ? 0.7 : 1.5
+  const latest = (TIMED_KINDS as FaultKind[]).includes(kind) ? 0.7 : 1.5
   return { at: choices.below(Math.max(1, Math.round(span * latest))), ms: 0, kind, ...faultOf(kind).draw(params) }
 }

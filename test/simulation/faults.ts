@@ -4,8 +4,8 @@ import type { TableRecord } from '../../server/data/model/table.ts'
 import type { DiskFate } from './environment/disk.ts'
 import type { LogTrouble } from './environment/logs.ts'
 import { type Fault, type FaultStep, type Params, seconds } from './fault.ts'
-import { MOMENTS } from './moments.ts'
 import { STREAM, TABLE } from './requests.ts'
+import { TIMED_FAULTS } from './timed-faults.ts'
 import type { World } from './world.ts'
 
 const nodeFor =
@@ -221,7 +221,7 @@ export const FAULTS = {
     bearable: ({ replicas, graceMs }) => replicas > 1 && graceMs > 60_000,
     say: ({ amount }) => `a log loses its last ${amount === 1 ? 'entry' : `${amount} entries`}`,
   },
-  ...MOMENTS,
+  ...TIMED_FAULTS,
 } satisfies Record<string, Fault>
 
 export type FaultKind = keyof typeof FAULTS

@@ -38,10 +38,10 @@ export function stopEach(options: StoppingOptions): Stopping[] {
 
 function worldOptions({ seed, log, metadata, message }: StoppingOptions): WorldOptions {
   const pace = { usual: message, slow: 0, slowMs: 0 }
-  const ways = { log: log / 2, metadata: metadata / 2 }
+  const latencies = { log: log / 2, metadata: metadata / 2 }
   const grace = { ms: 3600_000, bytes: 4 * 1024 ** 3, roundMs: 5000 }
   const size = { nodes: 3, servers: 1, partitions: PARTITIONS, replicas: 3, depth: 1 }
-  return { seed, ...size, leaseMs: 2000, sweepMs: 5000, grace, repairAfterMs: 600_000, pace, ways, skew: 0 }
+  return { seed, ...size, leaseMs: 2000, sweepMs: 5000, grace, repairAfterMs: 600_000, pace, latencies, skew: 0 }
 }
 
 class Run {

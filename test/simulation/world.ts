@@ -39,7 +39,7 @@ export type WorldOptions = {
   repairAfterMs: number
   pace: Pace
   /** The one-way delays to the metadata and the log, if they differ from other links. */
-  ways?: { metadata: number; log: number }
+  latencies?: { metadata: number; log: number }
   /** The maximum difference between wall clocks, in milliseconds. */
   skew: number
   /** The extra delay of some links between servers and nodes, in milliseconds. */

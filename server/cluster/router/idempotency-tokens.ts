@@ -52,7 +52,7 @@ export type AccountToken = Token & { isInherited?: boolean }
 
 export type TokenDeps = { metadata: Metadata; leaders: Leaders; clock: Clock; random: Random; logger: Logger }
 
-type Directory = { table: TableRecord; items: Items }
+type TokenTable = { table: TableRecord; items: Items }
 
 /**
  * All accounts share the hidden table, so tokens outside the default account get a prefix. It is longer than the 36
@@ -66,7 +66,7 @@ export class IdempotencyTokens {
   readonly #deps: TokenDeps
   readonly #recordKey: string
   readonly #placement: Placement
-  #opened: Promise<Directory> | undefined
+  #opened: Promise<TokenTable> | undefined
   readonly #sweeper: Periodic
 
   constructor(deps: TokenDeps, realm: Realm, placement: Placement) {
@@ -144,9 +144,9 @@ export class IdempotencyTokens {
   }
 
   /** Opens the hidden table and creates it on first use. */
-  #open(): Promise<Directory> {
+  #open(): Promise<TokenTable> {
     this.#opened ??= this.#find()
-      .then(async table => this.#directoryOf(table ?? (await this.#create())))
+      .then(async table => this.#tokenTableOf(table ?? (await this.#create())))
       .catch(error => {
         this.#opened = undefined
         throw error
@@ -155,7 +155,7 @@ export class IdempotencyTokens {
   }
 
   /** Resolves when the table's partitions have adopted its schema. */
-  async #directoryOf(table: TableRecord): Promise<Directory> {
+  async #tokenTableOf(table: TableRecord): Promise<TokenTable> {
     const { leaders, clock, metadata } = this.#deps
     const end = clock.monotonic() + READY_MS
     for (const { id } of table.partitions) {

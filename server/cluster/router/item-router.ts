@@ -49,7 +49,7 @@ export class ItemRouter implements Items {
   async #range(table: TableRecord, target: RangeTarget, request: RangePage, consistent: boolean): Promise<Page> {
     const slices = target && 'globalIndex' in target ? target.globalIndex.partitions : table.partitions
     const index = target && 'localIndex' in target ? target.localIndex : undefined
-    if (target && 'globalIndex' in target) await this.#fed(table, target.globalIndex.id)
+    if (target && 'globalIndex' in target) await this.#indexCaughtUp(table, target.globalIndex.id)
     const touched = slicesOf(slices, request)
     if (request.reverse) touched.reverse()
     const page: Page = { rows: [], bytes: 0, cut: false }
@@ -76,9 +76,9 @@ export class ItemRouter implements Items {
     return this.#hedge.read(asked(), askLeader)
   }
 
-  #fed(table: TableRecord, index: string): Promise<unknown> | undefined {
+  #indexCaughtUp(table: TableRecord, index: string): Promise<unknown> | undefined {
     if (this.#indexWaitMs === 0) return undefined
-    const waits = table.partitions.flatMap(({ id }) => this.#leaders.find(id)?.fed(index) ?? [])
+    const waits = table.partitions.flatMap(({ id }) => this.#leaders.find(id)?.indexCaughtUp(index) ?? [])
     if (waits.length === 0) return undefined
     return Promise.race([Promise.allSettled(waits), sleep(this.#clock, this.#indexWaitMs)])
   }

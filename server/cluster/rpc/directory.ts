@@ -9,7 +9,7 @@ import type { RpcCaller } from './client.ts'
 import { remoteLeader, remoteReader } from './leader.ts'
 import { processAddress } from './process-preface.ts'
 
-export type DirectoryDeps = {
+export type PartitionDirectoryDeps = {
   metadata: Metadata
   client: RpcCaller
   /** The zone of this process. Eventually consistent reads prefer a replica in it. */
@@ -20,8 +20,8 @@ export type DirectoryDeps = {
 
 type Remote<T> = { address: string; there: T }
 
-export class Directory implements Leaders {
-  readonly #deps: DirectoryDeps
+export class PartitionDirectory implements Leaders {
+  readonly #deps: PartitionDirectoryDeps
   readonly #nodes = new WatchedMap<NodeRecord>(NODES, ({ value }) => parseNode(value))
   /** The leading node, by partition. */
   readonly #leading = new WatchedMap<LeaderRecord>(LEADERS)
@@ -32,7 +32,7 @@ export class Directory implements Leaders {
   readonly #leaders = new Map<string, Remote<WholeLeader>>()
   readonly #readers = new Map<string, Remote<PartitionReader>>()
 
-  constructor(deps: DirectoryDeps) {
+  constructor(deps: PartitionDirectoryDeps) {
     this.#deps = deps
   }
 

@@ -32,7 +32,7 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
     write: (command: WriteCommand) => ask(items.write, command),
     bulkPut: (request: BulkRequest) => ask(items.bulkPut, request),
     statistics: () => ask(items.statistics, undefined),
-    fed: (index: string) => ask(items.fed, index),
+    indexCaughtUp: (index: string) => ask(items.indexCaughtUp, index),
     feed: (source: string, position: number, rows: FeedRow[]) => ask(feeds.feed, { source, position, rows }),
     consumed: (source: string) => ask(feeds.consumed, source),
     changes: {

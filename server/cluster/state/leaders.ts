@@ -41,7 +41,7 @@ export interface PartitionLeader {
   bulkPut(request: BulkRequest): Promise<BulkAnswer>
   statistics(): PartitionStatistics | Promise<PartitionStatistics>
   /** Resolves when the global index has received all writes applied so far. Returns undefined if it already has. */
-  fed(index: string): Promise<unknown> | undefined
+  indexCaughtUp(index: string): Promise<unknown> | undefined
 }
 
 /** Reads a partition's stream records. Both methods return undefined for an unknown stream label. */

@@ -9,7 +9,7 @@ import { internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import { DRAINS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
-import type { Guard, Metadata } from '../../ports/metadata/metadata.ts'
+import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import {
   DEFAULT_POOL,
   holdersOf,
@@ -132,7 +132,7 @@ export async function partitionChanges(
   placement: Placement,
   table: TableRecord,
   before?: TableRecord,
-): Promise<{ guards: Guard[]; puts: { key: string; value: string }[] }> {
+): Promise<{ guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
   const isForAll = !before || commonVersion(table) !== commonVersion(before)
   const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))

@@ -221,6 +221,6 @@ const MAX_PAIRS = 160_000
 
 /** Returns how many more partitions the table's indexes may have. */
 export function roomForIndexes({ partitions, globalIndexes }: TableRecord): number {
-  const fed = globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
-  return Math.floor(MAX_PAIRS / partitions.length) - fed
+  const indexPartitions = globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
+  return Math.floor(MAX_PAIRS / partitions.length) - indexPartitions
 }

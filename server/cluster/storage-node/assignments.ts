@@ -6,7 +6,7 @@ import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
-import { HostedPartition, REST_MS } from './hosted-partition.ts'
+import { HostedPartition, RETRY_MS } from './hosted-partition.ts'
 import { removePartition } from './orphan-cleanup.ts'
 
 /** The number of record changes that are handled in one turn of the event loop. */
@@ -124,7 +124,7 @@ export class Assignments implements Iterable<HostedPartition> {
   }
 
   #retry(work: () => Promise<void>): Promise<void> {
-    return retryUntilAborted(this.#deps.clock, { pauseMs: REST_MS, signal: abortedWhen(() => this.#closing) }, work)
+    return retryUntilAborted(this.#deps.clock, { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#closing) }, work)
   }
 
   #assign(record: PartitionRecord): void {

@@ -48,26 +48,26 @@ export class CheckpointScheduler {
 
   async #round(): Promise<void> {
     const now = this.#clock.monotonic()
-    const isWhole = now - this.#fullRoundAt >= INTERVAL_MS
-    if (isWhole) this.#fullRoundAt = now
+    const isFullRound = now - this.#fullRoundAt >= INTERVAL_MS
+    if (isFullRound) this.#fullRoundAt = now
     const long = this.#logs.size() > MAX_LOG_BYTES
     for (const replica of this.#replicas()) {
       if (!this.#periodic.isStarted) return
       // The replica may have been closed during this round.
-      if (replica.closed || replica.damage || !(isWhole || replica.hasUncommitted)) continue
-      await this.#maintain(replica, isWhole, long)
+      if (replica.closed || replica.damage || !(isFullRound || replica.hasUncommitted)) continue
+      await this.#maintain(replica, isFullRound, long)
       // A commit takes milliseconds, so requests are served between commits.
       await new Promise<void>(resolve => this.#clock.soon(resolve))
     }
   }
 
-  async #maintain(replica: Replica, isWhole: boolean, long: boolean): Promise<void> {
+  async #maintain(replica: Replica, isFullRound: boolean, long: boolean): Promise<void> {
     try {
       await replica.writable()
       if (replica.closed) return
       replica.commit()
-      if (isWhole && isDue(replica, long)) return await this.#checkpoint(replica)
-      if (isWhole) await replica.trim()
+      if (isFullRound && isDue(replica, long)) return await this.#checkpoint(replica)
+      if (isFullRound) await replica.trim()
       await replica.flush()
     } catch (error) {
       this.#logger.warn(

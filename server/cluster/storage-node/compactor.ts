@@ -54,7 +54,7 @@ export class Compactor {
   }
 
   /** Waits, unless the process stops. Errors: Abandoned. */
-  rest(ms: number): Promise<void> {
+  pause(ms: number): Promise<void> {
     return abortable(this.#stopping.signal, sleep(this.#clock, ms))
   }
 
@@ -102,7 +102,7 @@ export class Compactor {
       await check()
       if ((await copy.catchUp(check)) > SHORT_PASS_MS) continue
       if (((await mayClose?.()) ?? true) && !replica.isBeingCopied) return
-      await this.rest(RETRY_MS)
+      await this.pause(RETRY_MS)
     }
     throw new Error('the new file could not catch up with the writes while all other replicas were healthy')
   }

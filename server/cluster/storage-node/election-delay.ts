@@ -17,7 +17,7 @@ export class ElectionDelay {
   readonly #clock: Clock
   /** The monotonic time at which this node may take the key. It is undefined while the key is taken. */
   #due: number | undefined
-  #restUntil = 0
+  #backoffUntil = 0
   #unsureUntil = 0
 
   constructor(node: string, clock: Clock) {
@@ -36,17 +36,17 @@ export class ElectionDelay {
   }
 
   /** Stays out of elections for `ms`, so that another replica can lead. */
-  rest(ms: number): void {
-    this.#restUntil = this.#clock.monotonic() + ms
+  backOff(ms: number): void {
+    this.#backoffUntil = this.#clock.monotonic() + ms
     this.#due = undefined
   }
 
-  get isResting(): boolean {
-    return this.restMs > 0
+  get isBackingOff(): boolean {
+    return this.backoffMs > 0
   }
 
-  get restMs(): number {
-    return Math.max(0, this.#restUntil - this.#clock.monotonic())
+  get backoffMs(): number {
+    return Math.max(0, this.#backoffUntil - this.#clock.monotonic())
   }
 
   /** Notes that the partition has a leader. */
@@ -59,7 +59,7 @@ export class ElectionDelay {
   of(replicas: string[], own: Replica, next: string | undefined): number {
     const now = this.#clock.monotonic()
     this.#due ??= now + this.#wait(replicas, own, next)
-    return Math.max(0, this.#due - now, this.restMs)
+    return Math.max(0, this.#due - now, this.backoffMs)
   }
 
   #wait(replicas: string[], { lag, isStale }: Replica, next: string | undefined): number {

@@ -16,7 +16,7 @@ export type Further = {
   /** The stopped replicas, furthest first. */
   stopped: string[]
   /** Whether all other replicas answered. */
-  isWhole: boolean
+  allAnswered: boolean
 }
 
 /** Asks the other replicas which of them are beyond `applied`. */
@@ -41,5 +41,5 @@ export async function furthest(
   const further = answers.filter(there => there.applied > applied).sort((a, b) => b.applied - a.applied)
   const named = (isStopped: boolean) =>
     further.filter(there => (there.isStopped ?? false) === isStopped).map(({ node }) => node)
-  return { nodes: named(false), stopped: named(true), isWhole: answers.length === others.length }
+  return { nodes: named(false), stopped: named(true), allAnswered: answers.length === others.length }
 }

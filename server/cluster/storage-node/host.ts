@@ -27,7 +27,7 @@ import type { HostedDeps } from './deps.ts'
 import { DiskHealth } from './disk-health.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
-import { type HostedPartition, REST_MS } from './hosted-partition.ts'
+import { type HostedPartition, RETRY_MS } from './hosted-partition.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
@@ -51,7 +51,7 @@ export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies
   /** Without these settings, replicas are not compared. */
   scrubbing?: ScrubSettings
   /** The newest format that this node reads. Only tests override it. */
-  reads?: number
+  maxFormat?: number
   /** Returns the newest format that each live node reads. Without it, files keep their format. */
   formats?: () => ReadonlyMap<string, number>
   /** Returns the age of the partition's oldest unpublished change, if changes are published. */
@@ -71,7 +71,7 @@ export class PartitionHost {
   readonly #hosted: Assignments
   #unwatch: (() => void)[] = []
   #started = false
-  #isWhole = false
+  #isReady = false
 
   constructor({
     folder,
@@ -80,14 +80,14 @@ export class PartitionHost {
     grace = GRACE,
     copyRate = COPY_RATE,
     scrubbing = NO_SCRUBBING,
-    reads = FORMAT,
+    maxFormat = FORMAT,
     formats,
     publishLag,
     ...deps
   }: HostDeps) {
     this.#publishLag = publishLag
     const { node, metadata, nodeClient, clock, logs } = deps
-    const files = new PartitionFiles(folder, metadata, node, fileSystem, reads, deps.checkpointer)
+    const files = new PartitionFiles(folder, metadata, node, fileSystem, maxFormat, deps.checkpointer)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
     const disk = new DiskHealth(folder, files.fileSystem, clock, deps.logger, {
       failed: () => void handOverAll([...this.#hosted]),
@@ -97,11 +97,13 @@ export class PartitionHost {
     })
     const copies = new CopyQueue(nodeClient, clock, copyRate)
     const reportFailure = (hosted: HostedPartition, failure: Error) => this.#logFailure(hosted, failure)
-    const openOwn: OpenStore = (path, id, tailBytes, creates) => new Store(path, id, tailBytes, reads, creates)
+    const openOwn: OpenStore = (path, id, tailBytes, creates) => new Store(path, id, tailBytes, maxFormat, creates)
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
-      formats && folder !== undefined ? Math.min(reads, agreedFormat(formats(), holders) ?? FIRST_FORMAT) : reads
-    const own = { reads, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
+      formats && folder !== undefined
+        ? Math.min(maxFormat, agreedFormat(formats(), holders) ?? FIRST_FORMAT)
+        : maxFormat
+    const own = { maxFormat, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
     this.#deps = { ...deps, ...own, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
@@ -142,10 +144,10 @@ export class PartitionHost {
   }
 
   /** Whether every partition is open or stopped. Once true it stays true, even while more replicas are moved here. */
-  get isWhole(): boolean {
-    this.#isWhole ||=
+  get isReady(): boolean {
+    this.#isReady ||=
       this.#started && [...this.#hosted].every(each => each.replica || each.isStopped || each.isLockedOut)
-    return this.#isWhole
+    return this.#isReady
   }
 
   leader(partition: string): Leader | undefined {
@@ -197,7 +199,7 @@ export class PartitionHost {
     const { files } = this.#deps
     const { room } = files
     return [...this.#hosted].map(hosted => {
-      const [doubt, publishLagMs] = [this.scrubber.doubt(hosted.id), this.#publishLag?.(hosted.id)]
+      const [doubt, publishLagMs] = [this.scrubber.disagreement(hosted.id), this.#publishLag?.(hosted.id)]
       const encryption = hosted.replica?.encryptionProgress
       const conversion = this.conversion?.report(hosted)
       const report = reportOf(hosted, files, { room, doubt, publishLagMs })
@@ -320,7 +322,7 @@ export class PartitionHost {
     const { lease } = JSON.parse(value) as LeaderRecord
     const isSettled = () => leaseKeeper.lease?.id !== lease || this.#hosted.get(key.slice(LEADERS.length)) !== undefined
     const free = () => metadata.commit({ guards: [{ key, version }], deletes: [key] })
-    await retryUntilAborted(clock, { pauseMs: REST_MS, signal: abortedWhen(isSettled) }, free)
+    await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: abortedWhen(isSettled) }, free)
   }
 
   #leaseChanged(isHeld: boolean): void {

@@ -23,9 +23,9 @@ import { isFinal, isUndecided, repair } from './scrub/rebuild.ts'
 import { TaskQueue } from './task-queue.ts'
 
 /** The delay before a partition is opened or led again after a failure. */
-export const REST_MS = 1000
+export const RETRY_MS = 1000
 /** The delay after losing a race with another node. */
-const SHORT_REST_MS = 20
+const RACE_RETRY_MS = 20
 /** The interval between attempts to rebuild a stopped replica. */
 const REPAIR_MS = 3000
 /** The interval between checks whether the other replicas are back. */
@@ -57,10 +57,10 @@ export class HostedPartition {
     this.#electionDelay = new ElectionDelay(deps.node, deps.clock)
     this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
     this.#leadership = new Leadership(record, deps, {
-      broke: error => this.#broke(error),
+      onFailure: error => this.#leaderFailed(error),
       lost: error => void this.#tasks.add(() => Promise.reject(error)),
       deposed: () => this.trigger(),
-      interrupted: () => this.#later(REST_MS),
+      interrupted: () => this.#later(RETRY_MS),
       leads: () => this.arrival.end(),
     })
   }
@@ -231,7 +231,7 @@ export class HostedPartition {
         await removePartition(this.id, this.#replica, isGone, this.#deps)
         if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
       }
-      await retryUntilAborted(clock, { pauseMs: REST_MS, signal: abortedWhen(() => this.#over === 'closed') }, undo)
+      await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#over === 'closed') }, undo)
     })
   }
 
@@ -280,12 +280,12 @@ export class HostedPartition {
     if (holder.kind !== 'other') this.#leadership.forgetTransfer()
     if (holder.kind === 'other') return this.#leadership.follow(this.#replica, `${holder.node} leads`)
     if (holder.kind === 'free' && !(await this.#compete(replica, lease, holder.next))) return
-    if (this.#electionDelay.isResting || this.#isNonMember || (this.#abstains && !replica.leader)) {
-      if (this.#electionDelay.isResting) this.#later(this.#electionDelay.restMs)
+    if (this.#electionDelay.isBackingOff || this.#isNonMember || (this.#abstains && !replica.leader)) {
+      if (this.#electionDelay.isBackingOff) this.#later(this.#electionDelay.backoffMs)
       return this.#leadership.giveWay(replica, lease)
     }
     const given = await this.#leadership.transferToPreferred(replica, lease)
-    if (given === 'later') this.#later(REST_MS)
+    if (given === 'later') this.#later(RETRY_MS)
     if (given === 'now') return
     await this.#leadership.serve(replica, lease)
     this.#failure = undefined
@@ -298,11 +298,11 @@ export class HostedPartition {
     if (wait !== 0 || replica.leader) this.#leadership.follow(this.#replica, 'nobody leads')
     if (wait) this.#later(wait)
     if (wait !== 0) return false
-    const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.furthest(-1)).isWhole
+    const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.furthest(-1)).allAnswered
     const isTaken = !isUnsure && (await this.#leadership.key.take(lease, next))
     // Otherwise the other replicas are not back yet, or one of them was faster.
     if (isTaken) this.#electionDelay.reset()
-    else this.#later(isUnsure ? CHECK_MS : SHORT_REST_MS)
+    else this.#later(isUnsure ? CHECK_MS : RACE_RETRY_MS)
     return isTaken
   }
 
@@ -317,7 +317,7 @@ export class HostedPartition {
   }
 
   /** Handles a leader that stepped down because it could not append or apply. */
-  #broke(error: Error): void {
+  #leaderFailed(error: Error): void {
     const { logger } = this.#deps
     if (this.#replica?.damage) return
     if (error instanceof PositionConflict) {
@@ -328,7 +328,7 @@ export class HostedPartition {
         { err: error, partition: this.id },
         'a leader failed and stepped down; the next leader continues from the log',
       )
-      this.#electionDelay.rest(REST_MS)
+      this.#electionDelay.backOff(RETRY_MS)
     }
     this.trigger()
   }
@@ -345,12 +345,12 @@ export class HostedPartition {
     if (this.#isStopped) this.#replica?.stepDown(error.message)
     // A leader keeps serving while its lease lasts.
     if (!this.leader) {
-      if (this.#replica && !isLate) this.#electionDelay.rest(REST_MS)
+      if (this.#replica && !isLate) this.#electionDelay.backOff(RETRY_MS)
       // On a failing disk, a follower would fail again immediately.
       if (!this.#isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
       if (!isLate) await this.#leadership.giveUp()
     }
-    this.#later(this.#isStopped ? REPAIR_MS : isLate ? SHORT_REST_MS : REST_MS)
+    this.#later(this.#isStopped ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
   }
 
   /** Tries to rebuild a stopped replica from the leader's file. */
@@ -391,6 +391,6 @@ export class HostedPartition {
     await this.#replica?.close('it is rebuilt').catch(() => {})
     this.#replica = undefined
     await this.#leadership.giveUp()
-    this.#later(SHORT_REST_MS)
+    this.#later(RACE_RETRY_MS)
   }
 }

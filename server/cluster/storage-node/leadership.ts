@@ -19,7 +19,7 @@ const RETRY_MS = 100
 
 export type LeadershipHooks = {
   /** The leader failed and has stepped down. */
-  broke(error: Error): void
+  onFailure(error: Error): void
   /** The follower failed; see `Replica.follow`. */
   lost(error: Error): void
   /** This node no longer holds the leader key. */
@@ -187,7 +187,7 @@ export class Leadership {
 
   async #lead(replica: Replica, lease: Lease, held?: Promise<void>): Promise<void> {
     const { logger } = this.#deps
-    const leader = await replica.lead(lease, error => this.#hooks.broke(error), held)
+    const leader = await replica.lead(lease, error => this.#hooks.onFailure(error), held)
     this.#transfer.forget()
     this.#hooks.leads()
     const { deposed, interrupted } = this.#hooks

@@ -27,7 +27,7 @@ export class NoRoom extends Error {}
 export class PartitionFiles {
   readonly fileSystem: FileSystem
   /** The newest file format that this node reads. */
-  readonly reads: number
+  readonly maxFormat: number
   /** The bytes received so far of each running copy, by partition. */
   readonly received = new Map<string, number>()
   readonly #folder: string | undefined
@@ -44,11 +44,11 @@ export class PartitionFiles {
     metadata: Metadata,
     node: string,
     fileSystem: FileSystem = systemFiles,
-    reads = FORMAT,
+    maxFormat = FORMAT,
     checkpointer = noCheckpointer,
   ) {
     this.#checkpointer = checkpointer
-    this.reads = reads
+    this.maxFormat = maxFormat
     this.fileSystem = fileSystem
     this.#folder = folder
     this.#metadata = metadata
@@ -108,14 +108,14 @@ export class PartitionFiles {
   /** Checks the format and owner of a closed file, and returns what it has applied. Errors: those of `Store`. */
   inspect(path: string, partition: string): Promise<AppliedState> {
     const read = () => {
-      const store = new Store(path, partition, 0, this.reads)
+      const store = new Store(path, partition, 0, this.maxFormat)
       try {
         return store.reader.state()
       } finally {
         store.close()
       }
     }
-    return this.#checkpointer.whileOpen(path, read, setupOf(partition, this.reads))
+    return this.#checkpointer.whileOpen(path, read, setupOf(partition, this.maxFormat))
   }
 
   /** Deletes a closed file together with its WAL. */

@@ -20,7 +20,7 @@ export class Resource {
   readonly coolRanges = new Map<number, number>()
 }
 
-export class Ledger {
+export class CapacityLedger {
   readonly #resources = new Map<string, Resource>()
   readonly #peers = new Map<string, ReportEntry[]>()
   #round: Round

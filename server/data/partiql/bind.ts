@@ -11,29 +11,29 @@ import { type AttributeValue, type Item, typeOf } from '../model/item.ts'
 import { validateItemToWrite, validateValue } from '../model/value.ts'
 import { instantiate } from './literals.ts'
 import { parseStatement } from './parser.ts'
-import type { OrderTerm, Returning, Selected, Statement, Target, Where } from './syntax.ts'
+import type { OrderTerm, Returning, Selected, Statement, StatementTarget, Where } from './syntax.ts'
 
 /** A bound SELECT. It returns whole items if `selected` is undefined. */
 export type Select = {
   kind: 'select'
-  target: Target
+  target: StatementTarget
   selected: Selected[] | undefined
   where: Condition | undefined
   order: OrderTerm[]
 }
-export type Exists = { kind: 'exists'; target: Target; where: Condition | undefined }
+export type Exists = { kind: 'exists'; target: StatementTarget; where: Condition | undefined }
 /** A bound INSERT. `size` is the item's size in bytes. */
-export type Insert = { kind: 'insert'; target: Target; item: Item; size: number }
+export type Insert = { kind: 'insert'; target: StatementTarget; item: Item; size: number }
 export type UpdateStatement = {
   kind: 'update'
-  target: Target
+  target: StatementTarget
   update: Update
   where: Condition | undefined
   returning: Returning | undefined
 }
 export type Delete = {
   kind: 'delete'
-  target: Target
+  target: StatementTarget
   where: Condition | undefined
   returning: Returning | undefined
 }

@@ -20,7 +20,7 @@ import {
 import { positionOf, type Token } from './lexer.ts'
 import { readLiteral } from './literals.ts'
 import { isIdentifier, readName, readPath } from './paths.ts'
-import type { Action, OrderTerm, Returning, Selected, Statement, Target, Where } from './syntax.ts'
+import type { Action, OrderTerm, Returning, Selected, Statement, StatementTarget, Where } from './syntax.ts'
 import { readUpdate } from './updates.ts'
 
 /** DynamoDB parses these statements and refuses them by name. */
@@ -118,7 +118,7 @@ function readOrder(cursor: Cursor): OrderTerm[] {
 }
 
 /** Reads `table` or `table.index`. */
-function readTarget(cursor: Cursor): Target {
+function readTarget(cursor: Cursor): StatementTarget {
   const table = readName(cursor)
   const index = takeSymbol(cursor, '.') ? readName(cursor) : undefined
   if (atSymbol(cursor, '.')) throw validation('A path may contain at most 2 components in the FROM clause')
@@ -126,7 +126,7 @@ function readTarget(cursor: Cursor): Target {
 }
 
 /** Reads the target of an INSERT or UPDATE, which cannot be an index. */
-function readWritten(cursor: Cursor): Target {
+function readWritten(cursor: Cursor): StatementTarget {
   const token = peek(cursor)
   if (!isIdentifier(token)) throw malformed('Expected identifier for simple path')
   const target = readTarget(cursor)

@@ -15,7 +15,7 @@ export type Template =
   | { kind: 'map'; members: [name: string, value: Template][] }
 
 /** The table as written, by name or ARN. */
-export type Target = { table: string; index: string | undefined }
+export type StatementTarget = { table: string; index: string | undefined }
 
 /** One path of a SELECT, and the name under which its value is returned. */
 export type Selected = { name: string; path: Path }
@@ -28,11 +28,17 @@ export type Returning = { of: 'ALL' | 'MODIFIED'; state: 'OLD' | 'NEW' }
 
 export type Action =
   /** A SELECT returns whole items if `selected` is undefined. */
-  | { kind: 'select'; target: Target; selected: Selected[] | undefined; where: Where; order: OrderTerm[] }
-  | { kind: 'exists'; target: Target; where: Where }
-  | { kind: 'insert'; target: Target; item: Template & { kind: 'map' | 'constant' } }
-  | { kind: 'update'; target: Target; clauses: Parsed<ClauseSyntax[]>; where: Where; returning: Returning | undefined }
-  | { kind: 'delete'; target: Target; where: Where; returning: Returning | undefined }
+  | { kind: 'select'; target: StatementTarget; selected: Selected[] | undefined; where: Where; order: OrderTerm[] }
+  | { kind: 'exists'; target: StatementTarget; where: Where }
+  | { kind: 'insert'; target: StatementTarget; item: Template & { kind: 'map' | 'constant' } }
+  | {
+      kind: 'update'
+      target: StatementTarget
+      clauses: Parsed<ClauseSyntax[]>
+      where: Where
+      returning: Returning | undefined
+    }
+  | { kind: 'delete'; target: StatementTarget; where: Where; returning: Returning | undefined }
 
 export type Statement = {
   action: Action

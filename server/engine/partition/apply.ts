@@ -11,7 +11,7 @@ import type { StoreWriter } from '../store/writer.ts'
 import { imagesOf, type ShownImages } from './changes.ts'
 import type { Effect, Entry, IndexChange } from './entry.ts'
 import { localIndexNumber, numbered, type PartitionSchema } from './schema.ts'
-import { lastChange, tellsAll } from './stream-records.ts'
+import { hasAllImages, lastChange } from './stream-records.ts'
 import { applyStep } from './transaction-steps.ts'
 
 /** The progress of a backfill. */
@@ -108,7 +108,7 @@ function applyWrite(
   const position = numbered(state.position + 1, schema)
   const last = lastChange(entry, position)
   const images = last === undefined ? undefined : imagesOf(schema!.table.stream!.viewType)
-  const isKept = images !== undefined && tellsAll(entry.effects, images)
+  const isKept = images !== undefined && hasAllImages(entry.effects, images)
   let number = 0
   for (const effect of entry.effects) {
     // Record first, because the old image is read from the row.

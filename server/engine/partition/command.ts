@@ -7,7 +7,7 @@ export type { ChangeRow, Image, Page, Spliced } from '../store/rows.ts'
 
 export type ReturnValues = 'NONE' | 'ALL_OLD' | 'ALL_NEW' | 'UPDATED_OLD' | 'UPDATED_NEW'
 
-type Guard = {
+type WriteOptions = {
   condition?: Condition
   /** If the condition fails, the error includes the current item. */
   returnOnFailure?: boolean
@@ -19,13 +19,13 @@ type Guard = {
 /** The API server validates the primary key. The partition's leader validates index keys. */
 export type WriteCommand =
   /** `size` is in bytes. A `restored` item with an invalid index key is accepted and left out of that index. */
-  | ({ kind: 'put'; key: Buffer; item: Item; size: number; restored?: boolean } & Guard)
-  | ({ kind: 'delete'; key: Buffer; keyItem: Item } & Guard)
+  | ({ kind: 'put'; key: Buffer; item: Item; size: number; restored?: boolean } & WriteOptions)
+  | ({ kind: 'delete'; key: Buffer; keyItem: Item } & WriteOptions)
   /**
    * Without `update`, a missing item is created with only its key. Senders set `plainSize` for storage nodes of earlier
    * versions, which otherwise count an overhead per clause against the size limit.
    */
-  | ({ kind: 'update'; key: Buffer; keyItem: Item; update?: Update; plainSize?: boolean } & Guard)
+  | ({ kind: 'update'; key: Buffer; keyItem: Item; update?: Update; plainSize?: boolean } & WriteOptions)
 
 /** A transaction's condition on an item that it does not change. */
 export type CheckCommand = {

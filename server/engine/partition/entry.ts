@@ -91,11 +91,11 @@ export function encodeEntry(entry: Entry, cipher?: Cipher): Buffer {
   return packer.pack([...head, cipher.encrypt(packIfLarge(packer.pack(encodeBody(body))), head.join('/'))])
 }
 
-/** Errors: NewerFormatError if the entry's format is newer than `reads`; KeyUnavailable; NotAuthentic. */
-export function decodeEntry(bytes: Uint8Array, reads = FORMAT, cipher?: Cipher): Entry {
+/** Errors: NewerFormatError if the entry's format is newer than `maxFormat`; KeyUnavailable; NotAuthentic. */
+export function decodeEntry(bytes: Uint8Array, maxFormat = FORMAT, cipher?: Cipher): Entry {
   // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
   const [version, epoch, previous, kind, body] = packer.unpack(asBuffer(bytes)) as PackedEntry
-  checkFormat('The log holds entries', version, reads)
+  checkFormat('The log holds entries', version, maxFormat)
   if (version < ENCRYPTED) return { epoch, previous, ...decodeBody(kind, body as unknown[]) }
   if (!cipher) throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
   const plaintext = cipher.decrypt(body as Buffer, [version, epoch, previous, kind].join('/'))

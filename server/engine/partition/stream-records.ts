@@ -49,7 +49,7 @@ export function toldBy(entry: Entry, position: number, schema: PartitionSchema |
   if (entry.kind !== 'write') return entry.kind === 'schema' || entry.kind === 'trim' ? undefined : []
   if (!stream) return []
   const images = imagesOf(stream.viewType)
-  if (!tellsAll(entry.effects, images)) return undefined
+  if (!hasAllImages(entry.effects, images)) return undefined
   return changesIn(entry, numbered(position, schema), { time: entry.time, ...images })
 }
 
@@ -60,7 +60,7 @@ export function lastChange({ effects }: Write, position: number): bigint | undef
 }
 
 /** Returns true if the entry contains all images that its records need. Key-only records are smaller as rows. */
-export function tellsAll(effects: Effect[], { oldImages, newImages }: ShownImages): boolean {
+export function hasAllImages(effects: Effect[], { oldImages, newImages }: ShownImages): boolean {
   if (!oldImages) return newImages
   return effects.every(({ recorded, before, old }) => !recorded || before === undefined || old !== undefined)
 }

@@ -18,15 +18,15 @@ import { type Checkpointer, noCheckpointer } from '../store/checkpointer.ts'
 import { isLocked, lockedError } from '../store/failure.ts'
 import type { AppliedState } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
+import { type ApplicableEntry, CommitGuard } from './commit-guard.ts'
 import { NotLeading } from './errors.ts'
-import { type ApplicableEntry, WriteGate } from './write-gate.ts'
 
 export type WaitOptions = {
   signal?: Signal
   /** A failure can roll back applied rows. This receives it instead of the promise, before anything can read them. */
   onError?(error: Error): void
   /** Waits for a slow disk without a limit, because no request or leadership depends on the entries yet. */
-  isPatient?: boolean
+  waitsForDisk?: boolean
 }
 
 /** A callback for one position. The `chain` of its state still belongs to an earlier entry. */
@@ -37,7 +37,7 @@ const LOCK_RETRY_MS = 10
 const LOCK_TIMEOUT_MS = 5000
 
 export class Applier {
-  readonly gate: WriteGate
+  readonly guard: CommitGuard
   /** Is called when the open transaction should be committed. Otherwise entries soon have to wait for a commit. */
   onFull: () => void = () => {}
   readonly #clock: Clock
@@ -50,7 +50,7 @@ export class Applier {
 
   constructor(store: Store, clock: Clock = systemClock, threads: Checkpointer = noCheckpointer) {
     store.loader.attach({ disk: threads.disk, clock, refusal: message => new NotLeading(message) })
-    this.gate = new WriteGate(store, threads)
+    this.guard = new CommitGuard(store, threads)
     this.#clock = clock
     this.#store = store
     this.#state = store.reader.state()
@@ -83,7 +83,7 @@ export class Applier {
 
   /** Takes the file's write lock without waiting, and returns whether entries may be applied now. Errors: as `apply`. */
   tryLock(): boolean {
-    if (this.#pause || this.gate.isOverfull) return false
+    if (this.#pause || this.guard.isOverfull) return false
     try {
       this.#changing(() => this.#store.writer.begin())
     } catch (error) {
@@ -99,19 +99,19 @@ export class Applier {
    * Errors: as `apply`; a wait that lasts too long.
    */
   async whenReady(entries: ApplicableEntry[], work: () => void, options: WaitOptions = {}): Promise<void> {
-    const { signal, onError, isPatient } = options
-    const { gate } = this
+    const { signal, onError, waitsForDisk } = options
+    const { guard } = this
     let deadline: number | undefined
     try {
-      let loading = gate.load(entries, this.#schema)?.then(() => void (loading = undefined)) as
+      let loading = guard.load(entries, this.#schema)?.then(() => void (loading = undefined)) as
         | Promise<void>
         | undefined
       while (!signal?.aborted) {
         if (!loading && this.tryLock()) return work()
         deadline ??= this.#clock.monotonic() + LOCK_TIMEOUT_MS
         if (this.#clock.monotonic() >= deadline) throw this.#stalled()
-        const probe = !loading && gate.isOverfull ? gate.writable() : undefined
-        if (isPatient && (loading ?? probe)) deadline = undefined
+        const probe = !loading && guard.isOverfull ? guard.writable() : undefined
+        if (waitsForDisk && (loading ?? probe)) deadline = undefined
         const hasHappened = await this.#waitBriefly(loading ?? probe ?? this.#pause)
         if (probe && hasHappened && !signal?.aborted) this.commit()
       }
@@ -124,7 +124,7 @@ export class Applier {
   /** Starts to load the pages of an entry that is being logged. It never throws, as the entry may take effect. */
   expect(entry: ApplicableEntry): void {
     try {
-      void this.gate.load([entry], this.#schema)
+      void this.guard.load([entry], this.#schema)
     } catch {
       // Applying the entry meets the same error and handles it.
     }
@@ -158,7 +158,7 @@ export class Applier {
   apply(entries: ApplicableEntry[]): void {
     const size = entries.reduce((sum, { bytes }) => sum + bytes.length, 0)
     this.#store.connection.slowReads.observeApply(size, () => this.#apply(entries))
-    if (this.gate.isFull) this.onFull()
+    if (this.guard.isFull) this.onFull()
   }
 
   #apply(entries: ApplicableEntry[]): void {
@@ -258,7 +258,7 @@ export class Applier {
 
   #decode(position: Position, bytes: Uint8Array): Entry {
     try {
-      return decodeEntry(bytes, this.#store.reads, this.cipher)
+      return decodeEntry(bytes, this.#store.maxFormat, this.cipher)
     } catch (error) {
       if (error instanceof FatalError || error instanceof KeyUnavailable) throw error
       throw new InvariantViolation(`entry ${position} cannot be read: ${(error as Error).message}`)

@@ -245,7 +245,7 @@ export class Batches {
   }
 
   #flush(depth = this.#pipeline.depth): void {
-    while (this.#queue.length > 0 && this.#pipeline.flying < depth) {
+    while (this.#queue.length > 0 && this.#pipeline.inFlight < depth) {
       const batch = this.#queue.shift()!
       const time = this.#clock.now()
       // A decision gets its entry's time, so that a backup up to any time has all of the transaction or none of it.

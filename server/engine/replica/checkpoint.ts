@@ -78,16 +78,16 @@ export class ReplicaCheckpoint {
   }
 
   async #copyWal(commit: () => void): Promise<Position | undefined> {
-    const { gate } = this.#applier
+    const { guard } = this.#applier
     this.#savedAt = this.#clock.monotonic()
-    await gate.writable()
+    await guard.writable()
     commit()
     // A busy WAL keeps its space, because freeing it takes longer than overwriting it.
     const truncate = this.unsavedBytes <= SMALL_BYTES
     for (let round = 0; round < ROUNDS && this.#store.unsaved().uncopied > PAUSE_BYTES; round++) {
       this.#pinWal()
       await this.#checkpointer.checkpoint(this.#store.path)
-      await gate.writable()
+      await guard.writable()
       commit()
     }
     const { position } = this.#applier.state
@@ -99,7 +99,7 @@ export class ReplicaCheckpoint {
     try {
       if (!(await this.#checkpointer.checkpoint(this.#store.path))) return undefined
       cancel()
-      await gate.writable()
+      await guard.writable()
       commit()
       if (this.#store.unsaved().uncopied === 0) await this.#restartWal(truncate)
       return position

@@ -45,7 +45,7 @@ export class CompactedCopy {
       invariant(entries[0]?.position === this.#applier.state.position + 1, 'the log lacks entries that the copy needs')
       await this.#applier.replayNext(
         entries.filter(({ position }) => position <= end),
-        { isPatient: true },
+        { waitsForDisk: true },
       )
       if (step % CHECKPOINT_STEPS === 0) await this.#checkpoint()
       await new Promise<void>(resolve => clock.soon(resolve))
@@ -58,7 +58,7 @@ export class CompactedCopy {
 
   async #checkpoint(): Promise<void> {
     const { checkpointer } = this.#deps
-    await this.#applier.gate.writable()
+    await this.#applier.guard.writable()
     this.#applier.commit()
     // Otherwise the next commit would restart the WAL, and sync its header on this thread.
     if (await checkpointer.checkpoint(this.#store.path)) await checkpointer.restartWal(this.#store.path, false)

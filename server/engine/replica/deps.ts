@@ -18,7 +18,7 @@ export type ReplicaDeps = {
   /** Replaces `new Store`, for example in the simulation. */
   openStore?: OpenStore
   /** The newest file format that this node reads. */
-  reads?: number
+  maxFormat?: number
   indexes: IndexPartitions
   peers: Peers
   clock: Clock

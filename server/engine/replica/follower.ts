@@ -15,7 +15,7 @@ import { checkStart } from './log-recovery.ts'
 /** The bytes applied in one turn of the event loop. */
 const STEP_BYTES = 256 * 1024
 /** The delay after a temporary failure. */
-const REST_MS = 500
+const RETRY_MS = 500
 
 export type FollowerDeps = {
   partition: string
@@ -34,10 +34,10 @@ export class Follower {
   #leaveRead = () => {}
   #lacksKey = false
 
-  /** `broke` is called once if an entry does not continue the state, or the file fails. */
-  constructor(deps: FollowerDeps, broke: (error: Error) => void) {
+  /** `onFailure` is called once if an entry does not continue the state, or the file fails. */
+  constructor(deps: FollowerDeps, onFailure: (error: Error) => void) {
     this.#deps = deps
-    this.#done = this.#run(broke)
+    this.#done = this.#run(onFailure)
   }
 
   /** Whether the next entry is encrypted with a key that this process does not have yet. */
@@ -58,7 +58,7 @@ export class Follower {
     this.#waiting?.abort(error)
   }
 
-  async #run(broke: (error: Error) => void): Promise<void> {
+  async #run(onFailure: (error: Error) => void): Promise<void> {
     const { partition, log, clock, logger } = this.#deps
     const { signal } = this.#abort
     while (!signal.aborted) {
@@ -67,10 +67,10 @@ export class Follower {
         this.#lacksKey = false
       } catch (error) {
         if (signal.aborted) return
-        if (isFinal(error)) return broke(error as Error)
+        if (isFinal(error)) return onFailure(error as Error)
         this.#lacksKey = error instanceof KeyUnavailable
         logger.warn({ err: error, partition }, 'a follower cannot read or apply its log; retrying')
-        await sleep(clock, REST_MS, signal)
+        await sleep(clock, RETRY_MS, signal)
         // A fully trimmed log returns no entries, so only a refresh reveals its new start.
         if (!signal.aborted) await log.refresh().catch(() => {})
       }

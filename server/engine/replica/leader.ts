@@ -74,21 +74,21 @@ export class Leader {
   #stopped = false
   #stopReason = ''
 
-  /** Fences the previous leader with an epoch entry and takes over. `broke` is called if this leader fails later. */
+  /** Fences the previous leader with an epoch entry and takes over. `onFailure` is called if this leader fails later. */
   static async begin(
     partition: string,
     node: string,
     deps: LeaderDeps,
-    broke: (error: Error) => void,
+    onFailure: (error: Error) => void,
   ): Promise<Leader> {
-    const leader = new Leader(partition, deps, broke)
+    const leader = new Leader(partition, deps, onFailure)
     await leader.#pipeline.propose({ kind: 'epoch', node })
     leader.transactions.load()
     if (deps.applier.schema) leader.#senders.follow(deps.applier.schema, deps.applier.state.position, false)
     return leader
   }
 
-  private constructor(partition: string, deps: LeaderDeps, broke: (error: Error) => void) {
+  private constructor(partition: string, deps: LeaderDeps, onFailure: (error: Error) => void) {
     const { store, log, applier, lease, indexes, peers, clock, tracer, logger } = deps
     this.partition = partition
     this.#deps = deps
@@ -102,13 +102,13 @@ export class Leader {
         this.changes.applied(position, entry)
         this.#batches.proposeWaiting()
       },
-      broke: error => {
+      onFailure: error => {
         this.stop(error.message)
-        broke(error)
+        onFailure(error)
       },
     })
-    const { reads, encryption } = store
-    this.#senders = new IndexSenders({ log, indexes, clock, logger, reads, encryption }, partition)
+    const { maxFormat, encryption } = store
+    this.#senders = new IndexSenders({ log, indexes, clock, logger, maxFormat, encryption }, partition)
     const sealed = () => this.#batches.isSealed
     this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, sealed })
     this.#batches = new Batches(store.reader, this.#pipeline, clock, this.#lease, applier.schema)
@@ -128,7 +128,7 @@ export class Leader {
       epoch,
       peers,
       logger,
-      heat: this.#load,
+      load: this.#load,
       ...shared,
     })
     this.#bulkPuts = new BulkPuts({ ...shared, sweepTokens: () => this.transactions.sweepTokens() })
@@ -172,7 +172,7 @@ export class Leader {
 
   /** Appends an entry without effect, unless other entries are in flight. Errors: NotLeading. */
   async repeatEpoch(node: string): Promise<void> {
-    if (this.#pipeline.flying === 0) await this.#pipeline.propose({ kind: 'epoch', node })
+    if (this.#pipeline.inFlight === 0) await this.#pipeline.propose({ kind: 'epoch', node })
   }
 
   /** This is false after stepping down. */
@@ -254,7 +254,7 @@ export class Leader {
   }
 
   /** Resolves when the index has received all applied entries. Returns undefined if it already has. */
-  fed(index: string): Promise<unknown> | undefined {
+  indexCaughtUp(index: string): Promise<unknown> | undefined {
     return this.#senders.reached(index, this.#deps.applier.state.position)
   }
 

@@ -124,7 +124,7 @@ export function applyTransfer(
   applier: Applier,
 ): boolean {
   const lacking = transferred.filter(entry => entry.position > applier.state.position)
-  if (lacking.length > 0 && (applier.gate.mayWait || !applier.tryLock())) return false
+  if (lacking.length > 0 && (applier.guard.mayWait || !applier.tryLock())) return false
   try {
     if (lacking.length > 0)
       applier.replay(lacking.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes, 'base64') })))
@@ -137,12 +137,16 @@ export function applyTransfer(
 }
 
 /** Returns the hash of an applied entry, or undefined if it is no longer known. */
-export function hashAt(position: Position, { tail, reads, encryption }: Store, { state }: Applier): string | undefined {
+export function hashAt(
+  position: Position,
+  { tail, maxFormat, encryption }: Store,
+  { state }: Applier,
+): string | undefined {
   if (position >= state.position) return position === state.position ? state.chain : undefined
   const [entry] = tail?.read(position - 1, 1) ?? []
   if (entry?.position === position) return chainHash(entry.bytes)
   // The following entry names the hash too.
-  return entry?.position === position + 1 ? decodeEntry(entry.bytes, reads, encryption.cipher).previous : undefined
+  return entry?.position === position + 1 ? decodeEntry(entry.bytes, maxFormat, encryption.cipher).previous : undefined
 }
 
 /** Returns undefined if the entry is trimmed or does not exist. */

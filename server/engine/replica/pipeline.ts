@@ -28,7 +28,7 @@ export type PipelineHooks = {
   /** Called for every entry once it is applied, in log order. */
   applied(position: Position, entry: Entry): void
   /** Called once, when an append or an apply failed: the leader must step down. */
-  broke(error: Error): void
+  onFailure(error: Error): void
 }
 
 export class Pipeline {
@@ -59,7 +59,7 @@ export class Pipeline {
   }
 
   /** The number of proposed entries that are not yet applied. */
-  get flying(): number {
+  get inFlight(): number {
     return this.#inFlight.length
   }
 
@@ -135,7 +135,7 @@ export class Pipeline {
     if (this.#broken) return
     if (isDiskFailure(error) || isDamage(error) || isLocked(error)) void settleByLog(this.#inFlight.splice(0), error)
     this.stop(error instanceof PositionConflict ? 'another leader has appended to the log' : error.message)
-    this.#hooks.broke(error)
+    this.#hooks.onFailure(error)
   }
 }
 

@@ -62,7 +62,7 @@ export class Replica {
       const applier = new Applier(store, deps.clock, deps.checkpointer)
       const log = await deps.logs.open(partition, Math.max(applier.state.position, options.savedPosition ?? 0))
       await checkLogMatches(store, log, applier)
-      await replay(store, log, applier, { isPatient: true })
+      await replay(store, log, applier, { waitsForDisk: true })
       return new Replica(partition, store, log, applier, deps, options)
     } catch (error) {
       await closeStore(store, deps)
@@ -151,10 +151,10 @@ export class Replica {
   }
 
   /**
-   * Steps down if necessary and follows the log. If that fails, `broke` is called with Behind, InvariantViolation,
+   * Steps down if necessary and follows the log. If that fails, `onFailure` is called with Behind, InvariantViolation,
    * FatalError or a disk error.
    */
-  follow(reason: string, broke: (error: Error) => void): void {
+  follow(reason: string, onFailure: (error: Error) => void): void {
     this.stepDown(reason)
     this.#isPrepared = false
     if (this.#follower) return
@@ -162,7 +162,7 @@ export class Replica {
     const own = { partition: this.partition, store: this.#store, log: this.#log, applier: this.#applier }
     this.#follower = new Follower({ ...own, clock, logger }, error => {
       this.#follower = undefined
-      broke(error)
+      onFailure(error)
     })
   }
 
@@ -205,7 +205,7 @@ export class Replica {
    */
   async lead(
     lease: Pick<Lease, 'validUntil'>,
-    broke: (error: Error) => void,
+    onFailure: (error: Error) => void,
     held: Promise<void> = Promise.resolve(),
   ): Promise<Leader> {
     if (!this.#isPrepared) await this.prepare()
@@ -219,7 +219,7 @@ export class Replica {
       broken = error
       if (this.#leader === undefined) return
       this.#leader = undefined
-      broke(error)
+      onFailure(error)
     })
     const leader = await beginning.catch(error => {
       throw this.#losses > losses ? new NotLeading('a failed commit rolled back applied entries') : (broken ?? error)
@@ -275,7 +275,7 @@ export class Replica {
 
   /** Resolves when a commit is unlikely to wait for the disk. The replica may be closed by then. */
   writable(): Promise<void> | undefined {
-    return this.#applier.gate.writable()
+    return this.#applier.guard.writable()
   }
 
   /** Commits when the disk takes writes, unless closing has done so by then. Errors: as `commit`. */
@@ -427,7 +427,7 @@ async function openFile(
   { tailBytes = 0, creates, keyring }: ReplicaOptions,
 ): Promise<Store> {
   const open = () => (deps.openStore ?? openStore)(path, partition, tailBytes, creates)
-  const store = await deps.checkpointer.whileOpen(path, open, setupOf(partition, deps.reads, creates))
+  const store = await deps.checkpointer.whileOpen(path, open, setupOf(partition, deps.maxFormat, creates))
   try {
     if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
     return store

@@ -21,7 +21,7 @@ export type PartitionStatistics = RowStatistics & {
 export function statisticsOf(
   { schema, state }: Applier,
   { reader }: Store,
-  heat: LoadSampler,
+  load: LoadSampler,
   leads: boolean,
 ): PartitionStatistics {
   const { items, bytes } = state
@@ -32,5 +32,5 @@ export function statisticsOf(
   }
   const ends = leads ? reader.ends() : undefined
   const hashes = ends && { least: hashOfRow(ends.first), greatest: hashOfRow(ends.last) }
-  return { items, bytes, local, heat: heat.read(), ...(hashes && { hashes }) }
+  return { items, bytes, local, heat: load.read(), ...(hashes && { hashes }) }
 }

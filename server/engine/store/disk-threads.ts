@@ -1,6 +1,6 @@
 /** Meets the disk before the request thread does, so that any waiting happens elsewhere. See README.md. */
 import { utimes } from 'node:fs/promises'
-import { type Lane, PageReader } from './loading/pages/page-reader.ts'
+import { PageReader, type ReadPriority } from './loading/pages/page-reader.ts'
 import type { Queries, Query, Scan, ScannedRow } from './loading/query-methods.ts'
 import { QueryThreads } from './loading/query-threads.ts'
 import { type Recent, RecentReads } from './loading/recent-reads.ts'
@@ -18,13 +18,13 @@ const SLOW_SYNC_MS = 1000
 export interface Disk {
   readonly recent: Recent
   /** Whether so many reads are waiting that further ones should be refused. */
-  isOverloaded(lane: Lane): boolean
+  isOverloaded(priority: ReadPriority): boolean
   /** Reads consecutive pages into the system's cache. */
-  loadPages(path: string, first: number, count: number, lane: Lane): Promise<number>
+  loadPages(path: string, first: number, count: number, priority: ReadPriority): Promise<number>
   /** Returns a loaded page in a buffer that the next call reuses. Errors: those of the disk. */
   peekPage(path: string, page: number): Buffer | undefined
   /** Runs queries, which read their pages into the system's cache. */
-  query(path: string, queries: Queries, lane: Lane): Promise<number>
+  query(path: string, queries: Queries, priority: ReadPriority): Promise<number>
   scan(path: string, scan: Scan): Promise<ScannedRow[] | undefined>
   /** Resolves when a background task may scan its next page. */
   pace?(): Promise<void>
@@ -36,7 +36,7 @@ export class DiskThreads implements Disk {
   readonly recent = new RecentReads()
   readonly #pages = new PageReader()
   readonly #pace = new ScanPace()
-  readonly #lanes: Record<Lane, QueryThreads> = {
+  readonly #priorities: Record<ReadPriority, QueryThreads> = {
     writes: new QueryThreads(4),
     requests: new QueryThreads(8),
     scans: new QueryThreads(2),
@@ -45,27 +45,27 @@ export class DiskThreads implements Disk {
   #probe: Promise<void> | undefined
   #lastSync: { startedAt: number; done: Promise<void> } | undefined
 
-  isOverloaded(lane: Lane): boolean {
-    return this.#pages.backlog(lane) + this.#lanes[lane].backlog >= MAX_BACKLOG
+  isOverloaded(priority: ReadPriority): boolean {
+    return this.#pages.backlog(priority) + this.#priorities[priority].backlog >= MAX_BACKLOG
   }
 
-  loadPages(path: string, first: number, count: number, lane: Lane): Promise<number> {
-    if (lane === 'requests') this.#pace.noteRequest()
-    return this.#pages.load(path, first, count, lane)
+  loadPages(path: string, first: number, count: number, priority: ReadPriority): Promise<number> {
+    if (priority === 'requests') this.#pace.noteRequest()
+    return this.#pages.load(path, first, count, priority)
   }
 
   peekPage(path: string, page: number): Buffer | undefined {
     return this.#pages.peek(path, page)
   }
 
-  query(path: string, { queries, ...limits }: Queries, lane: Lane): Promise<number> {
+  query(path: string, { queries, ...limits }: Queries, priority: ReadPriority): Promise<number> {
     const copies = queries.map(query => query.map(detached) as Query)
-    return this.#lanes[lane].run(path, { ...limits, queries: copies }).catch(() => 0)
+    return this.#priorities[priority].run(path, { ...limits, queries: copies }).catch(() => 0)
   }
 
   scan(path: string, scan: Scan): Promise<ScannedRow[] | undefined> {
     const bounds = { from: detached(scan.from), to: detached(scan.to) }
-    return this.#lanes.background.scan(path, { ...scan, ...bounds }).catch(() => undefined)
+    return this.#priorities.background.scan(path, { ...scan, ...bounds }).catch(() => undefined)
   }
 
   pace(): Promise<void> {
@@ -94,7 +94,7 @@ export class DiskThreads implements Disk {
   /** Ends the reads of a file, and closes the threads' connections to it. */
   async release(path: string): Promise<void> {
     await this.#pages.drain(path)
-    for (const threads of Object.values(this.#lanes)) await threads.release(path)
+    for (const threads of Object.values(this.#priorities)) await threads.release(path)
   }
 
   /** Call this after SQLite has closed the file. */
@@ -103,7 +103,7 @@ export class DiskThreads implements Disk {
   }
 
   async close(): Promise<void> {
-    await Promise.all(Object.values(this.#lanes).map(threads => threads.close()))
+    await Promise.all(Object.values(this.#priorities).map(threads => threads.close()))
     await this.#pages.closeAll()
   }
 }

@@ -23,10 +23,10 @@ export const FIRST_FORMAT = 4
  */
 export const ENCRYPTED = 1000
 
-/** Throws NewerFormatError if `format` is newer than `reads`. */
-export function checkFormat(what: string, format: number, reads: number): void {
-  if (format % ENCRYPTED > reads)
+/** Throws NewerFormatError if `format` is newer than `maxFormat`. */
+export function checkFormat(what: string, format: number, maxFormat: number): void {
+  if (format % ENCRYPTED > maxFormat)
     throw new NewerFormatError(
-      `${what} of a newer Tavola (format ${format}, this one reads up to ${reads}). Start the newer one.`,
+      `${what} of a newer Tavola (format ${format}, this one reads up to ${maxFormat}). Start the newer one.`,
     )
 }

@@ -46,7 +46,7 @@ export class Store {
   /** File name, or `:memory:`. */
   readonly path: string
   /** The newest format that this node reads. */
-  readonly reads: number
+  readonly maxFormat: number
   readonly items: Items
   readonly reader: StoreReader
   readonly transactions: TransactionReader
@@ -69,10 +69,10 @@ export class Store {
    * within `Checkpointer.whileOpen`, or it waits for recovery and syncs.
    * Errors: FatalError if the file is damaged, too new or another partition's; those of the disk.
    */
-  constructor(path: string, partition: string, tailBytes = 0, reads = FORMAT, creates = reads) {
+  constructor(path: string, partition: string, tailBytes = 0, maxFormat = FORMAT, creates = maxFormat) {
     this.path = path
-    this.reads = reads
-    this.connection = open(path, partition, setupOf(partition, reads, creates))
+    this.maxFormat = maxFormat
+    this.connection = open(path, partition, setupOf(partition, maxFormat, creates))
     try {
       const { connection } = this
       this.#readTransaction = new ReadTransaction(connection)
@@ -142,7 +142,7 @@ export function storeFiles(path: string): string[] {
 }
 
 /** Returns the SQL that makes a partition's file ready for use. A new file gets the format `creates`. */
-export function setupOf(partition: string, reads = FORMAT, creates = reads): FileSetup {
+export function setupOf(partition: string, maxFormat = FORMAT, creates = maxFormat): FileSetup {
   const migration = (tables: string, format: number) =>
     `BEGIN IMMEDIATE; ${tables} PRAGMA user_version = ${format}; COMMIT`
   const migrations = Array.from({ length: FIRST_FORMAT }, (_, format) =>
@@ -150,7 +150,7 @@ export function setupOf(partition: string, reads = FORMAT, creates = reads): Fil
       ? migration(newTables(partition, creates >= CLUSTERED_FORMAT), Math.min(creates, FORMAT))
       : migration(tablesSince(format), FIRST_FORMAT),
   )
-  return { pragmas: FILE_PRAGMAS, migrations, reads, encrypted: ENCRYPTED, smallPages: SMALL_PAGES }
+  return { pragmas: FILE_PRAGMAS, migrations, maxFormat, encrypted: ENCRYPTED, smallPages: SMALL_PAGES }
 }
 
 export function unreadableFile(path: string, cause: Error): FatalError {
@@ -174,12 +174,12 @@ function prepareFile(
   database: DatabaseSync,
   path: string,
   partition: string,
-  { pragmas, migrations, reads }: FileSetup,
+  { pragmas, migrations, maxFormat }: FileSetup,
 ): void {
   defineChecksum(database)
   defineChecks(database)
   const { user_version: format } = database.prepare('PRAGMA user_version').get() as { user_version: number }
-  checkFormat(`The partition file ${path} is`, format, reads)
+  checkFormat(`The partition file ${path} is`, format, maxFormat)
   database.exec(`${pragmas}; ${MEMORY_PRAGMAS}; ${migrations[format] ?? ''}`)
   const owner = database.prepare('SELECT partition FROM state').get() as { partition: string }
   if (owner.partition === partition) return

@@ -2,10 +2,16 @@
 import type { DatabaseSync } from 'node:sqlite'
 
 /**
- * `migrations[n]` upgrades a file of format n, where 0 is a new file. `reads` is the newest readable format, and
+ * `migrations[n]` upgrades a file of format n, where 0 is a new file. `maxFormat` is the newest readable format, and
  * `encrypted` is what encrypted files add to their format. A file of up to `smallPages` is read completely.
  */
-export type FileSetup = { pragmas: string; migrations: string[]; reads: number; encrypted: number; smallPages: number }
+export type FileSetup = {
+  pragmas: string
+  migrations: string[]
+  maxFormat: number
+  encrypted: number
+  smallPages: number
+}
 
 export function fileMethods(defineChecksum: (database: DatabaseSync) => void) {
   const { existsSync } = process.getBuiltinModule('node:fs')
@@ -83,7 +89,7 @@ export function fileMethods(defineChecksum: (database: DatabaseSync) => void) {
       defineChecksum(database)
       // The first read recovers the WAL after a crash.
       const format = formatOf(database)
-      if (!setup || format % setup.encrypted > setup.reads) return
+      if (!setup || format % setup.encrypted > setup.maxFormat) return
       database.exec(setup.pragmas)
       const migration = setup.migrations[format]
       if (migration) database.exec(migration)

@@ -5,7 +5,7 @@ import type { AuditLog } from './audit/audit-log.ts'
 import { Authenticator } from './authenticator.ts'
 import { type AccessDecision, checkPermission } from './authorizer.ts'
 import { type AccessRequest, accessDenied, type Caller, callerArn } from './caller.ts'
-import { type AccessDeps, Directory } from './directory.ts'
+import { type AccessDeps, IdentityDirectory } from './directory.ts'
 import type { Part, Permission } from './permission.ts'
 import { DEFAULT_ACCOUNT } from './records.ts'
 import { SessionTokens } from './session-tokens.ts'
@@ -18,7 +18,7 @@ export type AccessOptions = { mode: AuthMode; region: string; credentialsFile?: 
 /** Authenticates and authorizes requests, and reports the results to the audit log. */
 export class AccessControl {
   readonly mode: AuthMode
-  readonly directory: Directory
+  readonly directory: IdentityDirectory
   readonly tokens: SessionTokens
   readonly audit: AuditLog
   readonly #deps: AccessDeps
@@ -27,7 +27,7 @@ export class AccessControl {
 
   constructor(deps: AccessDeps, options: AccessOptions, audit: AuditLog) {
     this.mode = options.mode
-    this.directory = new Directory(deps)
+    this.directory = new IdentityDirectory(deps)
     this.tokens = new SessionTokens(deps.metadata)
     this.audit = audit
     this.#deps = deps

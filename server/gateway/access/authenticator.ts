@@ -6,7 +6,7 @@ import type { Signature } from '../signing/signature.ts'
 import { checkScope, checkSignature } from '../signing/verify.ts'
 import { type AccessRequest, accessDenied, type Caller } from './caller.ts'
 import { type Credential, keyCredential, sessionCredential } from './credential.ts'
-import type { Directory } from './directory.ts'
+import type { IdentityDirectory } from './directory.ts'
 import { ACCOUNT_HEADER, ACCOUNT_ID } from './records.ts'
 import { isSessionToken, type SessionTokens } from './session-tokens.ts'
 
@@ -14,13 +14,13 @@ const MAX_CACHED = 4096
 
 /** Finds the credential of a request and verifies the signature with it, in DynamoDB's order of checks. */
 export class Authenticator {
-  readonly #directory: Directory
+  readonly #directory: IdentityDirectory
   readonly #tokens: SessionTokens
   readonly #region: string
   readonly #keys = new BoundedCache<Credential>(MAX_CACHED)
   readonly #sessions = new BoundedCache<{ token: string; credential: Credential }>(MAX_CACHED)
 
-  constructor(directory: Directory, tokens: SessionTokens, region: string) {
+  constructor(directory: IdentityDirectory, tokens: SessionTokens, region: string) {
     this.#directory = directory
     this.#tokens = tokens
     this.#region = region

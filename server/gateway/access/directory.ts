@@ -17,7 +17,7 @@ type Identities = { users: User[]; roles: Role[] }
 type Index = { keys: Map<string, OwnedKey>; roles: Map<string, Role> }
 
 /** Holds the users and roles of the metadata and of the credentials file. The file wins if both define one. */
-export class Directory {
+export class IdentityDirectory {
   readonly #deps: AccessDeps
   readonly #users = new WatchedMap(USERS, entry => this.#compile(entry, compileUser))
   readonly #roles = new WatchedMap(ROLES, entry => this.#compile(entry, compileRole))

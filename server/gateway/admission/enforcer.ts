@@ -1,14 +1,14 @@
-/** Holds the gates of all tables in this process, and raises the warm throughput of busy on-demand tables. */
+/** Holds the limiters of all tables in this process, and raises the warm throughput of busy on-demand tables. */
 import type { Random } from '../../base/random.ts'
 import type { Tables } from '../../cluster/state/database.ts'
-import type { Gate } from '../../data/capacity/gate.ts'
+import type { CapacityLimiter } from '../../data/capacity/limiter.ts'
 import { DEFAULT_BURST_SECONDS, earnedThroughput, type Peak, trackPeak } from '../../data/capacity/limits.ts'
 import { accountOf } from '../../data/model/account.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../data/model/table.ts'
 import type { Access } from '../../data/model/throttling.ts'
 import { Exchange, type ExchangeDeps } from './exchange.ts'
 import type { AccountQuotas } from './quotas.ts'
-import { TableGates } from './table-gates.ts'
+import { TableLimiters } from './table-limiters.ts'
 
 export type EnforcerDeps = ExchangeDeps & {
   random: Random
@@ -18,8 +18,8 @@ export type EnforcerDeps = ExchangeDeps & {
 
 type Subject = TableRecord | GlobalIndexRecord
 
-/** `peaks` has the peaks that have not raised the warm throughput yet, by gate. */
-type Active = { gates: TableGates; peaks: Map<string, Peak>; isRaising: boolean }
+/** `peaks` has the peaks that have not raised the warm throughput yet, by limiter. */
+type Active = { limiters: TableLimiters; peaks: Map<string, Peak>; isRaising: boolean }
 
 export class Enforcer {
   readonly #deps: EnforcerDeps
@@ -42,31 +42,31 @@ export class Enforcer {
     this.#exchange.stop()
   }
 
-  gatesOf(table: TableRecord): TableGates {
+  limitersOf(table: TableRecord): TableLimiters {
     const quotas = this.#deps.quotas.of(accountOf(table))
     const active = this.#active.get(table.id)
-    if (active?.gates.table === table && active.gates.quotas === quotas) return active.gates
-    const gates = new TableGates(this.#exchange.ledger, table, quotas, this.#burstSeconds)
-    if (active) active.gates = gates
-    else this.#active.set(table.id, { gates, peaks: new Map(), isRaising: false })
-    return gates
+    if (active?.limiters.table === table && active.limiters.quotas === quotas) return active.limiters
+    const limiters = new TableLimiters(this.#exchange.ledger, table, quotas, this.#burstSeconds)
+    if (active) active.limiters = limiters
+    else this.#active.set(table.id, { limiters, peaks: new Map(), isRaising: false })
+    return limiters
   }
 
   #afterRound(): void {
     for (const [id, active] of this.#active) {
-      const known = active.gates.table
+      const known = active.limiters.table
       const table = this.#deps.tablesOf(accountOf(known)).find(known.name)
       const grows = table?.id === id && table.billingMode === 'PAY_PER_REQUEST'
-      if (grows) this.#trackPeaks(active, this.gatesOf(table))
+      if (grows) this.#trackPeaks(active, this.limitersOf(table))
       if (!grows || active.peaks.size === 0) this.#active.delete(id)
     }
   }
 
-  #trackPeaks(active: Active, gates: TableGates): void {
+  #trackPeaks(active: Active, limiters: TableLimiters): void {
     const previous = active.peaks
     active.peaks = new Map()
     const now = this.#deps.clock.monotonic()
-    const track = (subject: Subject, { rules: { id, access } }: Gate) => {
+    const track = (subject: Subject, { rules: { id, access } }: CapacityLimiter) => {
       const consumed = this.#exchange.ledger.throughput(id)
       const peak = trackPeak(previous.get(id), consumed, subject.warmThroughput[access], now)
       if (peak) active.peaks.set(id, peak)
@@ -74,13 +74,13 @@ export class Enforcer {
       if (earned !== undefined && !active.isRaising) void this.#raise(active, subject.id, access, earned)
     }
     for (const access of ['read', 'write'] as const) {
-      track(gates.table, gates[access])
-      for (const each of gates.indexes.values()) track(each.index, each[access])
+      track(limiters.table, limiters[access])
+      for (const each of limiters.indexes.values()) track(each.index, each[access])
     }
   }
 
   async #raise(active: Active, id: string, access: Access, rate: number): Promise<void> {
-    const { table } = active.gates
+    const { table } = active.limiters
     const raised = <S extends Subject>(subject: S): S => {
       if (subject.id !== id || subject.warmThroughput[access] >= rate) return subject
       return { ...subject, warmThroughput: { ...subject.warmThroughput, [access]: rate } }

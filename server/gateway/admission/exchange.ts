@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
-import { Ledger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
+import { CapacityLedger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
 import { CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
@@ -25,7 +25,7 @@ type StoredEntry = [
 const CUT_OFF_ROUNDS = 2
 
 export class Exchange {
-  readonly ledger: Ledger
+  readonly ledger: CapacityLedger
   readonly #deps: ExchangeDeps
   readonly #member: string
   readonly #rounds: Periodic
@@ -35,7 +35,7 @@ export class Exchange {
 
   /** `member` is unique to this process. `afterRound` runs whenever the ledger has new figures. */
   constructor(deps: ExchangeDeps, member: string, afterRound: () => void) {
-    this.ledger = new Ledger(deps.clock.monotonic())
+    this.ledger = new CapacityLedger(deps.clock.monotonic())
     this.#deps = deps
     this.#member = member
     this.#rounds = new Periodic(deps.clock, ROUND_MS, () => {

@@ -62,9 +62,9 @@ type Waiting = {
   refused: OnRefusal
 }
 
-export class Lane {
+export class QueueLane {
   readonly isBulk: boolean
-  readonly isPatient: boolean
+  readonly isNeverRefused: boolean
   readonly waiting: Waiting[] = []
   /** The work that the lane may still start in its current turn. */
   deficit = 0
@@ -73,8 +73,8 @@ export class Lane {
   earlier = { cost: 0, since: 0 }
 
   constructor(kind: LaneKind) {
-    this.isPatient = kind === 'background'
-    this.isBulk = kind === 'scan' || this.isPatient
+    this.isNeverRefused = kind === 'background'
+    this.isBulk = kind === 'scan' || this.isNeverRefused
   }
 
   inProgress(now: number): number {
@@ -99,7 +99,7 @@ export class FairQueue {
   readonly #isTraced: boolean
   readonly #utilization: () => number
   /** The lanes with waiting requests, in the order of their turns. */
-  readonly #backlogged = new Set<Lane>()
+  readonly #backlogged = new Set<QueueLane>()
   #spent = 0
   #isScheduled = false
   #isPolling = false
@@ -120,11 +120,11 @@ export class FairQueue {
   }
 
   /** Runs `work` when it is the lane's turn. `cost` is a whole number. Errors: ThrottlingException; those of `work`. */
-  run<T>(lane: Lane, cost: number, work: () => Promise<T>, refused?: OnRefusal): Promise<T> {
+  run<T>(lane: QueueLane, cost: number, work: () => Promise<T>, refused?: OnRefusal): Promise<T> {
     const now = this.#clock.monotonic()
     if (!lane.isBulk) this.#earnedPause = Math.min(this.#earnedPause + cost * EARNED_PAUSE_MS, MAX_EARNED_MS)
     if (this.#mayStartAtOnce(lane, cost, now)) return this.#start(lane, cost, work, now)
-    if (lane.waiting.length >= MAX_WAITING && !lane.isPatient) return this.#refusal(refused)
+    if (lane.waiting.length >= MAX_WAITING && !lane.isNeverRefused) return this.#refusal(refused)
     const later = this.#isTraced ? AsyncLocalStorage.bind(work) : work
     return new Promise<T>(resolve => {
       if (lane.waiting.push({ cost, since: now, work: later, resolve, refused }) === 1) this.#backlogged.add(lane)
@@ -132,19 +132,19 @@ export class FairQueue {
     })
   }
 
-  #mayStartAtOnce(lane: Lane, cost: number, now: number): boolean {
+  #mayStartAtOnce(lane: QueueLane, cost: number, now: number): boolean {
     if (lane.waiting.length > 0 || this.#isBlocked(lane, now)) return false
     if (this.#spent < TURN_COST) return true
     return !lane.isBulk && this.#spent + cost <= TURN_COST + QUIET_COST && lane.inProgress(now) < QUIET_COST
   }
 
-  #isBlocked(lane: Lane, now: number): boolean {
+  #isBlocked(lane: QueueLane, now: number): boolean {
     if (!lane.isBulk) return lane.inProgress(now) >= this.#window
     // Pages are expensive, and a parallel scan needs several in progress.
     return lane.inProgress(now) >= 4 * WINDOW || now < this.#bulkResumesAt
   }
 
-  #start<T>(lane: Lane, cost: number, work: () => Promise<T>, now: number): Promise<T> {
+  #start<T>(lane: QueueLane, cost: number, work: () => Promise<T>, now: number): Promise<T> {
     const period = lane.recent
     const finish = () => {
       period.cost -= cost
@@ -178,7 +178,7 @@ export class FairQueue {
     this.#spent = 0
     const now = this.#clock.monotonic()
     const places = Math.ceil(PLACES / this.#backlogged.size)
-    for (const lane of this.#backlogged) if (!lane.isPatient) this.#shed(lane, places, now)
+    for (const lane of this.#backlogged) if (!lane.isNeverRefused) this.#shed(lane, places, now)
     if (now - this.#adjustedAt >= ADJUST_MS) this.#adjustWindow(now)
     this.#serve(now)
     if (this.#backlogged.size > 0 && !this.#isScheduled) this.#poll()
@@ -209,7 +209,7 @@ export class FairQueue {
   }
 
   /** The oldest requests are refused, which keeps the wait of the admitted ones short. */
-  #shed({ waiting, isBulk }: Lane, places: number, now: number): void {
+  #shed({ waiting, isBulk }: QueueLane, places: number, now: number): void {
     while (waiting.length > 0) {
       const waited = now - waiting[0]!.since
       const isLate = !isBulk && waited > TARGET_MS && waiting.length > places

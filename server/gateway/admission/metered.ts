@@ -11,7 +11,7 @@ import type {
   Transactions,
   TransactToken,
 } from '../../cluster/state/database.ts'
-import type { Gate } from '../../data/capacity/gate.ts'
+import type { CapacityLimiter } from '../../data/capacity/limiter.ts'
 import { readUnits } from '../../data/capacity/units.ts'
 import { HASH_SIZE } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
@@ -19,28 +19,28 @@ import type { TableRecord } from '../../data/model/table.ts'
 import { limitExceeded } from '../../data/model/throttling.ts'
 import type { Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Enforcer } from './enforcer.ts'
-import { leastUnits, rangeOfKey } from './table-gates.ts'
+import { leastUnits, rangeOfKey } from './table-limiters.ts'
 
-export type MeteredDeps = { enforcer: Pick<Enforcer, 'gatesOf'>; clock: Clock }
+export type MeteredDeps = { enforcer: Pick<Enforcer, 'limitersOf'>; clock: Clock }
 
 /** A transaction doubles the units of tables, but not those of indexes. */
 const TRANSACTION_FACTOR = 2
 
 /** The units that a request has paid in advance. */
 class Deposit {
-  readonly #gate: Gate
+  readonly #limiter: CapacityLimiter
   readonly #range: number | undefined
   readonly #units: number
 
-  constructor(gate: Gate, range: number | undefined, units: number) {
-    this.#gate = gate
+  constructor(limiter: CapacityLimiter, range: number | undefined, units: number) {
+    this.#limiter = limiter
     this.#range = range
     this.#units = units
-    gate.charge(range, units)
+    limiter.charge(range, units)
   }
 
   settle(cost: number): void {
-    this.#gate.charge(this.#range, cost - this.#units)
+    this.#limiter.charge(this.#range, cost - this.#units)
   }
 
   /** Failed conditions and cancelled transactions cost units. Other failures are free. */
@@ -73,23 +73,23 @@ export class MeteredItems implements Items {
   }
 
   get(table: TableRecord, key: Buffer, consistent: boolean, continues?: boolean): Promise<Image | undefined> {
-    const gate = this.#deps.enforcer.gatesOf(table).read
+    const limiter = this.#deps.enforcer.limitersOf(table).read
     const range = rangeOfKey(key)
     const least = readUnits(0, consistent)
-    const cause = !continues && gate.check(this.#deps.clock.monotonic(), range, least)
+    const cause = !continues && limiter.check(this.#deps.clock.monotonic(), range, least)
     if (cause) return Promise.reject(limitExceeded(cause, 'read', table))
     const reading = this.#items.get(table, key, consistent)
-    return new Deposit(gate, range, least).settleAfter(reading, image => readUnits(image?.size ?? 0, consistent))
+    return new Deposit(limiter, range, least).settleAfter(reading, image => readUnits(image?.size ?? 0, consistent))
   }
 
   write(table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
-    const gates = this.#deps.enforcer.gatesOf(table)
+    const limiters = this.#deps.enforcer.limitersOf(table)
     const least = leastUnits(command)
-    const refusal = gates.writeRefusal(this.#deps.clock.monotonic(), command, least)
+    const refusal = limiters.writeRefusal(this.#deps.clock.monotonic(), command, least)
     if (refusal) return Promise.reject(refusal)
     const writing = this.#items.write(table, command)
-    return new Deposit(gates.write, rangeOfKey(command.key), least).settleAfter(writing, ({ units }) => {
-      gates.chargeIndexes(command, units)
+    return new Deposit(limiters.write, rangeOfKey(command.key), least).settleAfter(writing, ({ units }) => {
+      limiters.chargeIndexes(command, units)
       return units.table
     })
   }
@@ -101,16 +101,16 @@ export class MeteredItems implements Items {
     consistent: boolean,
     continues?: boolean,
   ): Promise<Page> {
-    const gates = this.#deps.enforcer.gatesOf(table)
+    const limiters = this.#deps.enforcer.limitersOf(table)
     const index = target && 'globalIndex' in target ? target.globalIndex : undefined
-    const gate = ((index && gates.indexes.get(index.name)) ?? gates).read
+    const limiter = ((index && limiters.indexes.get(index.name)) ?? limiters).read
     // The range of a Query begins with a whole partition key. A Scan moves through many key ranges.
     const range = request.from.length > HASH_SIZE ? rangeOfKey(request.from) : undefined
     const least = readUnits(0, consistent)
-    const cause = !continues && gate.check(this.#deps.clock.monotonic(), range, least)
+    const cause = !continues && limiter.check(this.#deps.clock.monotonic(), range, least)
     if (cause) return Promise.reject(limitExceeded(cause, 'read', table, index?.id))
     const reading = this.#items.range(table, target, request, consistent)
-    return new Deposit(gate, range, least).settleAfter(reading, page => readUnits(page.bytes, consistent))
+    return new Deposit(limiter, range, least).settleAfter(reading, page => readUnits(page.bytes, consistent))
   }
 }
 
@@ -127,20 +127,20 @@ export class MeteredTransactions implements Transactions {
   async write(actions: TransactAction[], token?: TransactToken): ReturnType<Transactions['write']> {
     const { enforcer, clock } = this.#deps
     const parts = actions.map(({ table, command }) => {
-      const gates = enforcer.gatesOf(table)
+      const limiters = enforcer.limitersOf(table)
       const least = leastUnits(command) * TRANSACTION_FACTOR
-      const refusal = gates.writeRefusal(clock.monotonic(), command, least)
+      const refusal = limiters.writeRefusal(clock.monotonic(), command, least)
       if (refusal) throw refusal
-      return { gates, command, least, range: rangeOfKey(command.key) }
+      return { limiters, command, least, range: rangeOfKey(command.key) }
     })
-    const deposits = parts.map(({ gates, range, least }) => new Deposit(gates.write, range, least))
+    const deposits = parts.map(({ limiters, range, least }) => new Deposit(limiters.write, range, least))
     const result = await settlingFailure(deposits, this.#transactions.write(actions, token))
-    for (const [i, { gates, command, range }] of parts.entries()) {
+    for (const [i, { limiters, command, range }] of parts.entries()) {
       const { units } = result.outcomes[i]!
       const cost = units.table * TRANSACTION_FACTOR
       deposits[i]!.settle(result.replayed ? 0 : cost)
-      if (result.replayed) gates.read.charge(range, cost)
-      else gates.chargeIndexes(command, units)
+      if (result.replayed) limiters.read.charge(range, cost)
+      else limiters.chargeIndexes(command, units)
     }
     return result
   }
@@ -148,12 +148,12 @@ export class MeteredTransactions implements Transactions {
   async read(gets: { table: TableRecord; key: Buffer }[]): Promise<(Image | undefined)[]> {
     const { enforcer, clock } = this.#deps
     const parts = gets.map(({ table, key }) => {
-      const part = { gate: enforcer.gatesOf(table).read, range: rangeOfKey(key) }
-      const cause = part.gate.check(clock.monotonic(), part.range, TRANSACTION_FACTOR)
+      const part = { limiter: enforcer.limitersOf(table).read, range: rangeOfKey(key) }
+      const cause = part.limiter.check(clock.monotonic(), part.range, TRANSACTION_FACTOR)
       if (cause) throw limitExceeded(cause, 'read', table)
       return part
     })
-    const deposits = parts.map(({ gate, range }) => new Deposit(gate, range, TRANSACTION_FACTOR))
+    const deposits = parts.map(({ limiter, range }) => new Deposit(limiter, range, TRANSACTION_FACTOR))
     const images = await settlingFailure(deposits, this.#transactions.read(gets))
     for (const [i, image] of images.entries())
       deposits[i]!.settle(readUnits(image?.size ?? 0, true) * TRANSACTION_FACTOR)

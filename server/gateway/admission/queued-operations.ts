@@ -3,7 +3,7 @@
 import type { TableRecord } from '../../data/model/table.ts'
 import { PageText } from '../../services/dynamodb/items/page.ts'
 import type { Answer, Call, Operation } from '../operation.ts'
-import { type FairQueue, Lane } from './fair-queue.ts'
+import { type FairQueue, QueueLane } from './fair-queue.ts'
 
 type Statement = { Statement?: string }
 
@@ -21,7 +21,7 @@ type Kind = 'read' | 'write' | Paged
 type Work = { given: string | undefined; kind: Kind; items: number }
 
 /** `pageBytes` is the smoothed size of recent pages, which predicts the cost of the next one. */
-type TableLanes = { read: Lane; write: Lane; scan: Lane; pageBytes: Record<Paged, number> }
+type TableLanes = { read: QueueLane; write: QueueLane; scan: QueueLane; pageBytes: Record<Paged, number> }
 
 /** This many items of a batch, or bytes of a page, cost about as much as one small request. */
 const ITEMS_PER_COST = 4
@@ -94,7 +94,7 @@ export class QueuedOperations {
     let lanes = this.#tables.get(table)
     if (lanes) return lanes
     const pageBytes = { query: 0, scan: FIRST_SCAN_BYTES, select: 0 }
-    lanes = { read: new Lane('point'), write: new Lane('point'), scan: new Lane('scan'), pageBytes }
+    lanes = { read: new QueueLane('point'), write: new QueueLane('point'), scan: new QueueLane('scan'), pageBytes }
     this.#tables.set(table, lanes)
     return lanes
   }

@@ -112,7 +112,7 @@ export async function openStorageBackend(
 ): Promise<StorageBackend> {
   const folder = await partitionsFolder(options.dataDir)
   const logs = await openLogs(options, metadata, tls)
-  return { logs, checkpointer: new ThreadCheckpointer(), folder, seen: { folder: options.dataDir } }
+  return { logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics: { folder: options.dataDir } }
 }
 
 async function openLogs(

@@ -2,22 +2,22 @@
 
 import type { Shutdown } from '../../base/shutdown.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
-import { Directory, type DirectoryDeps } from '../../cluster/rpc/directory.ts'
+import { PartitionDirectory, type PartitionDirectoryDeps } from '../../cluster/rpc/directory.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { Common } from '../common.ts'
 
-export type ClusterClient = { client: RpcClient; directory: Directory }
+export type ClusterClient = { client: RpcClient; directory: PartitionDirectory }
 
 /** `here` finds the partitions of this process, which need no RPC. */
 export function openClusterClient(
   base: Common & { metadata: Metadata },
-  { zone, tls, here }: { zone: string; tls: Tls | undefined; here: DirectoryDeps['here'] },
+  { zone, tls, here }: { zone: string; tls: Tls | undefined; here: PartitionDirectoryDeps['here'] },
   shutdown: Shutdown,
 ): ClusterClient {
   const client = new RpcClient({ ...base, tls })
   shutdown.add(() => client.close())
-  const directory = new Directory({ metadata: base.metadata, client, zone, here })
+  const directory = new PartitionDirectory({ metadata: base.metadata, client, zone, here })
   shutdown.add(() => directory.stop())
   return { client, directory }
 }

@@ -22,7 +22,7 @@ export function inMemoryData(): DataFolder {
     logs: new MemoryLogStore(),
     checkpointer: noCheckpointer,
     folder: undefined,
-    seen: undefined,
+    diskMetrics: undefined,
   }
 }
 
@@ -38,8 +38,8 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
   try {
     const logFolder = join(dataDir, 'log')
     const logs = await LocalLogStore.open(logFolder, logger)
-    const seen = { folder: dataDir, log: { folder: logFolder, activity: logs.activity } }
-    return { metadata, logs, checkpointer: new ThreadCheckpointer(), folder, seen }
+    const diskMetrics = { folder: dataDir, log: { folder: logFolder, activity: logs.activity } }
+    return { metadata, logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics }
   } catch (error) {
     await metadata.close()
     throw isOfSystem(error) ? unusable(dataDir, error) : error

@@ -77,10 +77,10 @@ export async function startAdmission(
 }
 
 async function fairQueueing({ clock, insights, requests }: AdmissionDeps): Promise<Queueing> {
-  const { FairQueue, Lane } = await import('../../gateway/admission/fair-queue.ts')
+  const { FairQueue, QueueLane } = await import('../../gateway/admission/fair-queue.ts')
   const { QueuedOperations } = await import('../../gateway/admission/queued-operations.ts')
   const queue = new FairQueue({ clock, utilization: utilizationMeter(), isTraced: requests !== undefined })
-  const background = new Lane('background')
+  const background = new QueueLane('background')
   const operations = new QueuedOperations(queue, (table, error) =>
     countThrottle(insights, tableInsightsTarget(table), error),
   )

@@ -36,7 +36,7 @@ export type StorageBackend = {
   openStore?: OpenStore
   converter?: Converter
   /** The sources of disk metrics. */
-  seen: PartitionSources['disk']
+  diskMetrics: PartitionSources['disk']
 }
 
 /** Finds a partition's leader in this process or another one. */
@@ -98,7 +98,7 @@ export function createStorageHost(
     publish,
   } = options
   const { clock, logger } = base
-  const { logs, checkpointer, seen, ...files } = backend
+  const { logs, checkpointer, diskMetrics, ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const host = new PartitionHost({
@@ -151,7 +151,7 @@ export function createStorageHost(
     conversion: host.conversion,
     expired: sweeper.deleted,
     publishing: published?.publishing,
-    disk: seen,
+    disk: diskMetrics,
   }
   return { host, sources, start }
 }

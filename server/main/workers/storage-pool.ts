@@ -113,7 +113,7 @@ export class StoragePool {
     const partitions = await this.#sample()
     if (!this.#sampling.isStarted) return
     this.#resize()
-    const isSteady = this.#host.isWhole && this.#members.size > 0 && this.#in('starting').length === 0
+    const isSteady = this.#host.isReady && this.#members.size > 0 && this.#in('starting').length === 0
     if (partitions && isSteady && clock.monotonic() >= this.#nextBalance) {
       const moves = this.#plan(partitions)
       if (moves.length > 0) this.#nextBalance = clock.monotonic() + BALANCE_MS
@@ -137,7 +137,7 @@ export class StoragePool {
     this.#sampledAt = now
     const demand = { rate: this.#rates.total, usefulProcesses: this.#rates.usefulProcesses }
     const idleCores = this.#idleCores()
-    if (this.#host.isWhole && this.#in('starting').length === 0) this.#policy?.observe(loads, idleCores, demand)
+    if (this.#host.isReady && this.#in('starting').length === 0) this.#policy?.observe(loads, idleCores, demand)
     return new Set(positions.map(([partition]) => partition))
   }
 

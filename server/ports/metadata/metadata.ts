@@ -14,10 +14,10 @@ export type MetadataEntry = { key: string; value: string; version: number }
 export type MetadataChange = { key: string; entry: MetadataEntry | undefined }
 
 /** Version 0 requires the key to be absent. */
-export type Guard = { key: string; version: number }
+export type VersionGuard = { key: string; version: number }
 
 export type Commit = {
-  guards: Guard[]
+  guards: VersionGuard[]
   puts?: { key: string; value: string; lease?: Lease }[]
   deletes?: string[]
 }

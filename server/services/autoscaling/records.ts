@@ -28,7 +28,7 @@ export type Schedule = { expression: string; timeZone?: string; start?: number; 
 /** `nextRun` is absent when the schedule has ended. */
 export type ScheduledAction = Schedule & { name: string; min?: number; max?: number; nextRun?: number }
 
-export type Target = TargetId & {
+export type ScalableTarget = TargetId & {
   uuid: string
   createdAt: number
   min: number
@@ -82,6 +82,6 @@ export function targetArn({ region, account }: Realm, digest: string): string {
   return `arn:aws:application-autoscaling:${region}:${account}:scalable-target/${digest}`
 }
 
-export function alarmName(target: Target, kind: string): string {
+export function alarmName(target: ScalableTarget, kind: string): string {
   return `TargetTracking-${wireId(target).ResourceId}-${kind}-${target.uuid}`
 }

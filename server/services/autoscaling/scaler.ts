@@ -8,7 +8,7 @@ import type { Tables } from '../../cluster/state/database.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { type Activity, alarmName, type Target, type TargetId } from './records.ts'
+import { type Activity, alarmName, type ScalableTarget, type TargetId } from './records.ts'
 import { isDue, runDueActions } from './schedule.ts'
 import { TargetStore } from './store.ts'
 import { type Decision, decideCapacity, SCALE_IN_PERIODS } from './target-tracking.ts'
@@ -26,7 +26,7 @@ export type ScalerDeps = {
   setCapacity(resource: TargetId, units: { read?: number; write?: number }): Promise<void>
 }
 
-type Step = { target: Target; decision: Decision; direction: number }
+type Step = { target: ScalableTarget; decision: Decision; direction: number }
 /** `evaluated` describes the inputs of the last evaluation, and `blocked` the bound that it ran into. */
 type Memory = { capacity: number; since: number; evaluated?: string; blocked?: string }
 
@@ -43,7 +43,7 @@ export class Scaler {
     this.#deps = deps
   }
 
-  async round(targets: Target[], signal: Signal): Promise<void> {
+  async round(targets: ScalableTarget[], signal: Signal): Promise<void> {
     const uuids = new Set(targets.map(({ uuid }) => uuid))
     for (const uuid of this.#memories.keys()) if (!uuids.has(uuid)) this.#memories.delete(uuid)
     const queue = Map.groupBy(targets, tableOf).entries()
@@ -57,7 +57,7 @@ export class Scaler {
     await Promise.all(Array.from({ length: CONCURRENT_TABLES }, worker))
   }
 
-  async #scaleTable(targets: Target[]): Promise<void> {
+  async #scaleTable(targets: ScalableTarget[]): Promise<void> {
     const now = this.#deps.clock.now()
     const due = targets.filter(({ actions }) => actions.some(action => isDue(action, now)))
     for (const target of due) await this.#runActions(target, now)
@@ -67,7 +67,7 @@ export class Scaler {
       await this.#apply(together)
   }
 
-  #runActions(target: Target, now: number): Promise<void> {
+  #runActions(target: ScalableTarget, now: number): Promise<void> {
     return this.#storeOf(target).change(
       target,
       (current, log) =>
@@ -76,7 +76,7 @@ export class Scaler {
   }
 
   /** Evaluates a target once per period, and again when its bounds or its capacity change. */
-  #evaluate(target: Target, now: number): Step | undefined {
+  #evaluate(target: ScalableTarget, now: number): Step | undefined {
     const { periodMs, consumption } = this.#deps
     const capacity = this.#capacityOf(target)
     if (capacity === undefined) return undefined
@@ -104,7 +104,7 @@ export class Scaler {
   }
 
   /** Returns undefined while the table or index is missing, on demand, being created or being deleted. */
-  #capacityOf(target: Target): number | undefined {
+  #capacityOf(target: ScalableTarget): number | undefined {
     const table = this.#deps.tables.find(tableOf(target))
     const resource = target.index === undefined ? table : table?.globalIndexes.find(({ name }) => name === target.index)
     if (table?.billingMode === 'PROVISIONED' && (resource?.status === 'ACTIVE' || resource?.status === 'UPDATING'))
@@ -146,7 +146,7 @@ export class Scaler {
     })
   }
 
-  #storeOf({ account }: Target): TargetStore {
+  #storeOf({ account }: ScalableTarget): TargetStore {
     return new TargetStore(this.#deps.metadata, { account, region: this.#deps.region })
   }
 }

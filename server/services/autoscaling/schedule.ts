@@ -1,7 +1,7 @@
 /** Pure functions for the `at`, `rate` and `cron` schedules of scheduled actions. */
 import { Cron, CronDate } from 'croner'
 import { validation } from '../../data/model/errors.ts'
-import type { Activity, Schedule, ScheduledAction, Target } from './records.ts'
+import type { Activity, ScalableTarget, Schedule, ScheduledAction } from './records.ts'
 
 type Times = { after(time: number): number | undefined; atOrBefore(time: number): number | undefined }
 
@@ -30,7 +30,11 @@ export function isDue({ nextRun }: ScheduledAction, now: number): boolean {
 }
 
 /** Runs the due actions. After an outage each runs once, in the order of the latest times that they missed. */
-export function runDueActions(target: Target, now: number, log: (activity: Omit<Activity, 'id'>) => void): Target {
+export function runDueActions(
+  target: ScalableTarget,
+  now: number,
+  log: (activity: Omit<Activity, 'id'>) => void,
+): ScalableTarget {
   const due = target.actions.filter(action => isDue(action, now) && !target.suspended.ScheduledScalingSuspended)
   const timed = due.map(action => ({
     action,

@@ -13,7 +13,7 @@ import { SCALABLE_TARGETS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { AdminPage } from '../admin/service.ts'
 import { UsageMeter } from '../usage/meter.ts'
-import type { Target } from './records.ts'
+import type { ScalableTarget } from './records.ts'
 import type { TableScaling } from './table-scaling.ts'
 
 export type ScalingOptions = {
@@ -64,7 +64,7 @@ async function usageJson(url: string, meter: UsageMeter, deps: ScalingDeps): Pro
 /** The task only watches the metadata until the first target is registered. */
 function tableScalingTask(deps: ScalingDeps): BackgroundTask {
   const { clock, logger, metadata, region, periodMs } = deps
-  const targets = new WatchedMap<Target>(SCALABLE_TARGETS, ({ key, value }) =>
+  const targets = new WatchedMap<ScalableTarget>(SCALABLE_TARGETS, ({ key, value }) =>
     realmOf(key).region === region ? JSON.parse(value) : undefined,
   )
   let scaling: TableScaling | undefined

@@ -7,14 +7,17 @@ import {
   type Activity,
   type ActivityLog,
   digestOf,
-  type Target,
+  type ScalableTarget,
   type TargetId,
 } from './records.ts'
 
 type Store = Pick<Metadata, 'get' | 'list' | 'commit'>
 
 /** Returns the new target, or undefined to delete it. It runs again after a conflict. */
-export type TargetChange = (current: Target | undefined, log: (activity: Activity) => void) => Target | undefined
+export type TargetChange = (
+  current: ScalableTarget | undefined,
+  log: (activity: Activity) => void,
+) => ScalableTarget | undefined
 
 const MAX_ATTEMPTS = 20
 const MAX_ACTIVITIES = 100
@@ -32,7 +35,7 @@ export class TargetStore {
   }
 
   /** Returns the targets with these digests, or all. */
-  targets(digests?: string[]): Promise<Target[]> {
+  targets(digests?: string[]): Promise<ScalableTarget[]> {
     return this.#read(this.#targets, digests)
   }
 

@@ -3,7 +3,7 @@ import type { Signal } from '../../base/signal.ts'
 import { RequestMeter } from '../../telemetry/request.ts'
 import { Consumption } from '../usage/consumption.ts'
 import { setCapacity } from './api/set-capacity.ts'
-import type { Target } from './records.ts'
+import type { ScalableTarget } from './records.ts'
 import { Scaler, type ScalerDeps } from './scaler.ts'
 import type { ScalingDeps } from './service.ts'
 
@@ -25,7 +25,7 @@ export class TableScaling {
     })
   }
 
-  async round(targets: Target[], signal: Signal): Promise<void> {
+  async round(targets: ScalableTarget[], signal: Signal): Promise<void> {
     if (!this.#isWatching) await this.#consumption.start(this.#deps.metadata)
     this.#isWatching = true
     await this.#scaler.round(targets, signal)

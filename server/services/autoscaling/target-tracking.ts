@@ -1,5 +1,5 @@
 /** Pure functions that decide the provisioned capacity of a scalable target, by the rules of DynamoDB's auto scaling. */
-import type { NotScaledReason, Target, TrackingConfiguration } from './records.ts'
+import type { NotScaledReason, ScalableTarget, TrackingConfiguration } from './records.ts'
 
 const SCALE_OUT_PERIODS = 2
 export const SCALE_IN_PERIODS = 15
@@ -22,7 +22,7 @@ export type Decision = {
   notScaled?: NotScaledReason
 }
 
-export type Settings = Pick<Target, 'min' | 'max' | 'suspended' | 'policy' | 'lastScaling'>
+export type Settings = Pick<ScalableTarget, 'min' | 'max' | 'suspended' | 'policy' | 'lastScaling'>
 
 export function decideCapacity(target: Settings, seen: Observation): Decision | undefined {
   if (seen.capacity < target.min) return { trigger: 'minimum', capacity: target.min }

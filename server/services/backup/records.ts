@@ -4,7 +4,7 @@ import type { Realm } from '../../cluster/state/records.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import { ARCHIVES, BACKUPS } from '../../ports/metadata/keys.ts'
-import type { Sealed } from './snapshots/sealed.ts'
+import type { ObjectRef } from './snapshots/verified-objects.ts'
 
 export type BackupRecord = {
   /** The last part of its ARN. */
@@ -20,7 +20,7 @@ export type BackupRecord = {
   table: TableRecord
   statistics: RowStatistics
   /** The manifest is set when the status is AVAILABLE. */
-  manifest?: Sealed
+  manifest?: ObjectRef
 }
 
 /** The snapshots and log entries of a table that can be recovered to any point in time. */
@@ -39,7 +39,7 @@ export type ArchiveRecord = {
   latest: number
 }
 
-export type Base = { time: number; manifest: Sealed; bytes: number }
+export type Base = { time: number; manifest: ObjectRef; bytes: number }
 
 /** Returns the key prefix of one table's backups, or of all backups. */
 export function backupsPrefix({ account, region }: Realm, table?: string): string {

@@ -16,7 +16,7 @@ import { RUNNERS, RUNNING_SHARDS } from '../../ports/metadata/keys.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parentsOf, shardsOf } from '../streams/shards.ts'
-import type { Caller } from './call/caller.ts'
+import type { TargetClient } from './call/caller.ts'
 import { TriggerCounters } from './counters.ts'
 import { functionArnOf, streamArnOf } from './names.ts'
 import { type Checkpoint, checkpointKey, runnerKey, runningKey, type TriggerRecord } from './records.ts'
@@ -31,7 +31,7 @@ export type RunnerDeps = {
   leaseKeeper: LeaseKeeper
   triggers: TriggerCache
   streamsOf(account: string): Streams
-  callerOf(account: string): Caller
+  callerOf(account: string): TargetClient
   region: string
   clock: Clock
   random: Random

@@ -6,10 +6,10 @@ import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 import type { Common } from '../../main/common.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
 import type { Definition } from '../../telemetry/definition.ts'
-import { Caller, type Messenger } from './call/caller.ts'
+import { type Messenger, TargetClient } from './call/caller.ts'
 import { triggerMetrics } from './metrics.ts'
 import { Runner } from './runner.ts'
-import type { Target } from './targets.ts'
+import type { TriggerTarget } from './targets.ts'
 import { TriggerCache } from './trigger-cache.ts'
 import { ClusterTriggers, type Triggers } from './triggers.ts'
 
@@ -28,7 +28,7 @@ export type TriggerOptions = {
 }
 
 export type StartedTriggers = {
-  servicesOf(account: string): { triggers: Triggers; refusal(target: Target): Promise<string | undefined> }
+  servicesOf(account: string): { triggers: Triggers; refusal(target: TriggerTarget): Promise<string | undefined> }
   metrics: Definition[]
 }
 
@@ -48,7 +48,7 @@ export async function startTriggers(
   const callerOf = (account: string) => {
     const isRestricted = account !== DEFAULT_ACCOUNT || options.auth === 'required'
     const settings = { functionEndpoint, hosts, prefix, credentials, region }
-    return new Caller(isRestricted ? { ...settings, account } : settings, messenger, clock)
+    return new TargetClient(isRestricted ? { ...settings, account } : settings, messenger, clock)
   }
   const known = await shutdown.start(new TriggerCache(metadata, realm))
   const runner = new Runner({ ...base, triggers: known, streamsOf, callerOf, region, random: systemRandom })

@@ -4,7 +4,7 @@
  */
 import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 
-export type Target =
+export type TriggerTarget =
   /** A function is called through the Lambda Invoke API at the configured endpoint. */
   | { kind: 'lambda'; name: string; qualifier: string | undefined }
   | { kind: 'webhook'; url: string }
@@ -19,7 +19,7 @@ const TAVOLA = 'tavola'
 const SUBJECT = /^nats:([^\s.*>]+(?:\.[^\s.*>]+)*)$/
 
 /** Returns undefined for an invalid target. */
-export function parseTarget(text: string): Target | undefined {
+export function parseTarget(text: string): TriggerTarget | undefined {
   const [, scheme, url] = URL_TARGET.exec(text) ?? []
   if (url !== undefined) {
     if (!URL.canParse(url)) return undefined
@@ -59,7 +59,7 @@ export function isReserved(subject: string, prefix?: string): boolean {
  * All accounts share one function endpoint and one NATS, so a name says whose it is: a function ends with `-<account>`,
  * and a subject begins with `<account>.`. All other names belong to the default account.
  */
-export function ownerOf(target: Extract<Target, { kind: 'lambda' | 'nats' }>): string {
+export function ownerOf(target: Extract<TriggerTarget, { kind: 'lambda' | 'nats' }>): string {
   const match = target.kind === 'lambda' ? /-(\d{12})$/.exec(target.name) : /^(\d{12})\./.exec(target.subject)
   return match?.[1] ?? DEFAULT_ACCOUNT
 }

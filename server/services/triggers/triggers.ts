@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import type { Realm } from '../../cluster/state/records.ts'
-import type { Guard, Metadata } from '../../ports/metadata/metadata.ts'
+import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import { readProgress } from './progress.ts'
 import { type TriggerRecord, triggerKey, triggerNameKey } from './records.ts'
 import type { TriggerCache } from './trigger-cache.ts'
@@ -90,7 +90,9 @@ export class ClusterTriggers implements Triggers {
   }
 
   /** Returns the guard and the write that reserve the pair of target and stream. */
-  async #claim(record: TriggerRecord): Promise<Existing | { guards: Guard[]; puts: { key: string; value: string }[] }> {
+  async #claim(
+    record: TriggerRecord,
+  ): Promise<Existing | { guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
     const { metadata, realm } = this.#deps
     const key = triggerNameKey(realm, record)
     const entry = await metadata.get(key)

@@ -3,7 +3,7 @@
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import { bookReports, type Ledger, pruneLedger } from './ledger.ts'
+import { bookReports, pruneLedger, type UsageLedger } from './ledger.ts'
 import { chunksOf, reportEntries, type UsageLine, usageKeys } from './records.ts'
 
 type Catalog = Pick<AllTables, 'records' | 'statistics'>
@@ -15,7 +15,7 @@ const MAX_GAP_MS = 3 * SAMPLE_MS
 const CONCURRENT_TABLES = 16
 
 /** Errors: MetadataUnavailable. */
-export async function collectUsage(ledger: Ledger, tables: Catalog, now: number): Promise<void> {
+export async function collectUsage(ledger: UsageLedger, tables: Catalog, now: number): Promise<void> {
   const { metadata, region } = ledger
   const key = usageKeys(region).sampled
   const entry = await metadata.get(key)

@@ -17,7 +17,7 @@ import {
 } from './records.ts'
 
 /** `months` is the number of months that are kept, including the current one. */
-export type Ledger = { metadata: Pick<Metadata, 'get' | 'list' | 'commit'>; region: string; months: number }
+export type UsageLedger = { metadata: Pick<Metadata, 'get' | 'list' | 'commit'>; region: string; months: number }
 
 type DatedLine = UsageLine & { month: string; day: number }
 /** The reports of one commit, and their lines by the key of the monthly record. */
@@ -27,7 +27,7 @@ const RECEIPT_LIFETIME_MS = 7 * 86_400_000
 const MAX_ATTEMPTS = 3
 
 /** Reports that still conflict after a few attempts are left for the next call. Errors: MetadataUnavailable. */
-export async function bookReports(ledger: Ledger): Promise<void> {
+export async function bookReports(ledger: UsageLedger): Promise<void> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const reports = await ledger.metadata.list(usageKeys(ledger.region).reports)
     if (reports.length === 0) return
@@ -38,7 +38,7 @@ export async function bookReports(ledger: Ledger): Promise<void> {
   }
 }
 
-function* batchesOf(reports: MetadataEntry[], { region, months }: Ledger): Iterable<Batch> {
+function* batchesOf(reports: MetadataEntry[], { region, months }: UsageLedger): Iterable<Batch> {
   let batch: Batch = { reports: [], lines: new Map() }
   for (const entry of reports) {
     if (batch.lines.size + batch.reports.length > LINES_PER_REPORT) {
@@ -59,7 +59,11 @@ function* batchesOf(reports: MetadataEntry[], { region, months }: Ledger): Itera
   yield batch
 }
 
-async function book(batch: Batch, namespaces: Map<string, string>, { metadata, region }: Ledger): Promise<boolean> {
+async function book(
+  batch: Batch,
+  namespaces: Map<string, string>,
+  { metadata, region }: UsageLedger,
+): Promise<boolean> {
   const update = async ([key, lines]: [string, DatedLine[]]) => {
     const { table, month } = lines[0]!
     const [entry, claim] = await Promise.all([metadata.get(key), metadata.get(TABLE_CLAIMS + table)])
@@ -87,7 +91,7 @@ function addLine(record: MonthRecord, line: DatedLine, namespace: string | undef
 }
 
 /** The default account is left out, because namespaces can share it. */
-async function namespacesByAccount({ metadata }: Ledger): Promise<Map<string, string>> {
+async function namespacesByAccount({ metadata }: UsageLedger): Promise<Map<string, string>> {
   const entries = await metadata.list(NAMESPACES)
   const namespaces = new Map(
     entries.map(({ key, value }) => [(JSON.parse(value) as NamespaceRecord).account, key.slice(NAMESPACES.length)]),
@@ -97,13 +101,13 @@ async function namespacesByAccount({ metadata }: Ledger): Promise<Map<string, st
 }
 
 /** Returns the months that have records, as `YYYY-MM`, oldest first. */
-export async function recordedMonths({ metadata, region }: Ledger): Promise<string[]> {
+export async function recordedMonths({ metadata, region }: UsageLedger): Promise<string[]> {
   const { months } = usageKeys(region)
   return (await metadata.list(months)).map(({ key }) => key.slice(months.length))
 }
 
 /** Deletes expired months and the receipts of processes that have long been silent. Errors: MetadataUnavailable. */
-export async function pruneLedger(ledger: Ledger, now: number): Promise<void> {
+export async function pruneLedger(ledger: UsageLedger, now: number): Promise<void> {
   const { metadata, region, months } = ledger
   const keys = usageKeys(region)
   const today = new Date(now)

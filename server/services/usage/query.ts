@@ -1,7 +1,7 @@
 /** Answers `GET /admin/usage` and formats its rows. */
 import { parseQualifiedName } from '../../data/model/account.ts'
 import { validation } from '../../data/model/errors.ts'
-import { bookReports, type Ledger, recordedMonths } from './ledger.ts'
+import { bookReports, recordedMonths, type UsageLedger } from './ledger.ts'
 import { type Amounts, dateOf, MEASURES, type MonthRecord, usageKeys } from './records.ts'
 
 /** `from` and `to` are inclusive, and each is a day or a month. */
@@ -39,7 +39,7 @@ function isDate(text: string): boolean {
 }
 
 /** Returns the rows sorted by their labels. Errors: ValidationException for too many rows; MetadataUnavailable. */
-export async function queryUsage(ledger: Ledger, query: UsageQuery): Promise<UsageRow[]> {
+export async function queryUsage(ledger: UsageLedger, query: UsageQuery): Promise<UsageRow[]> {
   await bookReports(ledger)
   const rows = new Map<string, UsageRow>()
   for (const month of await recordedMonths(ledger)) {

@@ -48,41 +48,41 @@ export async function runFaultCampaign(campaign: FaultCampaign): Promise<FaultRe
   const { faults, seed, report } = campaign
   const random = randomOf(seed, 0)
   const results: FaultResult[] = []
-  let stage: Stage | undefined
+  let setup: Setup | undefined
   try {
     for (const [number, fault] of faults.entries()) {
-      stage ??= await open(campaign)
+      setup ??= await open(campaign)
       const load = { prefix: `f${number + 1}`, seed: seed + number, paceMs: campaign.paceMs }
-      const result = await play(stage, fault, random, load)
+      const result = await play(setup, fault, random, load)
       results.push(result)
       report(lineOf(result))
       if (result.wrong === undefined) continue
-      if (!campaign.tidy) report(`the files are kept in ${dirname(stage.site.folder)}`)
-      await close(stage, !campaign.tidy)
-      stage = undefined
+      if (!campaign.tidy) report(`the files are kept in ${dirname(setup.site.folder)}`)
+      await close(setup, !campaign.tidy)
+      setup = undefined
       if (campaign.untilWrong && result.whom !== undefined) break
     }
   } finally {
-    if (stage) await close(stage, false)
+    if (setup) await close(setup, false)
   }
   return results
 }
 
-type Stage = { site: Site; verifier: Verifier }
+type Setup = { site: Site; verifier: Verifier }
 
-async function open({ seed, ...options }: FaultCampaign): Promise<Stage> {
+async function open({ seed, ...options }: FaultCampaign): Promise<Setup> {
   const site = await Site.open(options)
   const tellers = Array.from({ length: TELLERS }, (_, i) => new Teller(randomOf(seed, 100 + i)))
   return { site, verifier: await Verifier.open(site.cluster.endpoints, tellers) }
 }
 
-async function close({ site, verifier }: Stage, keep: boolean): Promise<void> {
+async function close({ site, verifier }: Setup, keep: boolean): Promise<void> {
   verifier.close()
   await site.close(keep)
 }
 
 async function play(
-  { site, verifier }: Stage,
+  { site, verifier }: Setup,
   fault: string,
   random: Random,
   options: Omit<LoadOptions, 'clients' | 'tellers'>,

@@ -44,34 +44,34 @@ export async function runGrowth(options: GrowthOptions): Promise<void> {
   const command = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)
   const node = await spawnTavola([], { main: MAIN, command })
   const judge = await Verifier.open([node.endpoint], [new Teller(randomOf(seed, 100))])
-  const stage = new Stage(judge, node.endpoint, options)
+  const phases = new Phases(judge, node.endpoint, options)
   try {
     const rest = () => sleep(quietMs)
-    const quiet = await stage.play('quiet', rest)
-    const grown = await stage.play('growing', async filler => {
+    const quiet = await phases.play('quiet', rest)
+    const grown = await phases.play('growing', async filler => {
       await filler.fill(Math.ceil((partitions * SPLIT_BYTES * FULL) / ITEM_BYTES))
-      await stage.until(open => open >= partitions)
+      await phases.until(open => open >= partitions)
     })
-    const big = await stage.play('quiet', rest)
+    const big = await phases.play('quiet', rest)
     // A table with a stream is not merged (INV-S7).
     await judge.disableStream()
-    const shrunk = await stage.play('shrinking', async filler => {
+    const shrunk = await phases.play('shrinking', async filler => {
       await filler.empty()
-      await stage.until(open => open === 1)
+      await phases.until(open => open === 1)
     })
-    const small = await stage.play('quiet', rest)
+    const small = await phases.play('quiet', rest)
     const ratio = (moving: number, ...still: number[]) => (moving / Math.min(...still)).toFixed(1)
     report(
       `p99 while growing ${ratio(grown, quiet, big)} times, while shrinking ${ratio(shrunk, big, small)} times the quiet one's`,
     )
   } finally {
-    stage.close()
+    phases.close()
     await node.kill()
     await temp.remove()
   }
 }
 
-class Stage {
+class Phases {
   readonly #judge: Verifier
   readonly #options: GrowthOptions
   readonly #endpoint: string

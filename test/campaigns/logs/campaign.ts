@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { LogStore, Position } from '../../../server/ports/log/log.ts'
 import { type Random, randomOf } from '../random.ts'
 import { LogFollower } from './follower.ts'
-import { check, Ledger } from './ledger.ts'
+import { AppendLedger, check } from './ledger.ts'
 import { FAULTS, type Fault, type Subject } from './subjects.ts'
 import { LogWriter } from './writer.ts'
 
@@ -28,7 +28,7 @@ const RECOVERY_MS = 60_000
 /** Errors: something acknowledged is lost, something is out of order, or a log does not come back. */
 export async function runLogCampaign({ subject, faults, seed, report }: LogCampaign): Promise<LogResult> {
   const random = randomOf(seed, 0)
-  const ledgers = Array.from({ length: PARTITIONS }, () => new Ledger())
+  const ledgers = Array.from({ length: PARTITIONS }, () => new AppendLedger())
   const stores = await Promise.all([subject.open(), subject.open(), subject.open()])
   const writers = ledgers.flatMap((ledger, i) =>
     stores.slice(0, 2).map((store, j) => new LogWriter(store, ledger, randomOf(seed, 1 + 2 * i + j))),
@@ -62,7 +62,7 @@ async function play(
   subject: Subject,
   fault: Fault,
   server: number,
-  ledgers: Ledger[],
+  ledgers: AppendLedger[],
   report: LogCampaign['report'],
 ): Promise<void> {
   for (const ledger of ledgers) ledger.takeStall()
@@ -77,15 +77,15 @@ async function play(
 }
 
 /** Resolves when something more was acknowledged in every partition. Errors: not within a minute. */
-async function recovered(ledgers: Ledger[]): Promise<void> {
+async function recovered(ledgers: AppendLedger[]): Promise<void> {
   const before = ledgers.map(({ acknowledged }) => acknowledged.size)
-  const isBack = (ledger: Ledger, i: number) => ledger.acknowledged.size > before[i]! + 10
+  const isBack = (ledger: AppendLedger, i: number) => ledger.acknowledged.size > before[i]! + 10
   for (const end = performance.now() + RECOVERY_MS; !ledgers.every(isBack); await sleep(50))
     if (performance.now() > end) throw new Error('a log does not come back')
 }
 
 /** Reads the logs through a new store after a restart of all servers. */
-async function verify(subject: Subject, ledgers: Ledger[], followers: LogFollower[]): Promise<void> {
+async function verify(subject: Subject, ledgers: AppendLedger[], followers: LogFollower[]): Promise<void> {
   await subject.killAll()
   const store = await subject.open()
   try {
@@ -113,8 +113,8 @@ async function readAll(store: LogStore, partition: string): Promise<Map<Position
   return entries
 }
 
-function resultOf(ledgers: Ledger[]): LogResult {
-  const sum = (count: (ledger: Ledger) => number) => ledgers.reduce((sum, ledger) => sum + count(ledger), 0)
+function resultOf(ledgers: AppendLedger[]): LogResult {
+  const sum = (count: (ledger: AppendLedger) => number) => ledgers.reduce((sum, ledger) => sum + count(ledger), 0)
   return {
     acknowledged: sum(({ acknowledged }) => acknowledged.size),
     refused: sum(({ refused }) => refused),

@@ -4,7 +4,7 @@ import type { Position } from '../../../server/ports/log/log.ts'
 /** An entry: its writer's session, and its place in that session, where 0 is the entry that begins it. */
 export type Written = { session: string; number: number; filler: string }
 
-export class Ledger {
+export class AppendLedger {
   readonly partition = crypto.randomUUID()
   /** By position, the entry's text. */
   readonly acknowledged = new Map<Position, string>()
@@ -32,7 +32,7 @@ export class Ledger {
 }
 
 /** Throws if an acknowledged entry is missing or the writers' entries are interleaved. */
-export function check({ acknowledged }: Ledger, entries: Map<Position, string>): void {
+export function check({ acknowledged }: AppendLedger, entries: Map<Position, string>): void {
   for (const [position, text] of acknowledged)
     if (entries.get(position) !== text)
       throw new Error(`lost at ${position}: ${brief(text)}; there is ${brief(entries.get(position))}`)

@@ -2,18 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type LogStore, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
 import type { Random } from '../random.ts'
-import type { Ledger, Written } from './ledger.ts'
+import type { AppendLedger, Written } from './ledger.ts'
 
 /** Appends on their way at once. */
 const PIPELINED = 4
 
 export class LogWriter {
   readonly #store: LogStore
-  readonly #ledger: Ledger
+  readonly #ledger: AppendLedger
   readonly #random: Random
   #stopped = false
 
-  constructor(store: LogStore, ledger: Ledger, random: Random) {
+  constructor(store: LogStore, ledger: AppendLedger, random: Random) {
     this.#store = store
     this.#ledger = ledger
     this.#random = random

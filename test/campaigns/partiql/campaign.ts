@@ -4,7 +4,7 @@ import { checkBatch } from './batches.ts'
 import { checkSelect, checkWrite } from './check.ts'
 import { clientOf, Difference, type Send } from './client.ts'
 import { anySelect } from './selects.ts'
-import { compareTwins, fill, makeTwins, type Twins } from './twins.ts'
+import { compareTables, fill, makeTablePairs, type TablePair } from './table-pairs.ts'
 import { anyWrite } from './writes.ts'
 
 const ITEMS = 14
@@ -19,21 +19,21 @@ export type Tally = Map<string, number>
 /** @throws Difference, which names the statement and how to repeat it */
 export async function runCampaign(endpoint: string, { seed, statements, progress }: Numbers): Promise<Tally> {
   const send = clientOf(endpoint)
-  const twins = await makeTwins(send)
-  for (const [i, pair] of twins.entries()) await fill(send, randomOf(seed, -1 - i), pair, ITEMS)
+  const pairs = await makeTablePairs(send)
+  for (const [i, pair] of pairs.entries()) await fill(send, randomOf(seed, -1 - i), pair, ITEMS)
   const tally: Tally = new Map()
   for (let number = 0; number < statements; number++) {
     const random = randomOf(seed, number)
-    const verdict = await step(send, random, random.pick(twins), number)
+    const verdict = await step(send, random, random.pick(pairs), number)
     tally.set(verdict, (tally.get(verdict) ?? 0) + 1)
-    if (number % COMPARED_EVERY === 0) for (const pair of twins) await compareTwins(send, pair)
+    if (number % COMPARED_EVERY === 0) for (const pair of pairs) await compareTables(send, pair)
     if (number % 5000 === 4999) progress?.(`${number + 1} statements`)
   }
-  for (const pair of twins) await compareTwins(send, pair)
+  for (const pair of pairs) await compareTables(send, pair)
   return tally
 }
 
-async function step(send: Send, random: Random, twins: Twins, number: number): Promise<string> {
+async function step(send: Send, random: Random, tables: TablePair, number: number): Promise<string> {
   const kind = random.weighted([
     [5, 'select'],
     [4, 'write'],
@@ -45,9 +45,9 @@ async function step(send: Send, random: Random, twins: Twins, number: number): P
     return send(operation, request)
   }
   try {
-    if (kind === 'select') return `select ${await checkSelect(noting, random, twins, anySelect(random, twins))}`
-    if (kind === 'batch') return `batch ${await checkBatch(noting, random, twins)}`
-    const pair = anyWrite(random, twins)
+    if (kind === 'select') return `select ${await checkSelect(noting, random, tables, anySelect(random, tables))}`
+    if (kind === 'batch') return `batch ${await checkBatch(noting, random, tables)}`
+    const pair = anyWrite(random, tables)
     return `${pair.operation} ${await checkWrite(noting, random, pair)}`
   } catch (error) {
     if (!(error instanceof Difference)) throw error

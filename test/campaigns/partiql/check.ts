@@ -14,8 +14,8 @@ import {
   sorted,
 } from './client.ts'
 import { compareKeys, type SelectPair } from './selects.ts'
+import type { TablePair } from './table-pairs.ts'
 import type { Path } from './text.ts'
-import type { Twins } from './twins.ts'
 import type { WritePair } from './writes.ts'
 
 const REPORT = { ReturnConsumedCapacity: 'INDEXES' }
@@ -58,7 +58,7 @@ function capacityOf({ ConsumedCapacity: { TableName, ...units } }: Json): Json {
 }
 
 /** @throws Difference */
-export async function checkSelect(send: Send, random: Random, twins: Twins, pair: SelectPair): Promise<Verdict> {
+export async function checkSelect(send: Send, random: Random, tables: TablePair, pair: SelectPair): Promise<Verdict> {
   const Limit = random.chance(0.5) ? random.between(1, 4) : undefined
   const consistent = random.chance(0.3) && pair.index?.kind !== 'GLOBAL' ? { ConsistentRead: true } : {}
   const natives = []
@@ -102,7 +102,7 @@ export async function checkSelect(send: Send, random: Random, twins: Twins, pair
     natives.map(({ pages }) => pages),
     Limit,
   )
-  if (pair.key !== undefined) await compareWithGet(send, twins, pair.key, consistent, spoken.pages)
+  if (pair.key !== undefined) await compareWithGet(send, tables, pair.key, consistent, spoken.pages)
   return rows.length > 0 ? 'found' : 'nothing'
 }
 
@@ -186,7 +186,7 @@ function comparePages(pair: SelectPair, spoken: Json[], natives: Json[][], Limit
 
 async function compareWithGet(
   send: Send,
-  { native }: Twins,
+  { native }: TablePair,
   Key: Item,
   consistent: object,
   pages: Json[],

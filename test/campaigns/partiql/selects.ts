@@ -10,6 +10,7 @@ import {
   type Operand,
   type Terms,
 } from './conditions.ts'
+import type { Attribute, Index, TablePair } from './table-pairs.ts'
 import {
   expressionPath,
   type Path,
@@ -22,7 +23,6 @@ import {
   word,
   writer,
 } from './text.ts'
-import type { Attribute, Index, Twins } from './twins.ts'
 import { anyPath, anyValue, keyValue } from './values.ts'
 
 /** How the WHERE clause names partition keys; `none` leaves it to a scan. */
@@ -50,28 +50,28 @@ export type SelectPair = {
   order: Order[]
 }
 
-export function anySelect(random: Random, twins: Twins): SelectPair {
-  const index = random.chance(0.4) && twins.indexes.length > 0 ? random.pick(twins.indexes) : undefined
+export function anySelect(random: Random, tables: TablePair): SelectPair {
+  const index = random.chance(0.4) && tables.indexes.length > 0 ? random.pick(tables.indexes) : undefined
   const shape = random.pick(['none', 'equal', 'equal', 'in', 'or'] as const)
-  return shape === 'none' ? scanPair(random, twins, index) : queryPair(random, twins, index, shape)
+  return shape === 'none' ? scanPair(random, tables, index) : queryPair(random, tables, index, shape)
 }
 
 /** Generates any condition, also on key attributes. A Scan provides the expected result. */
-function scanPair(random: Random, twins: Twins, index: Index | undefined): SelectPair {
-  const keys = [...twins.key, ...(index?.key ?? [])]
+function scanPair(random: Random, tables: TablePair, index: Index | undefined): SelectPair {
+  const keys = [...tables.key, ...(index?.key ?? [])]
   const terms = termsWith(keys, index)
   const condition = random.weighted<() => Condition | undefined>([
     [8, () => anyCondition(random, terms)],
-    [2, () => branches(random, (index ?? twins).key[0]!, terms)],
+    [2, () => branches(random, (index ?? tables).key[0]!, terms)],
     [1, () => undefined],
   ])()
   const w = writer(random)
-  const paths = selection(random, twins, index)
-  const text = selectText(w, twins, index, paths)
+  const paths = selection(random, tables, index)
+  const text = selectText(w, tables, index, paths)
   const Statement = text + (condition ? ` ${word(w, 'WHERE')} ${inStatement(w, condition)}` : '')
   const p = placeholders()
   const request = {
-    TableName: twins.native,
+    TableName: tables.native,
     IndexName: index?.name,
     FilterExpression: condition && inExpression(p, condition),
     ProjectionExpression: projectionOf(p, paths),
@@ -85,8 +85,8 @@ function scanPair(random: Random, twins: Twins, index: Index | undefined): Selec
     key: undefined,
     alone: false,
     tested: condition ? namesIn(condition) : [],
-    scanned: !condition || !namesIn(condition).includes((index ?? twins).key[0]!.name),
-    mayOverlap: condition && hasKeyAlternatives(condition, (index ?? twins).key),
+    scanned: !condition || !namesIn(condition).includes((index ?? tables).key[0]!.name),
+    mayOverlap: condition && hasKeyAlternatives(condition, (index ?? tables).key),
     paths,
     order: [],
   }
@@ -125,10 +125,10 @@ function carriedPath(random: Random, index: Index | undefined): Path {
   return [random.pick([...index.carried, ...index.key.map(({ name }) => name)])]
 }
 
-function selection(random: Random, twins: Twins, index: Index | undefined): Path[] | undefined {
+function selection(random: Random, tables: TablePair, index: Index | undefined): Path[] | undefined {
   if (random.chance(0.5)) return undefined
   // The keys are selected too, so that the order can be checked.
-  const keys = [...new Set([...twins.key, ...(index?.key ?? [])].map(({ name }) => name))]
+  const keys = [...new Set([...tables.key, ...(index?.key ?? [])].map(({ name }) => name))]
   const paths = random.some(0, 3, () => (random.chance(0.7) ? carriedPath(random, index) : anyPath(random)))
   return [...keys.map((name): Path => [name]), ...paths.filter(path => !keys.includes(lastName(path)))]
 }
@@ -144,31 +144,31 @@ function lastName(path: Path): string {
   return path.findLast(step => typeof step === 'string')!
 }
 
-function selectText(w: Writer, twins: Twins, index: Index | undefined, paths?: Path[]): string {
+function selectText(w: Writer, tables: TablePair, index: Index | undefined, paths?: Path[]): string {
   const list = paths ? paths.map(path => statementPath(w, path)).join(', ') : '*'
-  const source = statementName(w, twins.spoken) + (index ? `.${statementName(w, index.name)}` : '')
+  const source = statementName(w, tables.spoken) + (index ? `.${statementName(w, index.name)}` : '')
   return `${word(w, 'SELECT')} ${list} ${word(w, 'FROM')} ${source}`
 }
 
 /** A condition on the partition key, perhaps one on the sort key, perhaps one on the rest. */
-function queryPair(random: Random, twins: Twins, index: Index | undefined, shape: Shape): SelectPair {
-  const [hash, range] = (index ?? twins).key as [Attribute, Attribute?]
+function queryPair(random: Random, tables: TablePair, index: Index | undefined, shape: Shape): SelectPair {
+  const [hash, range] = (index ?? tables).key as [Attribute, Attribute?]
   const rangeCondition = range && random.chance(0.7) ? rangeOf(random, range) : undefined
   // Beside a closed range, only Query refuses a partition key of the wrong type.
   const values = hashValues(random, hash, shape, rangeCondition?.kind !== 'between')
-  const keys = (index ?? twins).key.map(({ name }) => name)
+  const keys = (index ?? tables).key.map(({ name }) => name)
   const others: Terms = { ...ANY_TERMS, path: r => notOf(keys, () => carriedPath(r, index)) }
   const filter = random.chance(0.4) ? anyCondition(random, others) : undefined
   const terms = [hashCondition(random, hash, values, shape), rangeCondition, filter].filter(term => term !== undefined)
   if (random.chance(0.5)) terms.reverse()
-  const order = random.chance(0.5) ? orderOf(random, (index ?? twins).key) : []
+  const order = random.chance(0.5) ? orderOf(random, (index ?? tables).key) : []
 
   const w = writer(random)
-  const paths = selection(random, twins, index)
+  const paths = selection(random, tables, index)
   const where = inStatement(w, terms.length === 1 ? terms[0]! : { kind: 'and', terms })
   const by = order.map(({ attribute, descending }) => statementName(w, attribute) + (descending ? ' DESC' : ''))
   const Statement =
-    `${selectText(w, twins, index, paths)} ${word(w, 'WHERE')} ${where}` +
+    `${selectText(w, tables, index, paths)} ${word(w, 'WHERE')} ${where}` +
     (by.length > 0 ? ` ${word(w, 'ORDER BY')} ${by.join(', ')}` : '')
   const reverse = order.find(({ attribute }) => attribute === range?.name)?.descending === true
   const requests = values.map(value => {
@@ -176,7 +176,7 @@ function queryPair(random: Random, twins: Twins, index: Index | undefined, shape
     const equal: Condition = { kind: 'compare', operator: '=', left: { path: [hash.name] }, right: { value } }
     const key: Condition = rangeCondition ? { kind: 'and', terms: [equal, rangeCondition] } : equal
     const request = {
-      TableName: twins.native,
+      TableName: tables.native,
       IndexName: index?.name,
       KeyConditionExpression: inExpression(p, key),
       FilterExpression: filter && inExpression(p, filter),

@@ -2,6 +2,7 @@
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import type { Random } from '../random.ts'
 import { anyCondition, type Condition, inExpression, inStatement } from './conditions.ts'
+import { randomItem, randomKey, type TablePair } from './table-pairs.ts'
 import {
   expressionPath,
   expressionValue,
@@ -16,7 +17,6 @@ import {
   word,
   writer,
 } from './text.ts'
-import { randomItem, randomKey, type Twins } from './twins.ts'
 import { ATTRIBUTES, anyPath, anyValue, someSet } from './values.ts'
 
 export type WritePair = {
@@ -38,55 +38,55 @@ type Data =
   | { append: [Data, Data] }
 
 /** `free` omits RETURNING, which transactions do not support. */
-export function anyWrite(random: Random, twins: Twins, free = true): WritePair {
+export function anyWrite(random: Random, tables: TablePair, free = true): WritePair {
   return random.weighted([
     [3, insertPair],
     [5, updatePair],
     [2, deletePair],
-  ])(random, twins, free)
+  ])(random, tables, free)
 }
 
-function insertPair(random: Random, twins: Twins): WritePair {
-  const Item = randomItem(random, twins)
-  spoil(random, Item, twins)
+function insertPair(random: Random, tables: TablePair): WritePair {
+  const Item = randomItem(random, tables)
+  spoil(random, Item, tables)
   const w = writer(random)
   const members = Object.entries(Item).map(([name, value]) => `'${name}': ${statementValue(w, value)}`)
-  const table = statementName(w, twins.spoken)
+  const table = statementName(w, tables.spoken)
   const Statement = `${word(w, 'INSERT INTO')} ${table} ${word(w, 'VALUE')} {${members.join(', ')}}`
   const condition = { ConditionExpression: 'attribute_not_exists(pk)' }
   return {
     statement: { Statement, Parameters: parametersOf(w) },
     operation: 'PutItem',
-    request: { TableName: twins.native, Item, ...condition } as WritePair['request'],
+    request: { TableName: tables.native, Item, ...condition } as WritePair['request'],
     key: Item,
   }
 }
 
 /** Sometimes the key is missing, empty or of another type. */
-function spoil(random: Random, item: Item, { key }: Twins): void {
+function spoil(random: Random, item: Item, { key }: TablePair): void {
   const { name } = random.pick(key)
   const spoiling = random.next()
   if (spoiling < 0.05) delete item[name]
   else if (spoiling < 0.1) item[name] = anyValue(random)
 }
 
-function updatePair(random: Random, twins: Twins, free: boolean): WritePair {
+function updatePair(random: Random, tables: TablePair, free: boolean): WritePair {
   // Together by kind, as in the sections of an expression.
   const actions = random
     .some(1, 3, () => anyAction(random))
     .sort((a, b) => (a.kind < b.kind ? -1 : a.kind > b.kind ? 1 : 0))
-  const { key, condition, terms } = wherePair(random, twins)
+  const { key, condition, terms } = wherePair(random, tables)
   const w = writer(random)
   const clauses = statementClauses(w, actions)
   const returning =
     free && random.chance(0.5) ? random.pick(['ALL OLD', 'ALL NEW', 'MODIFIED OLD', 'MODIFIED NEW']) : ''
   const where = inStatement(w, terms)
   const Statement =
-    `${word(w, 'UPDATE')} ${statementName(w, twins.spoken)} ${clauses} ${word(w, 'WHERE')} ${where}` +
+    `${word(w, 'UPDATE')} ${statementName(w, tables.spoken)} ${clauses} ${word(w, 'WHERE')} ${where}` +
     (returning && ` ${word(w, 'RETURNING')} ${returning} *`)
   const p = placeholders()
   const request = {
-    TableName: twins.native,
+    TableName: tables.native,
     Key: key,
     UpdateExpression: updateExpression(p, actions),
     ConditionExpression: inExpression(p, exists(condition)),
@@ -102,17 +102,17 @@ function exists(condition: Condition | undefined): Condition {
   return condition === undefined ? there : { kind: 'and', terms: [there, condition] }
 }
 
-function deletePair(random: Random, twins: Twins, free: boolean): WritePair {
-  const { key, condition, terms } = wherePair(random, twins)
+function deletePair(random: Random, tables: TablePair, free: boolean): WritePair {
+  const { key, condition, terms } = wherePair(random, tables)
   const w = writer(random)
   const returning = free && random.chance(0.5)
-  const table = statementName(w, twins.spoken)
+  const table = statementName(w, tables.spoken)
   const Statement =
     `${word(w, 'DELETE FROM')} ${table} ${word(w, 'WHERE')} ${inStatement(w, terms)}` +
     (returning ? ' RETURNING ALL OLD *' : '')
   const p = placeholders()
   const request = {
-    TableName: twins.native,
+    TableName: tables.native,
     Key: key,
     ConditionExpression: condition && inExpression(p, condition),
     ReturnValues: returning ? 'ALL_OLD' : undefined,
@@ -126,9 +126,9 @@ function parametersOf({ parameters }: Writer): AttributeValue[] | undefined {
 }
 
 /** A key, a condition or none, and the WHERE clause that says both, in any order. */
-export function wherePair(random: Random, twins: Twins) {
-  const key = randomKey(random, twins)
-  if (random.chance(0.03)) key[twins.key[0]!.name] = anyValue(random)
+export function wherePair(random: Random, tables: TablePair) {
+  const key = randomKey(random, tables)
+  if (random.chance(0.03)) key[tables.key[0]!.name] = anyValue(random)
   const equalities = Object.entries(key).map(([name, value]): Condition => {
     const [left, right] = random.chance(0.8)
       ? [{ path: [name] as Path }, { value }]

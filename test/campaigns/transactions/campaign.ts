@@ -9,7 +9,7 @@ import { makeTempFolder } from '../../helpers/temp.ts'
 import { type Api, apiOf, CutOff } from '../crash/api.ts'
 import { type Random, randomOf } from '../random.ts'
 import { checkBank, openBank } from './bank.ts'
-import { KINDS, type Moment, TIMES } from './moments.ts'
+import { KINDS, type KillPoint, TIMES } from './kill-points.ts'
 import { type Counts, Teller } from './teller.ts'
 
 export type TransactionCampaign = { rounds: number; seed: number; tellers?: number; report(line: string): void }
@@ -18,7 +18,7 @@ export type TransactionCampaign = { rounds: number; seed: number; tellers?: numb
 export type CampaignResult = Counts & { ends: Map<string, number> }
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url))
-const NEVER: Moment = { kind: 'write', time: 'before', count: Number.MAX_SAFE_INTEGER }
+const NEVER: KillPoint = { kind: 'write', time: 'before', count: Number.MAX_SAFE_INTEGER }
 
 /** Runs the campaign and throws on the first violation. */
 export async function runTransactionCampaign(options: TransactionCampaign): Promise<CampaignResult> {
@@ -51,7 +51,7 @@ export async function runTransactionCampaign(options: TransactionCampaign): Prom
 type Round = { tellers: Teller[]; choices: Random; isFirst: boolean; isLast: boolean }
 
 /** @returns where the process ended */
-async function oneRound(args: string[], moment: Moment, round: Round): Promise<string> {
+async function oneRound(args: string[], moment: KillPoint, round: Round): Promise<string> {
   // The process may reach the kill point during recovery.
   const server = await spawnTavola(args, { main: MAIN, env: { MOMENT: JSON.stringify(moment) } }).catch(() => undefined)
   if (!server) return nameOf(moment)
@@ -63,7 +63,7 @@ async function oneRound(args: string[], moment: Moment, round: Round): Promise<s
   }
 }
 
-async function workAndEnd(server: TavolaProcess, moment: Moment, round: Round): Promise<string> {
+async function workAndEnd(server: TavolaProcess, moment: KillPoint, round: Round): Promise<string> {
   const { tellers, choices, isLast } = round
   const api = apiOf(server.endpoint)
   if (!(await isInOrder(api, server, round))) return nameOf(moment)
@@ -94,13 +94,13 @@ async function isInOrder(api: Api, server: TavolaProcess, { tellers, isFirst }: 
   }
 }
 
-function endOf({ signal }: Exit, server: TavolaProcess, moment: Moment): string {
+function endOf({ signal }: Exit, server: TavolaProcess, moment: KillPoint): string {
   if (signal !== 'SIGKILL') throw new Error('the process ended by itself')
   return server.stderr().includes('the moment has come') ? nameOf(moment) : 'any time'
 }
 
 /** Cycles through the protocol steps. Aborts occur during recovery from a killed prepare. */
-function momentOf(round: number, choices: Random): Moment {
+function momentOf(round: number, choices: Random): KillPoint {
   const steps = KINDS.flatMap(kind => TIMES.map(time => ({ kind, time })))
   const step = round % (steps.length + 2)
   if (step >= steps.length) return NEVER
@@ -108,6 +108,6 @@ function momentOf(round: number, choices: Random): Moment {
   return { kind, time, count: kind === 'abort' ? 1 : choices.between(1, 25) }
 }
 
-function nameOf({ kind, time }: Moment): string {
+function nameOf({ kind, time }: KillPoint): string {
   return `${kind} ${time}`
 }

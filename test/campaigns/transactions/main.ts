@@ -4,9 +4,9 @@ import { silent } from '../../../server/base/logger.ts'
 import { readConfig } from '../../../server/main/cli/config.ts'
 import { startNode } from '../../../server/main/embedded.ts'
 import type { LogStore, PartitionLog } from '../../../server/ports/log/log.ts'
-import { kindsOf, type Moment } from './moments.ts'
+import { type KillPoint, kindsOf } from './kill-points.ts'
 
-const moment = JSON.parse(process.env.MOMENT!) as Moment
+const moment = JSON.parse(process.env.MOMENT!) as KillPoint
 let left = moment.count
 
 function end(): never {

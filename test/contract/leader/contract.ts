@@ -152,7 +152,7 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     t.is(bytes, (command as { size: number }).size)
     t.is(local.byDate!.items, 1)
     t.is(local.bySize!.items, 0)
-    t.is(await leader.fed('id of byOwner'), undefined)
+    t.is(await leader.indexCaughtUp('id of byOwner'), undefined)
   })
 
   test('a transaction is prepared, and resolved', async t => {

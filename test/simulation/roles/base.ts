@@ -18,7 +18,7 @@ export function lineOf(process: Process, world: World, place: 'metadata' | 'log'
     from: process.name,
     timer: time,
     choices: process.choices,
-    delay: () => (network.isCut(process.name, place) ? undefined : (options.ways?.[place] ?? network.delay())),
+    delay: () => (network.isCut(process.name, place) ? undefined : (options.latencies?.[place] ?? network.delay())),
     arrive: task => process.event(task),
   }
 }

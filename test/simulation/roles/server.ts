@@ -12,7 +12,7 @@ import { LeaderClient } from '../../../server/cluster/router/leader-client.ts'
 import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
 import { TransactionCoordinator } from '../../../server/cluster/router/transaction-coordinator.ts'
-import { Directory } from '../../../server/cluster/rpc/directory.ts'
+import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import { remoteReporters } from '../../../server/cluster/rpc/node-client.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
 import { DEFAULT_POOL } from '../../../server/cluster/state/records.ts'
@@ -56,7 +56,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const { partitions, replicas, repairAfterMs } = world.options
   const client = askerOf(process, world.network, world.asked)
   const nothing = { leader: () => undefined, replica: () => undefined }
-  const leaders = new Directory({ metadata, client, zone: 'zone of n0', here: nothing })
+  const leaders = new PartitionDirectory({ metadata, client, zone: 'zone of n0', here: nothing })
   const shared = { ...base, leaders, random: process.identities }
   if (world.options.encryption?.isLate) shared.encryption = undefined
   const placement = overNodes(metadata, replicas, partitions)

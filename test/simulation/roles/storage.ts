@@ -1,7 +1,7 @@
 /** A simulated storage node, assembled like process/storage-node.ts. */
 
 import { Shutdown } from '../../../server/base/shutdown.ts'
-import { Directory } from '../../../server/cluster/rpc/directory.ts'
+import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import { remoteNodeClient } from '../../../server/cluster/rpc/node-client.ts'
 import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
 import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
@@ -31,7 +31,7 @@ export function startStorage(process: Process, world: World): StorageRole {
   const address = `sim://${name}`
   const client = askerOf(process, world.network, world.asked)
   const here = { leader: (id: string) => storage.host.leader(id), replica: (id: string) => storage.host.replica(id) }
-  const directory = new Directory({ metadata, client, zone: `zone of ${name}`, here })
+  const directory = new PartitionDirectory({ metadata, client, zone: `zone of ${name}`, here })
   const backend = {
     logs: new SimLogs(world.logs, lineOf(process, world, 'log'), world.options.depth),
     checkpointer: disk.checkpointer(process),
@@ -39,7 +39,7 @@ export function startStorage(process: Process, world: World): StorageRole {
     fileSystem: disk.files,
     openStore: disk.openStore,
     converter: disk.converter(process, world.defects),
-    seen: undefined,
+    diskMetrics: undefined,
   }
   const nodeClient = remoteNodeClient(client, node => directory.addressOf(node))
   const find = (partition: string) => directory.find(partition)

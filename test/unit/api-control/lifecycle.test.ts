@@ -9,13 +9,23 @@ import { describeLimits } from '../../../server/services/dynamodb/tables/Describ
 import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
 import { listTables } from '../../../server/services/dynamodb/tables/ListTables.ts'
 import fc from '../../helpers/fast-check.ts'
-import { ARN, definitions, IN_USE, type Json, keySchema, refused, simple, type World, world } from './world.ts'
+import {
+  ARN,
+  definitions,
+  type FakeCatalog,
+  fakeCatalog,
+  IN_USE,
+  type Json,
+  keySchema,
+  refused,
+  simple,
+} from './fake-catalog.ts'
 
 const TAB = { TableName: 'Tab' }
 const MISSING = 'Requested resource not found: Table: Tab not found'
 
-async function withTable(request: object = {}): Promise<World> {
-  const w = world()
+async function withTable(request: object = {}): Promise<FakeCatalog> {
+  const w = fakeCatalog()
   await w.run(createTable, simple(request))
   w.settle()
   return w
@@ -39,8 +49,8 @@ const named: [given: string, code: string, message: string][] = [
 
 for (const [given, code, message] of named) {
   test(`a table that is not there, by ${given}`, async t => {
-    await refused(t, world().run(describeTable, { TableName: given }), code, message)
-    await refused(t, world().run(deleteTable, { TableName: given }), code, message)
+    await refused(t, fakeCatalog().run(describeTable, { TableName: given }), code, message)
+    await refused(t, fakeCatalog().run(deleteTable, { TableName: given }), code, message)
   })
 }
 
@@ -123,7 +133,7 @@ test('ListTables: pages hold all names once, in order, whatever the limit and st
     tableName,
     fc.integer({ min: 1, max: 5 }),
     async (names, start, Limit) => {
-      const w = world()
+      const w = fakeCatalog()
       for (const TableName of names) await w.run(createTable, simple({ TableName }))
       const seen: string[] = []
       let next: string | undefined = start
@@ -147,7 +157,7 @@ test('ListTables: pages hold all names once, in order, whatever the limit and st
 test('ListTables: no last name when the page ends where the tables do', async t => {
   const w = await withTable()
   t.deepEqual(await w.run(listTables, { Limit: 1 }), { TableNames: ['Tab'] })
-  t.deepEqual(await world().run(listTables, {}), { TableNames: [] })
+  t.deepEqual(await fakeCatalog().run(listTables, {}), { TableNames: [] })
 })
 
 test('ListTables: a limit of 0 or 101', async t => {
@@ -156,7 +166,7 @@ test('ListTables: a limit of 0 or 101', async t => {
     [101, 'less than or equal to 100'],
   ]) {
     const message = `1 validation error detected: Value '${Limit}' at 'limit' failed to satisfy constraint: Member must have value ${rest}`
-    await refused(t, world().run(listTables, { Limit }), 'ValidationException', message)
+    await refused(t, fakeCatalog().run(listTables, { Limit }), 'ValidationException', message)
   }
 })
 
@@ -176,19 +186,19 @@ test('DescribeContinuousBackups', async t => {
 })
 
 test('DescribeLimits and DescribeEndpoints', async t => {
-  t.deepEqual(await world().run(describeLimits, {}), {
+  t.deepEqual(await fakeCatalog().run(describeLimits, {}), {
     AccountMaxReadCapacityUnits: 80_000,
     AccountMaxWriteCapacityUnits: 80_000,
     TableMaxReadCapacityUnits: 40_000,
     TableMaxWriteCapacityUnits: 40_000,
   })
-  t.deepEqual(await world().run(describeEndpoints, {}), {
+  t.deepEqual(await fakeCatalog().run(describeEndpoints, {}), {
     Endpoints: [{ Address: 'localhost', CachePeriodInMinutes: 1440 }],
   })
 })
 
 test('the response of DeleteTable has no schema and no creation date', async t => {
-  const w = world()
+  const w = fakeCatalog()
   await w.run(createTable, simple())
   w.settle()
   const { TableDescription } = await w.run(deleteTable, { TableName: 'Tab' })
@@ -201,7 +211,7 @@ test('the response of DeleteTable has no schema and no creation date', async t =
 })
 
 test('without a backup store, point-in-time recovery can be disabled but not enabled', async t => {
-  const w = world()
+  const w = fakeCatalog()
   await w.run(createTable, simple())
   w.settle()
   const set = (PointInTimeRecoveryEnabled: boolean) =>

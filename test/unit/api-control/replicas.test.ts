@@ -2,7 +2,7 @@ import test from 'ava'
 import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
 import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
 import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
-import { INVALID, refused, simple, world } from './world.ts'
+import { fakeCatalog, INVALID, refused, simple } from './fake-catalog.ts'
 
 const add = (RegionName: string) => ({ Create: { RegionName } })
 const remove = (RegionName: string) => ({ Delete: { RegionName } })
@@ -80,7 +80,7 @@ const refusals: [what: string, request: object, message: string][] = [
 
 for (const [what, request, message] of refusals) {
   test(`UpdateTable refuses: ${what}`, async t => {
-    const w = world()
+    const w = fakeCatalog()
     await w.run(createTable, simple())
     w.settle()
     const before = w.record('Tab')
@@ -90,7 +90,7 @@ for (const [what, request, message] of refusals) {
 }
 
 test('the replication of settings is kept and shown', async t => {
-  const w = world()
+  const w = fakeCatalog()
   await w.run(createTable, simple())
   w.settle()
   for (const mode of ['ENABLED', 'ENABLED', 'DISABLED']) {
@@ -112,7 +112,7 @@ test('settings of global tables are refused, not ignored', async t => {
     { ...other, MultiRegionConsistency: 'STRONG' },
     { ...other, GlobalTableWitnessUpdates: [{ Create: { RegionName: 'us-east-1' } }] },
   ]) {
-    await t.throwsAsync(world().run(updateTable, { TableName: 'Tab', ...request }), {
+    await t.throwsAsync(fakeCatalog().run(updateTable, { TableName: 'Tab', ...request }), {
       message: /Tavola has no global tables/,
     })
   }

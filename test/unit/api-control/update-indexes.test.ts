@@ -5,6 +5,8 @@ import { describeTable } from '../../../server/services/dynamodb/tables/Describe
 import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
 import {
   definitions,
+  type FakeCatalog,
+  fakeCatalog,
   IN_USE,
   INVALID,
   type Json,
@@ -12,16 +14,14 @@ import {
   refused,
   simple,
   units,
-  type World,
-  world,
-} from './world.ts'
+} from './fake-catalog.ts'
 
 const ALL = { ProjectionType: 'ALL' }
 const DEFINED = definitions('h:S', 'r:S', 'x:S')
 
 /** `Tab` with the local index `Loc` and the global index `Ind` on `x`. */
-async function withIndexes(request: object = {}, index: object = {}): Promise<World> {
-  const w = world()
+async function withIndexes(request: object = {}, index: object = {}): Promise<FakeCatalog> {
+  const w = fakeCatalog()
   const definition = {
     AttributeDefinitions: DEFINED,
     KeySchema: keySchema('h', 'r'),
@@ -36,16 +36,16 @@ async function withIndexes(request: object = {}, index: object = {}): Promise<Wo
 
 const provisioned = () => withIndexes({ ProvisionedThroughput: units(5, 5) }, { ProvisionedThroughput: units(5, 5) })
 
-async function update(w: World, updates: object[], request: object = {}): Promise<Json> {
+async function update(w: FakeCatalog, updates: object[], request: object = {}): Promise<Json> {
   const answer = await w.run(updateTable, { TableName: 'Tab', GlobalSecondaryIndexUpdates: updates, ...request })
   return answer.TableDescription
 }
 
-async function describe(w: World): Promise<Json> {
+async function describe(w: FakeCatalog): Promise<Json> {
   return (await w.run(describeTable, { TableName: 'Tab' })).Table
 }
 
-function put(w: World, change: Partial<GlobalIndexRecord>): void {
+function put(w: FakeCatalog, change: Partial<GlobalIndexRecord>): void {
   w.put('Tab', { globalIndexes: w.record('Tab').globalIndexes.map(index => ({ ...index, ...change })) })
 }
 

@@ -3,7 +3,17 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
 import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
 import { updateTable } from '../../../server/services/dynamodb/tables/UpdateTable.ts'
-import { IN_USE, INVALID, type Json, refused, START, simple, units, type World, world } from './world.ts'
+import {
+  type FakeCatalog,
+  fakeCatalog,
+  IN_USE,
+  INVALID,
+  type Json,
+  refused,
+  START,
+  simple,
+  units,
+} from './fake-catalog.ts'
 
 const HOUR = 3_600_000
 const DAY = 24 * HOUR
@@ -13,18 +23,18 @@ const DISABLE = { StreamSpecification: { StreamEnabled: false } }
 const KMS = { SSESpecification: { Enabled: true } }
 
 /** A world with the table `Tab`, ACTIVE. */
-async function withTable(request: object = {}): Promise<World> {
-  const w = world()
+async function withTable(request: object = {}): Promise<FakeCatalog> {
+  const w = fakeCatalog()
   await w.run(createTable, simple(request))
   w.settle()
   return w
 }
 
-async function update(w: World, request: object): Promise<Json> {
+async function update(w: FakeCatalog, request: object): Promise<Json> {
   return (await w.run(updateTable, { TableName: 'Tab', ...request })).TableDescription
 }
 
-async function describe(w: World): Promise<Json> {
+async function describe(w: FakeCatalog): Promise<Json> {
   return (await w.run(describeTable, { TableName: 'Tab' })).Table
 }
 
@@ -203,8 +213,8 @@ for (const [what, table, request, message] of refusals) {
 
 test('UpdateTable checks the request before it looks for the table', async t => {
   const missing = 'Requested resource not found: Table: Tab not found'
-  await refused(t, update(world(), {}), 'ValidationException', NOTHING)
-  await refused(t, update(world(), PROVISIONED), 'ResourceNotFoundException', missing)
+  await refused(t, update(fakeCatalog(), {}), 'ValidationException', NOTHING)
+  await refused(t, update(fakeCatalog(), PROVISIONED), 'ResourceNotFoundException', missing)
 })
 
 test('throughput: the answer shows the old values, DescribeTable the new ones', async t => {

@@ -5,11 +5,11 @@ import { batchGetItem } from '../../../server/services/dynamodb/items/BatchGetIt
 import { batchWriteItem } from '../../../server/services/dynamodb/items/BatchWriteItem.ts'
 import { getItem } from '../../../server/services/dynamodb/items/GetItem.ts'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
-import { type Json, N, S, table, world } from './world.ts'
+import { fakeDatabase, type Json, N, S, table } from './fake-database.ts'
 
 const PETS_ARN = 'arn:aws:dynamodb:us-east-1:123456789012:table/Pets'
 const shop = () =>
-  world(
+  fakeDatabase(
     table('Pets', 'id'),
     table('Prices', 'id:N', { global: { byName: { key: 'name' } } }),
     table('Toys', 'owner id', { local: { byPrice: { key: 'owner price:N' } } }),

@@ -11,7 +11,7 @@ import { getShardIterator } from '../../../server/services/streams/api/GetShardI
 import { sequenceText, shardsOf } from '../../../server/services/streams/shards.ts'
 import { type Ask, listShards } from '../../helpers/stream-consumer.ts'
 import { clock } from '../replica/fakes.ts'
-import { table } from './world.ts'
+import { table } from './fake-database.ts'
 
 const LABEL = '2026-01-01T00:00:00.000'
 const RECORD: TableRecord = {

@@ -2,20 +2,21 @@ import test from 'ava'
 import type { DynamoError } from '../../../server/data/model/errors.ts'
 import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
 import { executeTransaction } from '../../../server/services/dynamodb/statements/ExecuteTransaction.ts'
-import { N, S, table, type World, world } from './world.ts'
+import { type FakeDatabase, fakeDatabase, N, S, table } from './fake-database.ts'
 
-function given(): World {
-  return world(table('T', 'pk'), table('R', 'pk sk:N', { global: { byG: { key: 'g' } } }))
+function given(): FakeDatabase {
+  return fakeDatabase(table('T', 'pk'), table('R', 'pk sk:N', { global: { byG: { key: 'g' } } }))
 }
 
 const statements = (...texts: (string | { Statement: string; [more: string]: unknown })[]) => ({
   TransactStatements: texts.map(text => (typeof text === 'string' ? { Statement: text } : text)),
 })
 
-const run = (w: World, ...texts: Parameters<typeof statements>) => w.run(executeTransaction, statements(...texts))
-const refused = (w: World, ...texts: Parameters<typeof statements>) =>
+const run = (w: FakeDatabase, ...texts: Parameters<typeof statements>) =>
+  w.run(executeTransaction, statements(...texts))
+const refused = (w: FakeDatabase, ...texts: Parameters<typeof statements>) =>
   w.refusal(executeTransaction, statements(...texts))
-const items = async (w: World, name: string) =>
+const items = async (w: FakeDatabase, name: string) =>
   (await w.run(executeStatement, { Statement: `SELECT * FROM ${name}` })).Items
 
 test('writes and checks are applied atomically', async t => {

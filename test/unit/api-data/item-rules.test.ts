@@ -16,7 +16,7 @@ import { transactGetItems } from '../../../server/services/dynamodb/transactions
 import { transactWriteItems } from '../../../server/services/dynamodb/transactions/TransactWriteItems.ts'
 import fc from '../../helpers/fast-check.ts'
 import { value } from '../model/arbitraries.ts'
-import { N, S, table, world } from './world.ts'
+import { fakeDatabase, N, S, table } from './fake-database.ts'
 
 const TableName = 'Users'
 const Key = { pk: S('k') }
@@ -25,7 +25,8 @@ const ONE = '1 validation error detected: '
 const INVALID = 'One or more parameter values were invalid: '
 const LIMIT = 409_600
 
-const users = () => world(table(TableName, 'pk', { global: { byMail: { key: 'mail' } } }), table('Orders', 'pk sk:N'))
+const users = () =>
+  fakeDatabase(table(TableName, 'pk', { global: { byMail: { key: 'mail' } } }), table('Orders', 'pk sk:N'))
 const actions = (...TransactItems: object[]) => ({ TransactItems })
 const puts = (...items: object[]) => ({ RequestItems: { Users: items.map(Item => ({ PutRequest: { Item } })) } })
 const using = (v: AttributeValue) => ({ ExpressionAttributeValues: { ':v': v } })

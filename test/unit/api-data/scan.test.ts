@@ -2,21 +2,21 @@ import test from 'ava'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
 import { scan as scanOperation } from '../../../server/services/dynamodb/items/Scan.ts'
 import fc from '../../helpers/fast-check.ts'
-import { type Json, N, S, table, type World, world } from './world.ts'
+import { type FakeDatabase, fakeDatabase, type Json, N, S, table } from './fake-database.ts'
 
 const KEYS_ONLY = { ProjectionType: 'KEYS_ONLY' as const }
 const pets = () =>
-  world(
+  fakeDatabase(
     table('Pets', 'id', { global: { byKind: { key: 'kind', projection: KEYS_ONLY } } }),
     table('Toys', 'owner id', { local: { byPrice: { key: 'owner price:N', projection: KEYS_ONLY } } }),
   )
 const PETS = { TableName: 'Pets' }
 
-async function fill({ run }: World, count: number, more: (i: number) => object = () => ({})): Promise<void> {
+async function fill({ run }: FakeDatabase, count: number, more: (i: number) => object = () => ({})): Promise<void> {
   for (let i = 0; i < count; i++) await run(putItem, { ...PETS, Item: { id: S(`p${i}`), ...more(i) } })
 }
 
-async function scanAll({ run }: World, request: object): Promise<Json[]> {
+async function scanAll({ run }: FakeDatabase, request: object): Promise<Json[]> {
   const items: Json[] = []
   let ExclusiveStartKey: Json
   do {

@@ -3,10 +3,10 @@ import { dynamo } from '../../../server/data/model/errors.ts'
 import { Interrupted } from '../../../server/engine/replica/errors.ts'
 import { batchExecuteStatement } from '../../../server/services/dynamodb/statements/BatchExecuteStatement.ts'
 import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
-import { type Json, N, S, table, type World, world } from './world.ts'
+import { type FakeDatabase, fakeDatabase, type Json, N, S, table } from './fake-database.ts'
 
-function given(): World {
-  return world(
+function given(): FakeDatabase {
+  return fakeDatabase(
     table('T', 'pk'),
     table('R', 'pk sk:N', {
       local: { byN: { key: 'pk n:N', projection: { ProjectionType: 'KEYS_ONLY' } } },
@@ -15,16 +15,17 @@ function given(): World {
   )
 }
 
-const run = (w: World, Statement: string, more: object = {}) => w.run(executeStatement, { Statement, ...more })
-const refused = (w: World, Statement: string, more: object = {}) => w.refusal(executeStatement, { Statement, ...more })
-const batch = (w: World, texts: (string | object)[], more: object = {}) =>
+const run = (w: FakeDatabase, Statement: string, more: object = {}) => w.run(executeStatement, { Statement, ...more })
+const refused = (w: FakeDatabase, Statement: string, more: object = {}) =>
+  w.refusal(executeStatement, { Statement, ...more })
+const batch = (w: FakeDatabase, texts: (string | object)[], more: object = {}) =>
   w.run(batchExecuteStatement, {
     Statements: texts.map(text => (typeof text === 'string' ? { Statement: text } : text)),
     ...more,
   })
 
 /** Items (a, 1) to (a, 4) and (b, 1) to (b, 4); `n` counts down. */
-async function filled(): Promise<World> {
+async function filled(): Promise<FakeDatabase> {
   const w = given()
   for (const pk of ['a', 'b']) {
     for (const sk of [1, 2, 3, 4]) {
@@ -34,7 +35,7 @@ async function filled(): Promise<World> {
   return w
 }
 
-async function pages(w: World, Statement: string, Limit: number): Promise<Json[][]> {
+async function pages(w: FakeDatabase, Statement: string, Limit: number): Promise<Json[][]> {
   const found: Json[][] = []
   let NextToken: string | undefined
   do {

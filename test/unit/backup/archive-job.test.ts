@@ -7,7 +7,7 @@ import { readServiceProblems } from '../../../server/cluster/state/service-probl
 import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import { HealthJob } from '../../../server/services/backup/backups/health-job.ts'
 import { Exports, exportsPrefix } from '../../../server/services/backup/exports/exports.ts'
-import { Damaged } from '../../../server/services/backup/snapshots/sealed.ts'
+import { Damaged } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import { backupMetrics } from '../../../server/telemetry/service-metrics.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { archived, DAYS, live, realm } from './archived.ts'

@@ -52,11 +52,11 @@ test('a failed backup is retried and its first attempt is removed', async t => {
   t.is((await record())!.status, 'CREATING')
   world.failure = undefined
   await round()
-  const { status, manifest: sealed } = (await record())!
+  const { status, manifest: ref } = (await record())!
   t.is(status, 'AVAILABLE')
-  const manifest = await readManifest(objects, sealed!)
+  const manifest = await readManifest(objects, ref!)
   t.deepEqual(await all(itemsAt({ objects, manifest, time: manifest.time })), [JSON.stringify(item('a', 1))])
-  const folder = sealed!.name.slice(0, -'manifest.zst'.length)
+  const folder = ref!.name.slice(0, -'manifest.zst'.length)
   for (const { name } of await all(objects.list(''))) t.true(name.startsWith(folder))
 })
 

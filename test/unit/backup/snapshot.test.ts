@@ -9,7 +9,6 @@ import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { getWhole } from '../../../server/ports/objects/objects.ts'
 import { changesOfPart } from '../../../server/services/backup/snapshots/changes.ts'
-import { Damaged, putSealed } from '../../../server/services/backup/snapshots/sealed.ts'
 import { packEntries } from '../../../server/services/backup/snapshots/segment.ts'
 import {
   type Manifest,
@@ -18,6 +17,7 @@ import {
   takeSnapshot,
 } from '../../../server/services/backup/snapshots/snapshot.ts'
 import { itemsAt, type Later } from '../../../server/services/backup/snapshots/state.ts'
+import { Damaged, putVerified } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import fc from '../../helpers/fast-check.ts'
 import { command } from '../partition/arbitraries.ts'
 import { item, N, PLAIN, put, S } from '../partition/fixtures.ts'
@@ -55,14 +55,14 @@ test('a snapshot taken amid writes is the table at its time', async t => {
       await write(world, before, turn)
       const objects = new MemoryObjectStore()
       const writing = write(world, during, turn)
-      const { manifest, sealed } = await takeSnapshot(
+      const { manifest, ref } = await takeSnapshot(
         world.table,
         { ...world, objects, tables: UNCHANGED },
         'x/',
         NEVER_ABORTED,
       )
       await writing
-      t.deepEqual(await readManifest(objects, sealed), manifest)
+      t.deepEqual(await readManifest(objects, ref), manifest)
       const found = rowsOf(await all(itemsAt({ objects, manifest, time: manifest.time })))
       t.deepEqual(sorted(found), sorted(await world.was(time => time <= manifest.time)))
     }),
@@ -125,7 +125,7 @@ test('missing or altered objects are detected', async t => {
     Array.from({ length: 30 }, (_, i) => put(item('z', i))),
     turn,
   )
-  const { manifest, sealed } = await takeSnapshot(
+  const { manifest, ref } = await takeSnapshot(
     world.table,
     { ...world, objects, tables: UNCHANGED },
     'x/',
@@ -133,11 +133,11 @@ test('missing or altered objects are detected', async t => {
   )
   await busy
   const read = async () => {
-    const again = await readManifest(objects, sealed)
+    const again = await readManifest(objects, ref)
     return all(itemsAt({ objects, manifest: again, time: again.time }))
   }
   const whole = await read()
-  for (const { name } of [...objectsOf(manifest), sealed]) {
+  for (const { name } of [...objectsOf(manifest), ref]) {
     const bytes = await getWhole(objects, name)
     const bad = Buffer.from(bytes)
     bad[bad.length >> 1]! ^= 4
@@ -242,7 +242,7 @@ async function two() {
 async function wholeLog({ log }: Given, objects: MemoryObjectStore, partition = 'source') {
   const entries = await log.read(0, 1e9)
   const name = `log/${partition}`
-  return { ...(await putSealed(objects, name, packEntries(entries))), first: 1, last: entries.length }
+  return { ...(await putVerified(objects, name, packEntries(entries))), first: 1, last: entries.length }
 }
 
 function sorted(rows: Map<string, string>): [string, string][] {

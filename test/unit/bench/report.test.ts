@@ -1,6 +1,6 @@
 import test from 'ava'
 import { type Cell, cellOf, middle, ratio } from '../../../bench/cells.ts'
-import { duelsOf, markdown, rowsOf, table, verdictsOf } from '../../../bench/report.ts'
+import { markdown, matchupsOf, rowsOf, table, verdictsOf } from '../../../bench/report.ts'
 import { type Operation, tableOf } from '../../../bench/workload.ts'
 
 function cellWith(contestant: string, operation: Operation, speeds: number[]): Cell {
@@ -31,9 +31,9 @@ test('Tavola is compared with the fastest peer and with its variants', t => {
     cellWith('dynalite', 'Query', [100]),
     cellWith('dynoxide', 'Query', []),
   ]
-  const duels = duelsOf(cells)
+  const matchups = matchupsOf(cells)
   t.deepEqual(
-    duels.map(({ operation, peer, perSecond }) => [operation, peer, perSecond]),
+    matchups.map(({ operation, peer, perSecond }) => [operation, peer, perSecond]),
     [
       ['PutItem', 'dynoxide', 2],
       ['Query', 'dynalite', 9],
@@ -41,7 +41,7 @@ test('Tavola is compared with the fastest peer and with its variants', t => {
   )
   const costs = [{ contestant: 'tavola', version: '1', startMs: 400, idleMb: 130 }]
   t.deepEqual(
-    verdictsOf(duels, costs).map(({ what, met }) => [what, met]),
+    verdictsOf(matchups, costs).map(({ what, met }) => [what, met]),
     [
       ['PutItem, times the best peer (dynoxide)', false],
       ['Query, times the best peer (dynalite)', true],
@@ -59,7 +59,7 @@ test('a cell without results has no row and hides no other', t => {
     rowsOf(cells).map(({ contestant, ofFloor }) => [contestant, ofFloor]),
     [['tavola', null]],
   )
-  t.deepEqual(duelsOf(cells), [])
+  t.deepEqual(matchupsOf(cells), [])
 })
 
 test('a table is Markdown with figures at the right', t => {

@@ -6,13 +6,13 @@ import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { Items, TableChange, Tables } from '../../../server/cluster/state/database.ts'
-import { Gate } from '../../../server/data/capacity/gate.ts'
-import { Ledger } from '../../../server/data/capacity/ledger.ts'
+import { CapacityLedger } from '../../../server/data/capacity/ledger.ts'
+import { CapacityLimiter } from '../../../server/data/capacity/limiter.ts'
 import { GROWTH_MS, provisionedLimit } from '../../../server/data/capacity/limits.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Throttled } from '../../../server/data/model/throttling.ts'
 import { Enforcer } from '../../../server/gateway/admission/enforcer.ts'
-import { FairQueue, Lane } from '../../../server/gateway/admission/fair-queue.ts'
+import { FairQueue, QueueLane } from '../../../server/gateway/admission/fair-queue.ts'
 import { MeteredItems } from '../../../server/gateway/admission/metered.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
 import { QuotaTables } from '../../../server/gateway/admission/quota-tables.ts'
@@ -85,10 +85,13 @@ test('a moving hot key gets 1,000 write units, and the other keys get all they a
 })
 
 test('reports are bounded, lose no units, and idle buckets are forgotten', t => {
-  const ledger = new Ledger(0)
+  const ledger = new CapacityLedger(0)
   ledger.receive('peer', [])
   for (let i = 0; i < 1200; i++)
-    new Gate(ledger, { id: String(i), access: 'write', limit: provisionedLimit(10, 300) }).charge(undefined, 100)
+    new CapacityLimiter(ledger, { id: String(i), access: 'write', limit: provisionedLimit(10, 300) }).charge(
+      undefined,
+      100,
+    )
   const reports = Array.from({ length: 30 }, (_, i) => ledger.settle((i + 1) * 1000))
   t.deepEqual(
     reports.slice(0, 4).map(({ length }) => length),
@@ -200,7 +203,7 @@ function slowQueue(utilization = 0) {
   clock.soon = task => void clock.after(1, task)
   const queue = new FairQueue({ clock, utilization: () => utilization, isTraced: true })
   /** Starts clients that send a new request as soon as they have an answer. */
-  const clients = (count: number, lane: Lane, cost = 1, work = async () => {}) => {
+  const clients = (count: number, lane: QueueLane, cost = 1, work = async () => {}) => {
     const seen = { waits: [] as number[], refusals: [] as string[] }
     const send = () => {
       const sentAt = clock.monotonic()
@@ -218,7 +221,7 @@ function slowQueue(utilization = 0) {
 
 test('a burst waits, but a lasting overload is refused, and only for the table that causes it', async t => {
   const { clock, clients } = slowQueue()
-  const [busy, modest] = [clients(400, new Lane('point'), 8), clients(8, new Lane('point'), 8)]
+  const [busy, modest] = [clients(400, new QueueLane('point'), 8), clients(8, new QueueLane('point'), 8)]
   await clock.advance(900)
   t.deepEqual(busy.refusals, [])
   await clock.advance(200)
@@ -231,8 +234,8 @@ test('a burst waits, but a lasting overload is refused, and only for the table t
 
 test('scans and imports yield to point requests but keep making progress', async t => {
   const { clock, clients } = slowQueue()
-  const [scans, imports] = [clients(16, new Lane('scan'), 256), clients(256, new Lane('background'), 2)]
-  const gets = clients(20, new Lane('point'), 1, () => sleep(clock, 2))
+  const [scans, imports] = [clients(16, new QueueLane('scan'), 256), clients(256, new QueueLane('background'), 2)]
+  const gets = clients(20, new QueueLane('point'), 1, () => sleep(clock, 2))
   await clock.advance(300)
   t.true(scans.waits.length >= 3 && scans.waits.length <= 20, String(scans.waits.length))
   t.true(imports.waits.length > 300, String(imports.waits.length))
@@ -241,7 +244,7 @@ test('scans and imports yield to point requests but keep making progress', async
 
 test('a request that has waited runs in its own trace', async t => {
   const { clock, queue } = slowQueue()
-  const [trace, lane] = [new AsyncLocalStorage<number>(), new Lane('point')]
+  const [trace, lane] = [new AsyncLocalStorage<number>(), new QueueLane('point')]
   const seen = [1, 2, 3].map(id => trace.run(id, () => queue.run(lane, 48, async () => trace.getStore())))
   await clock.advance(5)
   t.deepEqual(await Promise.all(seen), [1, 2, 3])
@@ -249,7 +252,7 @@ test('a request that has waited runs in its own trace', async t => {
 
 test('a saturated process keeps less work in progress', async t => {
   const { clock, clients } = slowQueue(1)
-  const { waits } = clients(20, new Lane('point'), 16, () => sleep(clock, 49))
+  const { waits } = clients(20, new QueueLane('point'), 16, () => sleep(clock, 49))
   await clock.advance(1500)
   waits.length = 0
   await clock.advance(2000)
@@ -258,7 +261,7 @@ test('a saturated process keeps less work in progress', async t => {
 
 test('stalled requests block their table only briefly, and its queue is bounded', async t => {
   const { clock, clients } = slowQueue()
-  const stalled = clients(48 + 4096 + 1, new Lane('point'), 1, () => new Promise(() => {}))
+  const stalled = clients(48 + 4096 + 1, new QueueLane('point'), 1, () => new Promise(() => {}))
   await clock.advance(100)
   t.deepEqual([stalled.waits.length, stalled.refusals.length > 0], [256, true])
   await clock.advance(450)

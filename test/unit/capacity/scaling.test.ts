@@ -12,12 +12,12 @@ import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Commit, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
-import type { Target, TrackingConfiguration } from '../../../server/services/autoscaling/records.ts'
+import type { ScalableTarget, TrackingConfiguration } from '../../../server/services/autoscaling/records.ts'
 import { nextRun, runDueActions } from '../../../server/services/autoscaling/schedule.ts'
 import { decideCapacity, type Settings } from '../../../server/services/autoscaling/target-tracking.ts'
 import { collectUsage } from '../../../server/services/usage/collect.ts'
 import { Consumption } from '../../../server/services/usage/consumption.ts'
-import { bookReports, type Ledger, pruneLedger } from '../../../server/services/usage/ledger.ts'
+import { bookReports, pruneLedger, type UsageLedger } from '../../../server/services/usage/ledger.ts'
 import { UsageMeter } from '../../../server/services/usage/meter.ts'
 import { parseQuery, queryUsage } from '../../../server/services/usage/query.ts'
 import { TableSeries } from '../../../server/telemetry/series.ts'
@@ -110,8 +110,8 @@ test('after an outage, the action that was due last decides the bounds', t => {
     min,
     nextRun: time(`2027-01-01T${hour}:00`),
   })
-  const target = { ...TARGET, actions: [action(10, 500), action(20, 50)] } as Target
-  const run = (given: Target) => runDueActions(given, time('2027-01-05T12:00'), () => {})
+  const target = { ...TARGET, actions: [action(10, 500), action(20, 50)] } as ScalableTarget
+  const run = (given: ScalableTarget) => runDueActions(given, time('2027-01-05T12:00'), () => {})
   t.like(run(target), {
     min: 500,
     actions: [{ nextRun: time('2027-01-06T10:00') }, { nextRun: time('2027-01-05T20:00') }],
@@ -121,7 +121,7 @@ test('after an outage, the action that was due last decides the bounds', t => {
 })
 
 const newLedger = () => ({ metadata: new LocalMetadata(':memory:', systemRandom), region: 'r', months: 2 })
-const rowsOf = (ledger: Ledger, query: string) => queryUsage(ledger, parseQuery(new URLSearchParams(query), 0))
+const rowsOf = (ledger: UsageLedger, query: string) => queryUsage(ledger, parseQuery(new URLSearchParams(query), 0))
 
 test('the units of several processes count once, although commits and their answers are lost', async t => {
   const [ledger, clock, table] = [newLedger(), new ManualClock(), recordOf('orders')]

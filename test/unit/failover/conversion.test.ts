@@ -45,8 +45,8 @@ async function cluster(t: ExecutionContext, formats: number[], beforeStep: Befor
   }
   const disk = { free: 2 ** 40 }
   const fileSystem = { ...systemFiles, space: async () => ({ size: 0, free: disk.free }) }
-  const reads = (node: string) => versions.get(node)!
-  const nodes = await Nodes.start(t, { folder, partitionsPerTable: 1, reads, ttl: 10_000, converter, fileSystem })
+  const maxFormat = (node: string) => versions.get(node)!
+  const nodes = await Nodes.start(t, { folder, partitionsPerTable: 1, maxFormat, ttl: 10_000, converter, fileSystem })
   const table = await nodes.table('T', [byOwner])
   const reports = (name?: string) =>
     [...nodes.running.values()].flatMap(node => (name && name !== node.name ? [] : node.host.report()))

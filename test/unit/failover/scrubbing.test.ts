@@ -26,7 +26,7 @@ const byOwner = globalIndex('byOwner', {
   status: 'CREATING',
 })
 const ALL = { ...hashRange(0, 2 ** 32), maxBytes: 1e9 }
-const SCRUBBING = { rate: 1e12, restMs: 0, retryMs: 50 }
+const SCRUBBING = { rate: 1e12, intervalMs: 0, retryMs: 50 }
 
 async function onDisk(t: ExecutionContext, options: NodesOptions = {}) {
   const root = await tempFolder(t)
@@ -113,7 +113,7 @@ test.serial('a leader that differs transfers leadership and is rebuilt', async t
 })
 
 test.serial('the scrubber finds an unreadable follower, which is rebuilt', async t => {
-  const { nodes, path } = await onDisk(t, { scrubbing: { ...SCRUBBING, restMs: 200 } })
+  const { nodes, path } = await onDisk(t, { scrubbing: { ...SCRUBBING, intervalMs: 200 } })
   const { partitions } = await filled(nodes, 200)
   const { id } = partitions[0]!
   const leader = nodes.leading(id)!.name

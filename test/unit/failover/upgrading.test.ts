@@ -32,8 +32,8 @@ async function cluster(t: ExecutionContext) {
     return join(root, node)
   }
   const versions = new Map(NAMES.map(name => [name, FORMAT]))
-  const reads = (node: string) => versions.get(node)!
-  const nodes = await Nodes.start(t, { folder, partitionsPerTable: 1, reads, ttl: 1000, grace })
+  const maxFormat = (node: string) => versions.get(node)!
+  const nodes = await Nodes.start(t, { folder, partitionsPerTable: 1, maxFormat, ttl: 1000, grace })
   const table = await nodes.table('T', [byOwner])
   /** Restarts a node with another version. */
   const restart = async (name: string, version: number) => {

@@ -12,9 +12,9 @@ const TERMINATING = new KubeError(403, 'Forbidden', 'unable to create new conten
 
 /** Starts a schedule with the backups `a`, `b` and `c`, which are three, two and one days old. Names serve as ARNs. */
 async function startSchedule(t: ExecutionContext, retention: Retention) {
-  const stage = await start(t)
+  const setup = await start(t)
   const stored = new Map<string, object>()
-  stage.api.call = async (operation, input) => {
+  setup.api.call = async (operation, input) => {
     const { BackupArn } = input as { BackupArn: string }
     const BackupDescription = stored.get(BackupArn)
     if (!BackupDescription) throw new ApiError('BackupNotFoundException', BackupArn)
@@ -22,50 +22,50 @@ async function startSchedule(t: ExecutionContext, retention: Retention) {
     return { BackupDescription }
   }
   const schedule = () =>
-    stage.apply(SCHEDULED_BACKUPS, 'shop/nightly', { table: 'orders', schedule: '@daily', suspend: true, retention })
+    setup.apply(SCHEDULED_BACKUPS, 'shop/nightly', { table: 'orders', schedule: '@daily', suspend: true, retention })
   const add = async (name: string, days = 0, tableId = 'first') => {
-    const time = stage.clock.now() - days * DAY_MS
+    const time = setup.clock.now() - days * DAY_MS
     const BackupDetails = { BackupName: name, BackupStatus: 'AVAILABLE', BackupCreationDateTime: time / 1000 }
     stored.set(name, { BackupDetails, SourceTableDetails: { TableId: tableId } })
-    await stage.client.create(BACKUPS, {
+    await setup.client.create(BACKUPS, {
       metadata: { namespace: 'shop', name, labels: NIGHTLY, creationTimestamp: timeOf(time) },
       spec: { table: 'orders', deletionPolicy: 'Delete' },
       status: { backupStatus: 'AVAILABLE', backupArn: name, tableId },
     })
-    await stage.pass()
+    await setup.pass()
   }
   /** Deletes all resources while Kubernetes answers new ones with `refusal`. */
   const deleteAll = async (refusal: KubeError) => {
-    stage.kubernetes.before = async ({ method }) => {
+    setup.kubernetes.before = async ({ method }) => {
       if (method === 'POST') throw refusal
     }
-    await stage.remove(SCHEDULED_BACKUPS, 'shop/nightly')
-    for (const name of ['a', 'b', 'c']) await stage.remove(BACKUPS, `shop/${name}`)
-    stage.kubernetes.before = async () => {}
+    await setup.remove(SCHEDULED_BACKUPS, 'shop/nightly')
+    for (const name of ['a', 'b', 'c']) await setup.remove(BACKUPS, `shop/${name}`)
+    setup.kubernetes.before = async () => {}
   }
   const leftAfter = async (ms: number) => {
-    await stage.restart(() => stage.pass(ms))
+    await setup.restart(() => setup.pass(ms))
     return [...stored.keys()].join('')
   }
-  await stage.restart()
+  await setup.restart()
   await schedule()
   for (const [i, name] of ['a', 'b', 'c'].entries()) await add(name, 3 - i)
-  return { stage, schedule, add, deleteAll, leftAfter }
+  return { setup, schedule, add, deleteAll, leftAfter }
 }
 
 test('the backups of a deleted schedule expire by its retention, except the newest', async t => {
-  const { stage, leftAfter } = await startSchedule(t, { days: 4 })
-  await stage.remove(SCHEDULED_BACKUPS, 'shop/nightly')
+  const { setup, leftAfter } = await startSchedule(t, { days: 4 })
+  await setup.remove(SCHEDULED_BACKUPS, 'shop/nightly')
   t.deepEqual([await leftAfter(0), await leftAfter(DAY_MS), await leftAfter(9 * DAY_MS)], ['abc', 'bc', 'c'])
 })
 
 for (const refusal of [TERMINATING, new KubeError(405, 'MethodNotAllowed', 'the definition is terminating')])
   test(`backups outlive their resources and then expire: ${refusal.message}`, async t => {
-    const { stage, deleteAll, leftAfter } = await startSchedule(t, { days: 4 })
+    const { setup, deleteAll, leftAfter } = await startSchedule(t, { days: 4 })
     await deleteAll(refusal)
-    t.deepEqual(stage.kubernetes.list('backups'), [])
+    t.deepEqual(setup.kubernetes.list('backups'), [])
     t.deepEqual([await leftAfter(0), await leftAfter(DAY_MS), await leftAfter(9 * DAY_MS)], ['abc', 'bc', 'c'])
-    t.is((await stage.metadata.list('orphaned-backups/')).length, 1)
+    t.is((await setup.metadata.list('orphaned-backups/')).length, 1)
   })
 
 test('a recreated schedule counts the earlier backups of the same table only', async t => {
@@ -79,8 +79,8 @@ test('a recreated schedule counts the earlier backups of the same table only', a
 })
 
 test('Backups that are deleted by themselves take their backups along, even when a quota is used up', async t => {
-  const { stage, deleteAll, leftAfter } = await startSchedule(t, { days: 4 })
+  const { setup, deleteAll, leftAfter } = await startSchedule(t, { days: 4 })
   await deleteAll(new KubeError(403, 'Forbidden', 'exceeded quota: backups'))
   t.is(await leftAfter(0), '')
-  t.deepEqual(await stage.metadata.list('retentions/'), [])
+  t.deepEqual(await setup.metadata.list('retentions/'), [])
 })

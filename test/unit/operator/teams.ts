@@ -1,4 +1,4 @@
-/** A stage with helpers for the resources of several namespaces. */
+/** A setup with helpers for the resources of several namespaces. */
 import type { ExecutionContext } from 'ava'
 import { type Kind, partsOf } from '../../../operator/kube/kinds.ts'
 import type { CustomResource, Secret } from '../../../operator/kube/objects.ts'
@@ -8,7 +8,7 @@ import { conditionOf, timeOf } from '../../../operator/specs/conditions.ts'
 import { poolIdOf } from '../../../operator/specs/names.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import { derivedAccount } from '../../../server/gateway/access/accounts.ts'
-import { Stage } from './stage.ts'
+import { OperatorSetup } from './setup.ts'
 
 export const ISOLATED: Tenancy = { isolates: true, poolNamespaces: [] }
 export const SHOP = derivedAccount('shop')
@@ -17,7 +17,7 @@ export const OWN_POOL = poolIdOf('shop', 'orders-storage', 'tavola')
 export const BACKUP_ARN = `arn:aws:dynamodb:us-east-1:${DEFAULT_ACCOUNT}:table/orders/backup/1`
 export const NIGHTLY = { 'tavola.dev/schedule': 'nightly' }
 
-export class Teams extends Stage {
+export class Teams extends OperatorSetup {
   /** Creates the resource `namespace/name`, or merges `spec` into it. */
   async apply(kind: Kind<CustomResource>, key: string, spec: object): Promise<void> {
     const [namespace, name] = partsOf(key)
@@ -66,9 +66,9 @@ export class Teams extends Stage {
 }
 
 export async function start(t: ExecutionContext, tenancy: Tenancy = {}): Promise<Teams> {
-  const stage = new Teams()
-  stage.tenancy = tenancy
-  t.teardown(() => stage.leave())
-  await stage.operate()
-  return stage
+  const setup = new Teams()
+  setup.tenancy = tenancy
+  t.teardown(() => setup.leave())
+  await setup.operate()
+  return setup
 }

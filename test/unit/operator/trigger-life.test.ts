@@ -21,9 +21,9 @@ import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { USERS } from '../../../server/ports/metadata/keys.ts'
 import { issue } from '../../helpers/certificates.ts'
+import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { sdkClient } from '../../helpers/node.ts'
 import { Receiver } from '../../helpers/receiver.ts'
-import { makeWorld } from '../../helpers/world.ts'
 import { triggerOf } from './stream-triggers.ts'
 
 const PATIENCE_MS = 60_000
@@ -78,7 +78,7 @@ test('the client verifies HTTPS, shows its certificate and replaces a lost key',
   const folder = await mkdtemp(join(tmpdir(), 'tavola-operator-'))
   t.teardown(() => rm(folder, { recursive: true }))
   const { ca, certificate: cert, key } = await issue(folder, 'api')
-  const { metadata, server, close } = makeWorld()
+  const { metadata, server, close } = makeCluster()
   t.teardown(close)
   const { endpoint } = await server({ auth: 'required', httpsCert: cert, httpsKey: key, httpsClientCa: ca })
   const options = { endpoint, metadata, region: 'us-east-1' }
@@ -92,7 +92,7 @@ test('the client verifies HTTPS, shows its certificate and replaces a lost key',
 
 test('a trigger is created, changed, disabled, moved to a new stream and deleted', async t => {
   t.timeout(PATIENCE_MS * 2)
-  const world = makeWorld()
+  const world = makeCluster()
   t.teardown(() => world.close())
   const receiver = await Receiver.start()
   t.teardown(() => receiver.close())

@@ -4,8 +4,8 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
 import { create } from '../../api/api.ts'
+import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { makeWorld } from '../../helpers/world.ts'
 
 /** This is long enough for a busy machine. */
 const PATIENCE_MS = 30_000
@@ -26,7 +26,7 @@ async function eventually(holds: () => Promise<boolean>): Promise<void> {
 }
 
 test('backups and restores continue after the controller has stopped', async t => {
-  const world = makeWorld()
+  const world = makeCluster()
   t.teardown(world.close)
   for (const node of ['a', 'b', 'c']) await world.storage(node)
   const dataDir = await tempFolder(t)

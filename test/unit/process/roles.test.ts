@@ -13,14 +13,14 @@ import { startStorage } from '../../../server/main/storage-node.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { create, drop } from '../../api/api.ts'
+import { type InProcessCluster, makeCluster } from '../../helpers/in-process-cluster.ts'
 import { scrape } from '../../helpers/metrics.ts'
-import { makeWorld, type World } from '../../helpers/world.ts'
 
 const text = (S: string) => ({ S })
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`)
 
-function given(t: ExecutionContext): World {
-  const world = makeWorld()
+function given(t: ExecutionContext): InProcessCluster {
+  const world = makeCluster()
   t.teardown(world.close)
   return world
 }
@@ -166,7 +166,7 @@ test('a storage node is healthy but not ready while it opens unreplicated partit
     open: (partition: string, base: number) =>
       opened.then(() => MemoryLogStore.prototype.open.call(logs, partition, base)),
   })
-  const ground = { metadata, logs: slow, checkpointer: noCheckpointer, folder: undefined, seen: undefined }
+  const ground = { metadata, logs: slow, checkpointer: noCheckpointer, folder: undefined, diskMetrics: undefined }
   const place = { node: 'a', zone: 'z', rpcHost: '127.0.0.1', rpcPort: 0, host: '127.0.0.1', port }
   const starting = startStorage({ ...place, region: 'us-east-1', logger: silent }, ground)
   const status = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`).catch(() => undefined))?.status

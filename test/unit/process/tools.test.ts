@@ -13,11 +13,11 @@ import { operatorCredentials } from '../../../server/gateway/access/accounts.ts'
 import type { ToolName } from '../../../server/main/cli/admin-commands.ts'
 import { runTool, type ToolOptions } from '../../../server/main/cli/tools/run.ts'
 import { etcdSource } from '../../../server/main/cli/tools/source.ts'
+import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { makeWorld } from '../../helpers/world.ts'
 
 const region = 'us-east-1'
-const world = makeWorld()
+const world = makeCluster()
 await world.storage('a')
 const { endpoint } = await world.server()
 const db = new DynamoDB({ endpoint, region, credentials: { accessKeyId: 'test', secretAccessKey: 'test' } })

@@ -102,7 +102,7 @@ test('writes during a backfill reach the index', async t => {
   await leader.build()
   building = false
   await Promise.all(writers)
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.true(isEqual(partition))
 })
 
@@ -120,7 +120,7 @@ test('writes do not wait for a slow backfill', async t => {
   t.is(write.outcome, 'done')
   release()
   await building
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.true(isEqual(partition))
 })
 
@@ -154,7 +154,7 @@ test('a write evaluated before the index was added appears in it', async t => {
   await log.pass()
   await early
   await built
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.is(partition.indexes.rows('all').size, 1)
   t.true(isEqual(partition))
 })
@@ -203,7 +203,7 @@ test('writes that are lost with the leader do not reach the index', async t => {
   await until(() => building.outcome !== 'pending')
   const second = await lead({ log: new GatedLog(first.log.inner), store: first.store, indexes })
   await second.leader.build()
-  await second.leader.fed(BY_OWNER.id)
+  await second.leader.indexCaughtUp(BY_OWNER.id)
   t.true(isEqual({ ...second, indexes }), `the write: ${write.outcome}`)
 })
 

@@ -17,7 +17,7 @@ test('rows reach the partition of their hash once and in order', async t => {
   const { leader, indexes } = await lead({ schema: halves })
   const items = Array.from({ length: 200 }, (_, s) => owned(s))
   for (let s = 0; s < 200; s += 20) await Promise.all(items.slice(s, s + 20).map(item => leader.write(put(item))))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   const found = slices.map(({ id }) => indexes.rows(id))
   t.is(found[0]!.size + found[1]!.size, 200)
   for (const [index, { from, to }] of slices.entries()) {
@@ -39,13 +39,13 @@ test('rows reach the partition of their hash once and in order', async t => {
 test('a row whose key changes moves to the other partition', async t => {
   const { leader, indexes } = await lead({ schema: halves })
   for (let turn = 0; turn < 10; turn++) await leader.write(put(owned(1, `owner ${turn}`)))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.is(
     slices.reduce((sum, { id }) => sum + indexes.rows(id).size, 0),
     1,
   )
   await leader.write(remove(key('a', 1)))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.is(
     slices.reduce((sum, { id }) => sum + indexes.rows(id).size, 0),
     0,
@@ -55,14 +55,14 @@ test('a row whose key changes moves to the other partition', async t => {
 test('rows wait for an index partition that is down, and the log is not trimmed', async t => {
   const { leader, indexes, log } = await lead({ schema: whole })
   await leader.write(put(owned(1)))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   const before = log.end()
   t.is(leader.statistics().indexesLag, undefined)
   indexes.away = true
   await leader.write(put(owned(2)))
   t.true(leader.statistics().indexesLag)
   await leader.write(put(owned(2, 'other')))
-  const fed = watch(leader.fed(BY_OWNER.id)!)
+  const fed = watch(leader.indexCaughtUp(BY_OWNER.id)!)
   await settled()
   t.is(fed.outcome, 'pending')
   t.is(leader.acknowledged(), before)
@@ -76,14 +76,14 @@ test('entries without index rows are acknowledged too', async t => {
   const { leader, log } = await lead({ schema: whole })
   await leader.write(put(item('a', 1)))
   await until(() => leader.acknowledged() === log.end())
-  t.is(leader.fed(BY_OWNER.id), undefined)
+  t.is(leader.indexCaughtUp(BY_OWNER.id), undefined)
 })
 
 test('a new leader continues from the received position and repeats nothing', async t => {
   const indexes = new NotedIndexes()
   const first = await lead({ schema: whole, indexes })
   await first.leader.write(put(owned(1)))
-  await first.leader.fed(BY_OWNER.id)
+  await first.leader.indexCaughtUp(BY_OWNER.id)
   indexes.away = true
   await first.leader.write(put(owned(2)))
   await first.leader.write(put(owned(1, 'other')))
@@ -92,7 +92,7 @@ test('a new leader continues from the received position and repeats nothing', as
   const log = new GatedLog(first.log.inner)
   const second = await lead({ log, store: first.store, indexes })
   await second.leader.write(put(owned(3)))
-  await second.leader.fed(BY_OWNER.id)
+  await second.leader.indexCaughtUp(BY_OWNER.id)
   const fed = indexes.feeds.get('all')!
   const rows = fed.flatMap(({ position, rows }) => rows.map(() => position))
   t.is(rows.length, 5, 'one, two, one removed and put again, three')
@@ -104,13 +104,13 @@ test('successors receive only the rows that their predecessors did not', async t
   const names = (s: number) => Array.from({ length: 20 }, (_, i) => `owner ${s} ${i}`)
   const write = (s: number) => Promise.all(names(s).map((owner, i) => leader.write(put(owned(100 * s + i, owner)))))
   await write(1)
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   indexes.away = true
   await write(2)
   await leader.adopt({ ...halves, version: whole.version + 1 })
   await write(3)
   indexes.away = false
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   const owners = slices.flatMap(({ id }) => [...indexes.rows(id).values()].map(row => row.owner!.S!))
   t.deepEqual(owners.sort(), [...names(2), ...names(3)].sort())
   for (const { id } of slices) t.true(indexes.rows(id).size > 0)
@@ -121,7 +121,7 @@ test('a new index receives no earlier entries, because the backfill covers them'
   await leader.write(put(owned(1)))
   await leader.adopt({ ...whole, version: whole.version + 1 })
   await leader.write(put(owned(2)))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.deepEqual(
     [...indexes.rows('all').values()].map(row => row.owner!.S),
     ['owner 2'],
@@ -132,7 +132,7 @@ test('a stopped leader sends nothing', async t => {
   const { leader, indexes } = await lead({ schema: whole })
   indexes.away = true
   await leader.write(put(owned(1)))
-  const fed = leader.fed(BY_OWNER.id)
+  const fed = leader.indexCaughtUp(BY_OWNER.id)
   leader.stop('gone')
   await fed
   indexes.away = false
@@ -158,7 +158,7 @@ test('writes wait for a slow index and resume when it has caught up', async t =>
   t.true(written < 230, `${written} of 260 were let in`)
   release()
   await Promise.all(writers)
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   t.is(indexes.rows('all').size, 260)
   t.true(
     indexes.feeds.get('all')!.every(({ rows }) => rows.length <= 10),
@@ -192,7 +192,7 @@ test('a write that waits too long for an index is throttled and never executed',
     t.throwsAsync(leader.transactions.commit(commit), throttled),
   ])
   release()
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   await leader.write(put(item('new', 1)))
   t.is(store.reader.get(late.key), undefined)
 })
@@ -214,5 +214,5 @@ test('a deleted index receives nothing and delays nothing', async t => {
   await leader.write(put(owned(2, 'x', { y: N(1) })))
   await settled()
   t.true(leader.acknowledged() >= log.end())
-  t.is(leader.fed(BY_OWNER.id), undefined)
+  t.is(leader.indexCaughtUp(BY_OWNER.id), undefined)
 })

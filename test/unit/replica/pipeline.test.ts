@@ -15,7 +15,7 @@ async function makePipeline() {
   const broke: Error[] = []
   const pipeline = new Pipeline(log, applier, 1, {
     applied: position => applied.push(position),
-    broke: error => broke.push(error),
+    onFailure: error => broke.push(error),
   })
   return { log, applier, applied, broke, pipeline }
 }
@@ -25,7 +25,7 @@ test('proposals are applied in the order of the calls, and only once durable', a
   log.close()
   const proposals = [1, 2, 3, 4].map(() => watch(pipeline.propose(epoch)))
   await settled()
-  t.is(pipeline.flying, 4)
+  t.is(pipeline.inFlight, 4)
   t.deepEqual(applied, [])
   await log.pass(2)
   t.deepEqual(applied, [1, 2])
@@ -36,7 +36,7 @@ test('proposals are applied in the order of the calls, and only once durable', a
   await log.pass()
   t.deepEqual(applied, [1, 2, 3, 4])
   t.is(applier.state.position, 4)
-  t.is(pipeline.flying, 0)
+  t.is(pipeline.inFlight, 0)
   t.is(await pipeline.propose(epoch), 5)
 })
 

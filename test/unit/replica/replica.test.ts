@@ -192,7 +192,7 @@ test('entries that an index partition lacks are not trimmed (INV-R6)', async t =
   let { leader } = await lead(replica, WITH_INDEX)
   const owned = (s: number) => put(item('a', s, { owner: S('o'), date: S('d') }))
   await leader.write(owned(1))
-  await leader.fed(BY_OWNER.id)
+  await leader.indexCaughtUp(BY_OWNER.id)
   node.indexes.away = true
   await leader.write(owned(2))
   await replica.checkpoint()

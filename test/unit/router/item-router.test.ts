@@ -40,7 +40,7 @@ class Stores {
           return { units: { table: 1, indexes: {} } }
         },
         statistics: () => ({ items: 0, bytes: 0, local: {}, heat: { requests: 0 } }),
-        fed: () => undefined,
+        indexCaughtUp: () => undefined,
         bulkPut: () => Promise.reject(new Error('the router sends no bulk puts')),
       }
     )

@@ -14,7 +14,7 @@ import { LeaderError } from '../../../server/engine/replica/errors.ts'
 import fc from '../../helpers/fast-check.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead } from '../replica/fakes.ts'
-import { KEY, listen, standin, upgraded } from './standin.ts'
+import { fakeLeader, KEY, listen, upgraded } from './fakes.ts'
 import { connect } from './wire.ts'
 
 /** A frame of any of the methods, with any content. */
@@ -96,7 +96,7 @@ test('a client fails its calls promptly after invalid frames', async t => {
 })
 
 test('an incomplete frame does not block other connections', async t => {
-  const wire = await connect(standin())
+  const wire = await connect(fakeLeader())
   t.teardown(wire.close)
   const socket = await raw(wire.server.address)
   socket.write(Buffer.from([0, 0, 0, 1]))
@@ -105,7 +105,7 @@ test('an incomplete frame does not block other connections', async t => {
 })
 
 test('a request without an upgrade gets status 426', async t => {
-  const wire = await connect(standin())
+  const wire = await connect(fakeLeader())
   t.teardown(wire.close)
   const response = await fetch(wire.server.address)
   t.is(response.status, 426)

@@ -8,7 +8,7 @@ import { type ConnectionLimits, LIMITS } from '../../../server/cluster/rpc/limit
 import { DynamoError } from '../../../server/data/model/errors.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { clock, until, watch } from '../replica/fakes.ts'
-import { KEY, listen, PUT, standin, upgraded } from './standin.ts'
+import { fakeLeader, KEY, listen, PUT, upgraded } from './fakes.ts'
 import { connect, type WireOptions } from './wire.ts'
 
 const QUICK: Partial<ConnectionLimits> = { connectMs: 1000, callMs: 1500, quietMs: 250, deadMs: 1200 }
@@ -16,7 +16,7 @@ const QUICK: Partial<ConnectionLimits> = { connectMs: 1000, callMs: 1500, quietM
 const IN_TIME_MS = 10_000
 
 async function wired(t: ExecutionContext, options?: WireOptions) {
-  const leader = standin()
+  const leader = fakeLeader()
   const wire = await connect(leader, options)
   t.teardown(wire.close)
   return { leader, wire, remote: wire.remote() }
@@ -109,13 +109,13 @@ test('another HTTP server is not mistaken for a storage node', async t => {
 })
 
 test('a node that comes back is found', async t => {
-  const first = await connect(standin())
+  const first = await connect(fakeLeader())
   const port = Number(new URL(first.server.address).port)
   const remote = clientOf(t, first.server.address)
   t.is(await remote.get(KEY), undefined)
   await first.close()
   t.true(isRepeatable((await failure(remote.get(KEY))).error))
-  const second = await connect(standin(), { port })
+  const second = await connect(fakeLeader(), { port })
   t.teardown(second.close)
   // For a moment it is not tried again.
   const again = async () => {

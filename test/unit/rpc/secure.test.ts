@@ -10,19 +10,19 @@ import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { issue, issueAnother, read } from '../../helpers/certificates.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { clock } from '../replica/fakes.ts'
-import { KEY, nodeWith, standin } from './standin.ts'
+import { fakeLeader, KEY, nodeWith } from './fakes.ts'
 import { connect } from './wire.ts'
 
 test('nodes talk to nodes of their own authority', async t => {
   const folder = await makeTempFolder()
   t.teardown(folder.remove)
   const [ours, theirs] = [await read(await issue(folder.path, 'ours')), await read(await issue(folder.path, 'theirs'))]
-  const friend = await connect(standin(), { tls: ours })
+  const friend = await connect(fakeLeader(), { tls: ours })
   t.teardown(friend.close)
   t.regex(friend.server.address, /^https:/)
   t.is(await friend.remote().get(KEY), undefined)
   for (const clientTls of [theirs, { ...theirs, ca: ours.ca }]) {
-    const stranger = await connect(standin(), { tls: ours, clientTls })
+    const stranger = await connect(fakeLeader(), { tls: ours, clientTls })
     t.teardown(stranger.close)
     await t.throwsAsync(async () => stranger.remote().get(KEY), { instanceOf: NotLeading })
     t.is(stranger.server.connections(), 0)
@@ -37,11 +37,11 @@ test('a certificate without the address is accepted if it shares a name with our
   const another = async (...names: string[]) => read(await issueAnother(folder.path, 'ours', names[0]!.slice(4), names))
   const renewed = await another('DNS:tavola.example', 'DNS:new.example')
   for (const clientTls of [tls, renewed]) {
-    const friend = await connect(standin(), { tls, clientTls })
+    const friend = await connect(fakeLeader(), { tls, clientTls })
     t.teardown(friend.close)
     t.is(await friend.remote().get(KEY), undefined)
   }
-  const other = await connect(standin(), { tls, clientTls: await another('DNS:other.example') })
+  const other = await connect(fakeLeader(), { tls, clientTls: await another('DNS:other.example') })
   t.teardown(other.close)
   await t.throwsAsync(async () => other.remote().get(KEY), { instanceOf: NotLeading })
   t.is(other.server.connections(), 0)
@@ -52,11 +52,11 @@ test('new connections use renewed certificates on both sides', async t => {
   t.teardown(folder.remove)
   const tls = await read(await issue(folder.path, 'before'))
   const renewed = await read(await issue(folder.path, 'after'))
-  const old = await connect(standin(), { tls })
+  const old = await connect(fakeLeader(), { tls })
   t.teardown(old.close)
   t.is(await old.remote().get(KEY), undefined)
   Object.assign(tls, renewed)
-  const young = await connect(standin(), { tls: renewed })
+  const young = await connect(fakeLeader(), { tls: renewed })
   t.teardown(young.close)
   t.is(await remoteLeader(young.client, old.server.address, 'p').get(KEY), undefined)
   t.is(await remoteLeader(old.client, young.server.address, 'p').get(KEY), undefined)
@@ -69,9 +69,9 @@ for (const isSecure of [false, true])
     const folder = await makeTempFolder()
     t.teardown(folder.remove)
     const tls = isSecure ? await read(await issue(folder.path, 'ours')) : undefined
-    const child = createChildRpcServer({ clock, tracer: untraced, logger: silent, tls, node: nodeWith(standin()) })
+    const child = createChildRpcServer({ clock, tracer: untraced, logger: silent, tls, node: nodeWith(fakeLeader()) })
     t.teardown(child.close)
-    const main = await connect(standin(), {
+    const main = await connect(fakeLeader(), {
       tls,
       divert: (n, socket) => (n === 1 ? child.accept(socket) : socket.destroy()),
     })

@@ -5,7 +5,7 @@ import { untraced } from '../../../server/base/tracer.ts'
 import { RpcClient } from '../../../server/cluster/rpc/client.ts'
 import { remoteReader } from '../../../server/cluster/rpc/leader.ts'
 import { clock, until } from '../replica/fakes.ts'
-import { KEY, listen, nodeWith, upgraded } from './standin.ts'
+import { KEY, listen, nodeWith, upgraded } from './fakes.ts'
 import { connect } from './wire.ts'
 
 test('only a node that is silent while calls wait counts as slow', async t => {

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { settled, watch } from '../replica/fakes.ts'
-import { KEY, PUT, standin } from './standin.ts'
+import { fakeLeader, KEY, PUT } from './fakes.ts'
 import { connect } from './wire.ts'
 
 test('a call to the old leader waits and learns the new leader', async t => {
@@ -29,7 +29,7 @@ test('a call to the old leader waits and learns the new leader', async t => {
 
 test('a call to the new leader waits and is answered', async t => {
   const arrival = Promise.withResolvers<void>()
-  let leader: ReturnType<typeof standin> | undefined
+  let leader: ReturnType<typeof fakeLeader> | undefined
   const wire = await connect(undefined, {
     node: {
       leader: partition => (partition === 'p' ? leader : undefined),
@@ -42,7 +42,7 @@ test('a call to the new leader waits and is answered', async t => {
   await t.throwsAsync(async () => wire.remote('q').get(KEY), { instanceOf: NotLeading })
   await settled()
   t.deepEqual([read.outcome, written.outcome], ['pending', 'pending'])
-  leader = standin()
+  leader = fakeLeader()
   arrival.resolve()
   t.is(await remote.get(KEY), undefined)
   t.not(read.outcome, 'pending')

@@ -11,7 +11,7 @@ import { type RpcServer, startRpcServer } from '../../../server/cluster/rpc/serv
 import type { Tls } from '../../../server/cluster/rpc/tls.ts'
 import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
 import { clock } from '../replica/fakes.ts'
-import { nodeWith } from './standin.ts'
+import { nodeWith } from './fakes.ts'
 
 export type Wire = {
   server: RpcServer

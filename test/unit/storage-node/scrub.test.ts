@@ -15,13 +15,13 @@ test('a majority is more than half of all replicas, including silent ones', t =>
   t.deepEqual(findMajority(said('aaa'), three), { kind: 'same' })
   t.deepEqual(findMajority(said('baa'), three), { kind: 'decided', right: ['n1', 'n2'], wrong: ['n0'] })
   t.deepEqual(findMajority(said('aab'), three), { kind: 'decided', right: ['n0', 'n1'], wrong: ['n2'] })
-  t.deepEqual(findMajority(said('ab'), three), { kind: 'undecided', differing: ['n0', 'n1'], isWhole: false })
-  t.deepEqual(findMajority(said('abc'), three), { kind: 'undecided', differing: three, isWhole: true })
-  t.deepEqual(findMajority(said('ab'), ['n0', 'n1']), { kind: 'undecided', differing: ['n0', 'n1'], isWhole: true })
+  t.deepEqual(findMajority(said('ab'), three), { kind: 'undecided', differing: ['n0', 'n1'], allAnswered: false })
+  t.deepEqual(findMajority(said('abc'), three), { kind: 'undecided', differing: three, allAnswered: true })
+  t.deepEqual(findMajority(said('ab'), ['n0', 'n1']), { kind: 'undecided', differing: ['n0', 'n1'], allAnswered: true })
   t.deepEqual(findMajority(said('aabb'), [...three, 'n3']), {
     kind: 'undecided',
     differing: [...three, 'n3'],
-    isWhole: true,
+    allAnswered: true,
   })
 })
 

@@ -67,10 +67,10 @@ test('the pages of one request are read concurrently, and each only once', async
   const pages: number[] = []
   let [running, most] = [0, 0]
   disk.recent.grant = () => 0
-  disk.loadPages = (path, first, count, lane) => {
+  disk.loadPages = (path, first, count, priority) => {
     for (let page = first; page < first + count; page++) pages.push(page)
     most = Math.max(most, ++running)
-    return loadPages(path, first, count, lane).finally(() => (running -= 1))
+    return loadPages(path, first, count, priority).finally(() => (running -= 1))
   }
   await store.items.with(
     Array.from({ length: 100 }, (_, n) => keyOf(3 * n)),
@@ -230,9 +230,9 @@ test('a statement needs no page that was not loaded for it', async t => {
     for (const { pageno } of pages) copy.fill(0, (Number(pageno) - 1) * PAGE, Number(pageno) * PAGE)
     const loadPages = disk.loadPages.bind(disk)
     disk.recent.grant = () => 0
-    disk.loadPages = (path, first, count, lane) => {
+    disk.loadPages = (path, first, count, priority) => {
       file.copy(copy, (first - 1) * PAGE, (first - 1) * PAGE, (first - 1 + count) * PAGE)
-      return loadPages(path, first, count, lane)
+      return loadPages(path, first, count, priority)
     }
     const original = openCold(written.path, disk)
     await load(original)

@@ -8,7 +8,7 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import type { RequestEnd, RequestSpan, RequestTracer } from '../../../server/telemetry/tracing.ts'
-import { table } from '../api-data/world.ts'
+import { table } from '../api-data/fake-database.ts'
 
 type Line = Record<string, unknown>
 

@@ -184,7 +184,7 @@ test('an index added while items are locked receives those results that fit its 
   await settled()
   await town.of('other').resolve({ transaction: 't1', ticket: vote.ticket! }, { committed: 1 })
   await building
-  await other.leader.fed(BY_OWNER.id)
+  await other.leader.indexCaughtUp(BY_OWNER.id)
   const page = other.store.reader.range(undefined, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
   const items = page.rows.map(({ json }) => JSON.parse(json))
   t.is(items.length, 4)

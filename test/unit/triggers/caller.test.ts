@@ -5,10 +5,10 @@ import { type AddressInfo, createServer } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import {
-  Caller,
-  type CallerOptions,
   type CallOutcome,
   type Messenger,
+  TargetClient,
+  type TargetClientOptions,
 } from '../../../server/services/triggers/call/caller.ts'
 import { hmacSignature } from '../../../server/services/triggers/call/signing.ts'
 import { parseTarget } from '../../../server/services/triggers/targets.ts'
@@ -18,8 +18,8 @@ import { tempFolder } from '../../helpers/temp.ts'
 
 const HOSTS = ['127.0.0.1', 'localhost']
 
-function call(target: string, options: Partial<CallerOptions> = {}, messenger?: Messenger, timeoutMs = 10_000) {
-  const caller = new Caller({ hosts: HOSTS, region: 'us-east-1', ...options }, messenger, systemClock)
+function call(target: string, options: Partial<TargetClientOptions> = {}, messenger?: Messenger, timeoutMs = 10_000) {
+  const caller = new TargetClient({ hosts: HOSTS, region: 'us-east-1', ...options }, messenger, systemClock)
   const { signal } = new AbortController()
   const more = { id: 'id', source: 'arn', subject: 'shard', timeoutMs, signal }
   return caller.invoke({ target: parseTarget(target)!, body: '{"Records":[]}', ...more })
@@ -139,7 +139,7 @@ test('an account can call only its own functions and subjects', async t => {
   const ofDefault = ['f', 'arn:aws:lambda:us-east-1:222222222222:function:f', 'nats:orders']
   const targets = [...own, ...ofDefault, 'http://localhost:9001/2015-03-31/functions/f/invocations']
   const allowed = async (account?: string) => {
-    const caller = new Caller({ ...options, account }, { ask: async () => '' }, systemClock)
+    const caller = new TargetClient({ ...options, account }, { ask: async () => '' }, systemClock)
     const refusals = await Promise.all(targets.map(target => caller.refusal(parseTarget(target)!)))
     return targets.filter((_, i) => refusals[i] === undefined)
   }

@@ -10,7 +10,7 @@ import { schemaOf, type TableRecord } from '../../../server/data/model/table.ts'
 import type { ChangeRow } from '../../../server/engine/partition/command.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Commit, type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
-import { Caller, type Messenger } from '../../../server/services/triggers/call/caller.ts'
+import { type Messenger, TargetClient } from '../../../server/services/triggers/call/caller.ts'
 import { type TriggerRecord, type TriggerSettings, triggerKey } from '../../../server/services/triggers/records.ts'
 import { Runner } from '../../../server/services/triggers/runner.ts'
 import { TriggerCache } from '../../../server/services/triggers/trigger-cache.ts'
@@ -85,7 +85,7 @@ export class World {
     await leaseKeeper.start()
     const triggers = new TriggerCache(metadata, PLACE)
     await triggers.start()
-    const caller = new Caller({ hosts: [], region: PLACE.region }, this.#functionsOf(process), clock)
+    const caller = new TargetClient({ hosts: [], region: PLACE.region }, this.#functionsOf(process), clock)
     const ports = { metadata, leaseKeeper, triggers, streamsOf: () => this.#streams, callerOf: () => caller, ...PLACE }
     const runner = new Runner({ ...ports, clock, random: systemRandom, logger: silent })
     await runner.start()

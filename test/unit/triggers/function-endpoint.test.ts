@@ -1,7 +1,7 @@
 /** A webhook cannot reach the function endpoint under another name. */
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
-import { Caller, type CallerOptions } from '../../../server/services/triggers/call/caller.ts'
+import { TargetClient, type TargetClientOptions } from '../../../server/services/triggers/call/caller.ts'
 import { FunctionEndpoint } from '../../../server/services/triggers/call/function-endpoint.ts'
 import { parseTarget } from '../../../server/services/triggers/targets.ts'
 import { Receiver } from '../../helpers/receiver.ts'
@@ -14,9 +14,9 @@ function resolverOf(names: Record<string, string[]>) {
   return async (name: string) => names[name] ?? Promise.reject(new Error(`${name} is unknown`))
 }
 
-function callerOf(options: Partial<CallerOptions>) {
+function callerOf(options: Partial<TargetClientOptions>) {
   const hosts = ['127.0.0.1', 'localhost', '::ffff:7f00:1']
-  const caller = new Caller({ hosts, region: 'r', account: '222222222222', ...options }, undefined, systemClock)
+  const caller = new TargetClient({ hosts, region: 'r', account: '222222222222', ...options }, undefined, systemClock)
   const more = { body: '{}', id: 'id', source: 'arn', subject: 'shard', timeoutMs: 30_000 }
   return {
     refusal: (url: string) => caller.refusal(parseTarget(url)!),

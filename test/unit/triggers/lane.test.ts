@@ -4,11 +4,11 @@ import { systemClock as clock } from '../../../server/base/clock.ts'
 import { silent as logger } from '../../../server/base/logger.ts'
 import type { ChangeRow } from '../../../server/engine/partition/command.ts'
 import { DEFAULTS } from '../../../server/services/triggers/api/settings.ts'
-import { Caller } from '../../../server/services/triggers/call/caller.ts'
+import { TargetClient } from '../../../server/services/triggers/call/caller.ts'
 import { TriggerCounters } from '../../../server/services/triggers/counters.ts'
 import type { LaneCheckpoint } from '../../../server/services/triggers/records.ts'
 import { Invoker } from '../../../server/services/triggers/run/invoker.ts'
-import { Lane } from '../../../server/services/triggers/run/lane.ts'
+import { ShardLane } from '../../../server/services/triggers/run/lane.ts'
 import { lanesFor } from '../../../server/services/triggers/run/lanes.ts'
 import { Limiter } from '../../../server/services/triggers/run/limiter.ts'
 import { StopSignal } from '../../../server/services/triggers/run/stop-signal.ts'
@@ -41,7 +41,7 @@ async function run(keys: number[], { number, of, batchSize, left }: Options) {
     new StopSignal(clock, { validUntil: () => Number.POSITIVE_INFINITY }),
     new TriggerCounters('table', 'f', clock.now),
   ]
-  const caller = new Caller({ hosts: [], region: 'us-east-1' }, messenger, clock)
+  const caller = new TargetClient({ hosts: [], region: 'us-east-1' }, messenger, clock)
   const trigger = { target: { kind: 'nats', subject: 'f' }, onFailure: undefined, functionArn: 'f', ...SOURCE } as const
   const shared = { stopping, counters, clock, logger }
   const limiter = new Limiter(() => ({}), clock)
@@ -49,7 +49,7 @@ async function run(keys: number[], { number, of, batchSize, left }: Options) {
     { ...trigger, settings },
     { ...shared, caller, limiter, uuid: () => 'uuid', result: () => {} },
   )
-  const lane = new Lane(
+  const lane = new ShardLane(
     {
       ...{ ...shared, number, of, settings, source: SOURCE, isRetired: false, invoker, moved: () => {} },
       async read(from) {

@@ -4,7 +4,7 @@ import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { ChangesRequest } from '../../../server/engine/partition/command.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { Caller } from '../../../server/services/triggers/call/caller.ts'
+import { TargetClient } from '../../../server/services/triggers/call/caller.ts'
 import { TriggerCounters } from '../../../server/services/triggers/counters.ts'
 import { checkpointKey, type TriggerRecord } from '../../../server/services/triggers/records.ts'
 import { Checkpoints } from '../../../server/services/triggers/run/checkpoints.ts'
@@ -57,7 +57,7 @@ for (const [from, gaps] of [
       { ...task, streamArn: 'stream', functionArn: 'f' },
       {
         ...{ metadata, streams, counters, clock, logger: silent, region: 'r', uuid: () => '' },
-        caller: new Caller({ hosts: [], region: 'r' }, undefined, clock),
+        caller: new TargetClient({ hosts: [], region: 'r' }, undefined, clock),
         limiter: new Limiter(() => ({}), clock),
         checkpoints: new Checkpoints(metadata, clock),
       },

@@ -51,8 +51,8 @@ const INTERVALS: RebalanceIntervals = {
 }
 /** A change starts a round after this delay, so that a burst of changes is handled at once. */
 const SOON_MS = 50
-/** After a round, rest up to ten times as long as it took, so that constant changes do not keep the planner busy. */
-const REST = 10
+/** After a round, pause up to ten times as long as it took, so that constant changes do not keep the planner busy. */
+const PAUSE_FACTOR = 10
 
 export class Rebalancer {
   readonly #deps: RebalancerDeps
@@ -66,7 +66,7 @@ export class Rebalancer {
   #due = Number.POSITIVE_INFINITY
   #isInRound = false
   /** The minimum pause before the next round. */
-  #restMs = 0
+  #pauseMs = 0
   /** A record changed during the current round. */
   #isStale = false
 
@@ -110,7 +110,7 @@ export class Rebalancer {
 
   #wake(ms: number): void {
     const { clock } = this.#deps
-    const wait = Math.max(ms, this.#restMs)
+    const wait = Math.max(ms, this.#pauseMs)
     const due = clock.monotonic() + wait
     if (this.#isInRound) this.#isStale = true
     if (!this.#rounds.isStarted || due >= this.#due || this.#isInRound) return
@@ -126,7 +126,7 @@ export class Rebalancer {
     const isBusy = await this.#planAndCommit()
     this.#isInRound = false
     const { busyMs, idleMs } = this.#intervals
-    this.#restMs = Math.min(busyMs, (this.#deps.clock.monotonic() - startedAt) * REST)
+    this.#pauseMs = Math.min(busyMs, (this.#deps.clock.monotonic() - startedAt) * PAUSE_FACTOR)
     this.#wake(this.#isStale ? SOON_MS : isBusy ? busyMs : idleMs)
   }
 

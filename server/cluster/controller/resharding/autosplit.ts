@@ -131,16 +131,16 @@ export class AutoSplit {
     const { leaders, clock } = this.#deps
     const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
     if (!statistics) return
-    const { bytes, heat, hashes } = statistics
+    const { bytes, heat: load, hashes } = statistics
     const at = clock.monotonic()
-    const before = this.#samples.get(id) ?? { requests: heat.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
+    const before = this.#samples.get(id) ?? { requests: load.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
     const passed = at - before.at
     // A new leader restarts the count.
-    const requests = heat.requests < before.requests ? heat.requests : heat.requests - before.requests
+    const requests = load.requests < before.requests ? load.requests : load.requests - before.requests
     const share = Math.min(1, passed / RATE_WINDOW_MS)
     const rate = passed === 0 ? before.rate : before.rate * (1 - share) + (requests / passed) * 1000 * share
     const busyMs = isBusy(rate, this.#policy) ? before.busyMs + passed : 0
     const idleMs = isIdle(rate, this.#policy) ? before.idleMs + passed : 0
-    this.#samples.set(id, { bytes, rate, middle: heat.middle, hashes, busyMs, idleMs, requests: heat.requests, at })
+    this.#samples.set(id, { bytes, rate, middle: load.middle, hashes, busyMs, idleMs, requests: load.requests, at })
   }
 }

@@ -35,8 +35,8 @@ export function beginResharding(
   if (isBusy || parents.length === 0 || !parents.every(isThere)) return undefined
   const sorted = parents.toSorted((a, b) => a.from - b.from)
   const bounds = [sorted[0]!.from, ...cuts, sorted.at(-1)!.to]
-  const isWhole = sorted.every((slice, i) => i === 0 || slice.from === sorted[i - 1]!.to)
-  if (!isWhole || bounds.some((bound, i) => i > 0 && bound <= bounds[i - 1]!)) return undefined
+  const areAdjacent = sorted.every((slice, i) => i === 0 || slice.from === sorted[i - 1]!.to)
+  if (!areAdjacent || bounds.some((bound, i) => i > 0 && bound <= bounds[i - 1]!)) return undefined
   if (index !== undefined && cuts.length + 1 - parents.length > roomForIndexes(table)) return undefined
   const children = bounds.slice(1).map((to, i) => ({ id: uuid(), from: bounds[i]!, to }))
   const resharding: Resharding = {

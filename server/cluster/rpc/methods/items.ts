@@ -32,4 +32,9 @@ export const bulkPut = onceOnly('bulkPut', bulkRequest, json<BulkAnswer>(), (lea
   leader.bulkPut(request),
 )
 export const statistics = method('statistics', nothing, json<PartitionStatistics>(), leader => leader.statistics())
-export const fed = method('fed', json<string>(), nothing, async (leader, index) => void (await leader.fed(index)))
+export const indexCaughtUp = method(
+  'fed',
+  json<string>(),
+  nothing,
+  async (leader, index) => void (await leader.indexCaughtUp(index)),
+)

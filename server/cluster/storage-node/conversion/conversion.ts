@@ -174,7 +174,7 @@ export class Conversion {
         this.#current = { hosted, share }
         if (isDone) return
         const ms = clock.monotonic() - start
-        await compactor.rest(Math.max(ms, (1000 * bytes) / bytesPerSecond - ms))
+        await compactor.pause(Math.max(ms, (1000 * bytes) / bytesPerSecond - ms))
       }
     } catch (error) {
       throw isDamage(error) ? new DamagedOriginal(error as Error) : error

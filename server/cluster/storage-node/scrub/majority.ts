@@ -6,8 +6,8 @@ export type Majority =
   | { kind: 'same' }
   /** More than half of all replicas agree. */
   | { kind: 'decided'; right: string[]; wrong: string[] }
-  /** There is no majority. `isWhole` means that all replicas answered, so waiting would not help. */
-  | { kind: 'undecided'; differing: string[]; isWhole: boolean }
+  /** There is no majority. `allAnswered` means that all replicas answered, so waiting would not help. */
+  | { kind: 'undecided'; differing: string[]; allAnswered: boolean }
 
 /** `digests` has the answers by node, and `replicas` lists all nodes. */
 export function findMajority(digests: ReadonlyMap<string, string>, replicas: string[]): Majority {
@@ -16,5 +16,5 @@ export function findMajority(digests: ReadonlyMap<string, string>, replicas: str
   if (groups.length === 1) return { kind: 'same' }
   const right = groups.find(({ length }) => length * 2 > replicas.length)
   if (right) return { kind: 'decided', right, wrong: [...digests.keys()].filter(node => !right.includes(node)) }
-  return { kind: 'undecided', differing: [...digests.keys()], isWhole: digests.size === replicas.length }
+  return { kind: 'undecided', differing: [...digests.keys()], allAnswered: digests.size === replicas.length }
 }

@@ -16,7 +16,7 @@ export type ScrubSettings = {
   /** The rate in bytes per second for all partitions led here. 0 disables the scrubber. */
   rate: number
   /** The pause after a partition was compared completely. */
-  restMs: number
+  intervalMs: number
   /** The pause after a comparison failed. */
   retryMs: number
 }
@@ -29,7 +29,7 @@ const IDLE_MS = 1000
 
 /** `rate` is in MB per second. */
 export function scrubSettingsFor(rate = RATE): ScrubSettings {
-  return { rate: rate * 1_000_000, restMs: 6 * 3600_000, retryMs: 30_000 }
+  return { rate: rate * 1_000_000, intervalMs: 6 * 3600_000, retryMs: 30_000 }
 }
 
 export const NO_SCRUBBING = scrubSettingsFor(0)
@@ -48,7 +48,7 @@ type Progress = {
   /** Whether this page has differed once and must be compared again. */
   needsRecheck?: boolean
   /** The description of a mismatch that has no majority yet. */
-  doubt?: string
+  disagreement?: string
 }
 
 export class Scrubber {
@@ -81,8 +81,8 @@ export class Scrubber {
   }
 
   /** Describes a mismatch that cannot be settled while a replica is down. */
-  doubt(partition: string): string | undefined {
-    return this.#progress.get(partition)?.doubt
+  disagreement(partition: string): string | undefined {
+    return this.#progress.get(partition)?.disagreement
   }
 
   async #run(): Promise<void> {
@@ -147,14 +147,14 @@ export class Scrubber {
     progress.due = clock.monotonic() + this.#settings.retryMs
     const about = { table: tableAt(progress.from), position }
     logger.error({ partition: id, ...about, ...verdict }, 'the replicas of a partition are not the same')
-    progress.doubt = await this.#act(hosted, verdict, about)
+    progress.disagreement = await this.#act(hosted, verdict, about)
     return own.bytes
   }
 
   /** Counts a complete comparison and returns the time of the next one. */
   #ended(): number {
     this.rounds += 1
-    return this.#deps.clock.monotonic() + this.#settings.restMs
+    return this.#deps.clock.monotonic() + this.#settings.intervalMs
   }
 
   /** Stops the wrong replicas, or returns a description if the mismatch cannot be settled yet. */
@@ -170,7 +170,7 @@ export class Scrubber {
       return { ...about, others, isDecided }
     }
     const { node: own, nodeClient } = this.#deps
-    if (!isDecided && !verdict.isWhole) return new Differing(findingOf(own)).message
+    if (!isDecided && !verdict.allAnswered) return new Differing(findingOf(own)).message
     for (const node of wrong) if (node !== own) await nodeClient.distrust(node, hosted.id, findingOf(node))
     if (wrong.includes(own))
       await hosted.distrust(new Differing(findingOf(own)), isDecided ? verdict.right[0] : undefined)

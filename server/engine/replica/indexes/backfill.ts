@@ -21,8 +21,8 @@ import type { Image, Page, RowRange } from '../../store/rows.ts'
 const PAGE_ROWS = 200
 const PAGE_BYTES = 1024 * 1024
 /** The pause between pages. */
-const REST_MS = 1
-const MAX_REST_MS = 50
+const PAUSE_MS = 1
+const MAX_PAUSE_MS = 50
 
 export type BackfillDeps = {
   reader: StoreReader
@@ -71,7 +71,7 @@ export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<vo
     deps.proposeWrites()
     const page = rowsOf(made, deps, read())
     await deps.propose({ kind: 'backfill', index: made.id, ...page })
-    await rest(deps.clock)
+    await pause(deps.clock)
   }
 }
 
@@ -82,11 +82,11 @@ export function pageAfter(cursor: string | undefined): RowRange {
 }
 
 /** Pauses longer the later the timer fires, so that a busy process serves requests first. */
-async function rest(clock: Clock): Promise<void> {
+async function pause(clock: Clock): Promise<void> {
   const begun = clock.monotonic()
-  await sleep(clock, REST_MS)
-  const late = clock.monotonic() - begun - REST_MS
-  if (late > REST_MS) await sleep(clock, Math.min(late, MAX_REST_MS))
+  await sleep(clock, PAUSE_MS)
+  const late = clock.monotonic() - begun - PAUSE_MS
+  if (late > PAUSE_MS) await sleep(clock, Math.min(late, MAX_PAUSE_MS))
 }
 
 /** There must be no await between proposing the writes and the page, or an old row could overwrite a newer write. */

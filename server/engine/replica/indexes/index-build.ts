@@ -27,7 +27,7 @@ export type IndexBuildDeps = {
   signal: Signal
 }
 
-const FED_CHECK_MS = 5
+const DELIVERY_CHECK_MS = 5
 /** The limit of undelivered pages. It is far below the backlog at which writes wait. */
 const MADE_PAGES = 4
 
@@ -61,7 +61,7 @@ async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
       waiting.push(await pipeline.propose(body))
     },
     async room() {
-      for (; !signal.aborted; await sleep(clock, FED_CHECK_MS)) {
+      for (; !signal.aborted; await sleep(clock, DELIVERY_CHECK_MS)) {
         while (waiting.length > 0 && waiting[0]! <= senders.acknowledged(rows.id)) waiting.shift()
         if (waiting.length < MADE_PAGES) return
       }
@@ -69,5 +69,5 @@ async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
     signal,
   })
   const { position } = applier.state
-  while (senders.acknowledged(rows.id) < position && !deps.signal.aborted) await sleep(clock, FED_CHECK_MS)
+  while (senders.acknowledged(rows.id) < position && !deps.signal.aborted) await sleep(clock, DELIVERY_CHECK_MS)
 }

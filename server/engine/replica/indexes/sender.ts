@@ -26,7 +26,7 @@ export type IndexSenderDeps = {
   clock: Clock
   logger: Logger
   /** The newest entry format that this node reads. */
-  reads: number
+  maxFormat: number
   encryption?: Pick<FileEncryption, 'cipher'>
 }
 
@@ -126,13 +126,16 @@ export class IndexSender {
   }
 
   async #catchUp(): Promise<void> {
-    const { log, indexes, reads, encryption } = this.#deps
+    const { log, indexes, maxFormat, encryption } = this.#deps
     let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
     while (after < this.#start) {
       const entries = await log.read(after, CATCH_UP_BYTES)
       const items = entries
         .filter(({ position }) => position <= this.#start)
-        .map(({ position, bytes }) => ({ position, rows: this.#rowsOf(decodeEntry(bytes, reads, encryption?.cipher)) }))
+        .map(({ position, bytes }) => ({
+          position,
+          rows: this.#rowsOf(decodeEntry(bytes, maxFormat, encryption?.cipher)),
+        }))
         .map(({ position, rows }) => ({ position, rows: rows.filter(row => isInSlice(row, this.#slice)) }))
       await this.#send(items.filter(item => item.rows.length > 0))
       after = entries.at(-1)?.position ?? this.#start

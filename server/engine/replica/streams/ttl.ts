@@ -21,8 +21,8 @@ import type { Locks } from '../transactions/locks.ts'
 
 /** The sweep pauses after this many deletions, and longer while there are writes, so that requests are not delayed. */
 const SWEEP_ROWS = 50
-const REST_MS = 5
-const BUSY_REST_MS = 25
+const PAUSE_MS = 5
+const BUSY_PAUSE_MS = 25
 
 const NO_KEY = Buffer.alloc(0)
 
@@ -58,7 +58,7 @@ export class Expiries {
       const numbers = due.flatMap(({ key }) => this.#delete(key as Buffer) ?? [])
       if (numbers.length > 0) await batches.after(numbers.at(-1), () => deleted(numbers.length))
       after = due.at(-1)!
-      await sleep(clock, isBusy ? BUSY_REST_MS : REST_MS)
+      await sleep(clock, isBusy ? BUSY_PAUSE_MS : PAUSE_MS)
       await room()
     }
   }

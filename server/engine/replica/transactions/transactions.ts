@@ -39,7 +39,7 @@ export type TransactionDeps = {
   locks: Locks
   leaderLease: LeaderLease
   peers: Peers
-  heat: LoadSampler
+  load: LoadSampler
   clock: Clock
   logger: Logger
   /** Resolves when writes may proceed. Returns undefined if they may now. */
@@ -132,7 +132,7 @@ export class Transactions {
 
   #read(keys: Buffer[], watch: boolean): ReadAnswer {
     this.#reading()
-    for (const key of keys) this.#deps.heat.count(key)
+    for (const key of keys) this.#deps.load.count(key)
     return this.#watches.read(keys, watch)
   }
 
@@ -169,9 +169,9 @@ export class Transactions {
     transaction: string
     token?: Token
   }): Promise<void> {
-    const { store, room, batches, heat } = this.#deps
+    const { store, room, batches, load } = this.#deps
     const keys = actions.map(({ key }) => key)
-    for (const key of keys) heat.count(key)
+    for (const key of keys) load.count(key)
     const wait = store.items.with(keys, room, { transaction, token: token?.token })
     if (wait) await wait
     if (batches.isFull) throw overloaded('log-backlog')

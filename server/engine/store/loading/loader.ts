@@ -11,7 +11,7 @@ import { lockedError } from '../failure.ts'
 import type { Layout } from '../layout/layout.ts'
 import type { ReadTransaction } from '../read-transaction.ts'
 import { all, FilePages } from './pages/file-pages.ts'
-import type { Lane } from './pages/page-reader.ts'
+import type { ReadPriority } from './pages/page-reader.ts'
 import { RowPages } from './pages/row-pages.ts'
 import { type Task, Trees } from './pages/trees.ts'
 import type { Queries, Scan, ScannedRow } from './query-methods.ts'
@@ -119,9 +119,9 @@ export class Loader {
   }
 
   /** Loads for a request. Returns undefined if all is in memory. The file must be cold. Errors: the refusal. */
-  forRequest(load: Load, lane: 'requests' | 'scans' = 'requests'): Promise<void> | undefined {
-    if (load.tasks.length + load.queries.length > 0) this.#admit(lane)
-    const loading = this.#start(load, lane)
+  forRequest(load: Load, priority: 'requests' | 'scans' = 'requests'): Promise<void> | undefined {
+    if (load.tasks.length + load.queries.length > 0) this.#admit(priority)
+    const loading = this.#start(load, priority)
     if (!loading) this.#connection.slowReads.observeThread(0)
     else if (!this.#hasPreloaded) this.#preloadKeys()
     return loading && this.#inTime(loading)
@@ -170,11 +170,11 @@ export class Loader {
       void this.#pages!.run([this.rowPages.keys(pages => recent.grant(pages))], 'background')
   }
 
-  #start({ tasks, queries }: Load, lane: Lane): Promise<unknown> | undefined {
-    const pages = this.#pages!.run(tasks, lane)
+  #start({ tasks, queries }: Load, priority: ReadPriority): Promise<unknown> | undefined {
+    const pages = this.#pages!.run(tasks, priority)
     if (queries.length === 0) return pages
     const query = async (one: Queries) => {
-      this.#connection.slowReads.observeThread(await this.#access.disk!.query(this.#path, one, lane))
+      this.#connection.slowReads.observeThread(await this.#access.disk!.query(this.#path, one, priority))
       this.#timedOutAt = undefined
     }
     return all([pages, ...queries.map(query)])
@@ -194,9 +194,9 @@ export class Loader {
     this.#checkOpen()
   }
 
-  #admit(lane: Lane): Disk {
+  #admit(priority: ReadPriority): Disk {
     const disk = this.#access.disk!
-    if (disk.isOverloaded(lane)) throw this.#tooSlow('too many reads are waiting')
+    if (disk.isOverloaded(priority)) throw this.#tooSlow('too many reads are waiting')
     return disk
   }
 

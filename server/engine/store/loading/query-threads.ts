@@ -1,4 +1,4 @@
-/** The threads that run the queries of one lane. They start when they are needed, and end when they are idle. */
+/** The threads that run the queries of one priority. They start when they are needed, and end when they are idle. */
 import { Thread } from '../../../base/thread.ts'
 import { type Queries, queryMethods, type Scan, type ScannedRow } from './query-methods.ts'
 import { SLOW_MS } from './slow-reads.ts'

@@ -3,7 +3,7 @@
 import type { Database } from '../../../cluster/state/database.ts'
 import { type DynamoError, service, validation } from '../../../data/model/errors.ts'
 import { type Infer, required, type Structure, string } from '../../../gateway/shape/shape.ts'
-import { digestOf, type Target, type TargetId, wireId } from '../records.ts'
+import { digestOf, type ScalableTarget, type TargetId, wireId } from '../records.ts'
 import type { TargetStore } from '../store.ts'
 
 export type ScalingCall = { store: TargetStore; database: Database; account: string; region: string; now: number }
@@ -47,7 +47,7 @@ export function unsupported(): DynamoError {
   return validation('Unsupported service namespace, resource type or scalable dimension')
 }
 
-export async function findTarget(id: TargetId, { store }: ScalingCall): Promise<Target | undefined> {
+export async function findTarget(id: TargetId, { store }: ScalingCall): Promise<ScalableTarget | undefined> {
   return (await store.targets([digestOf(id)]))[0]
 }
 
@@ -55,9 +55,9 @@ export async function findTarget(id: TargetId, { store }: ScalingCall): Promise<
 export async function changeTarget(
   id: TargetId,
   { store }: ScalingCall,
-  change: (target: Target) => Target,
-): Promise<Target> {
-  let changed: Target | undefined
+  change: (target: ScalableTarget) => ScalableTarget,
+): Promise<ScalableTarget> {
+  let changed: ScalableTarget | undefined
   await store.change(id, current => {
     if (!current) throw notFound(`No scalable target registered for ${describeId(id)}`)
     changed = change(current)
@@ -84,6 +84,10 @@ export function checkBounds(min: number | undefined, max: number | undefined): v
 }
 
 /** Returns the start of the ARN of a policy or a scheduled action. */
-export function partArn(target: Target, kind: 'scalingPolicy' | 'scheduledAction', { region }: ScalingCall): string {
+export function partArn(
+  target: ScalableTarget,
+  kind: 'scalingPolicy' | 'scheduledAction',
+  { region }: ScalingCall,
+): string {
   return `arn:aws:autoscaling:${region}:${target.account}:${kind}:${target.uuid}:resource/dynamodb/${wireId(target).ResourceId}`
 }

@@ -11,7 +11,7 @@ import {
   string,
   structure,
 } from '../../../gateway/shape/shape.ts'
-import { alarmName, metricOf, type Target, type TargetId, wireId } from '../records.ts'
+import { alarmName, metricOf, type ScalableTarget, type TargetId, wireId } from '../records.ts'
 import { isNamed, listingMembers, names, pageOf, selection, sortKey } from './listing.ts'
 import {
   changeTarget,
@@ -106,7 +106,7 @@ export const describeScalingPolicies = scalingOperation({
 })
 
 /** The alarms are only names, which tools store and activities mention. */
-function describePolicy(target: Target, call: ScalingCall) {
+function describePolicy(target: ScalableTarget, call: ScalingCall) {
   const { name, createdAt, configuration } = target.policy!
   const alarms = ALARMS.filter(kind => kind !== 'AlarmLow' || !configuration.DisableScaleIn).map(kind =>
     alarmName(target, kind),

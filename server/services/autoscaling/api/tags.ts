@@ -3,7 +3,7 @@
 import { validation } from '../../../data/model/errors.ts'
 import type { Tag } from '../../../data/model/table.ts'
 import { list, map, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { type Target, targetArn } from '../records.ts'
+import { type ScalableTarget, targetArn } from '../records.ts'
 import { changeTarget, type ScalingCall, scalingOperation } from './operation.ts'
 
 const MAX_TAGS = 50
@@ -47,12 +47,12 @@ export const listTagsForResource = scalingOperation({
 })
 
 /** Finds only targets of the caller's account and region. */
-export async function findByArn(arn: string, call: ScalingCall): Promise<Target | undefined> {
+export async function findByArn(arn: string, call: ScalingCall): Promise<ScalableTarget | undefined> {
   const prefix = targetArn(call, '')
   return arn.startsWith(prefix) ? (await call.store.targets([arn.slice(prefix.length)]))[0] : undefined
 }
 
-async function tagged(arn: string, call: ScalingCall): Promise<Target> {
+async function tagged(arn: string, call: ScalingCall): Promise<ScalableTarget> {
   const target = await findByArn(arn, call)
   if (!target) throw validation('Access Denied')
   return target

@@ -2,7 +2,7 @@
 
 import { service, validation } from '../../../data/model/errors.ts'
 import { boolean, integer, structure } from '../../../gateway/shape/shape.ts'
-import { digestOf, type Target, type TargetId, targetArn, wireId } from '../records.ts'
+import { digestOf, type ScalableTarget, type TargetId, targetArn, wireId } from '../records.ts'
 import { listingMembers, names, pageOf, selection, sortKey } from './listing.ts'
 import {
   checkBounds,
@@ -49,7 +49,7 @@ export const registerScalableTarget = scalingOperation({
         throw validation(
           'The scalable target that you tried to tag already exists. To update tags on an existing scalable target, use the TagResource API.',
         )
-      const flag = (name: keyof Target['suspended']) =>
+      const flag = (name: keyof ScalableTarget['suspended']) =>
         input.SuspendedState?.[name] ?? current?.suspended[name] ?? false
       const suspended = {
         DynamicScalingInSuspended: flag('DynamicScalingInSuspended'),

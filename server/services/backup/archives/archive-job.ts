@@ -19,9 +19,9 @@ import { deleteAll, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { allExports, exportOf } from '../exports/exports.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
 import { leadingHistory } from '../snapshots/partitions.ts'
-import { putSealed } from '../snapshots/sealed.ts'
 import { packEntries } from '../snapshots/segment.ts'
 import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snapshots/snapshot.ts'
+import { putVerified } from '../snapshots/verified-objects.ts'
 import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
 
 export type ArchiveJobDeps = {
@@ -188,9 +188,9 @@ export class ArchiveJob implements JobSource {
 
   async #takeBase(table: TableRecord, record: ArchiveRecord, signal: Signal): Promise<void> {
     const prefix = `${archiveObjects(record)}base-${String(this.#deps.clock.now()).padStart(14, '0')}/`
-    const { manifest, sealed } = await takeSnapshot(table, this.#deps, prefix, signal)
+    const { manifest, ref } = await takeSnapshot(table, this.#deps, prefix, signal)
     const bytes = objectsOf(manifest).reduce((sum, { size }) => sum + size, 0)
-    record.bases.push({ time: manifest.time, manifest: sealed, bytes })
+    record.bases.push({ time: manifest.time, manifest: ref, bytes })
     record.since = 0
   }
 
@@ -205,7 +205,7 @@ export class ArchiveJob implements JobSource {
       if (entries[0]?.position !== after + 1) throw new Error(`partition ${partition} no longer has entry ${after + 1}`)
       const last = entries.at(-1)!.position
       const nameOf = (sha256: string) => segmentName(record, partition, after + 1, last, sha256)
-      record.since += (await putSealed(objects, nameOf, packEntries(entries))).size
+      record.since += (await putVerified(objects, nameOf, packEntries(entries))).size
       after = record.archived[partition] = last
     }
   }

@@ -6,10 +6,10 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
-import { Damaged } from '../snapshots/sealed.ts'
 import type { Segment } from '../snapshots/segment.ts'
 import { readManifest } from '../snapshots/snapshot.ts'
 import type { Moment } from '../snapshots/state.ts'
+import { Damaged } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
 export type ArchiveDeps = {

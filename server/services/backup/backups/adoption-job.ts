@@ -12,8 +12,8 @@ import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
 import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
-import { Damaged, type Sealed } from '../snapshots/sealed.ts'
 import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
+import { Damaged, type ObjectRef } from '../snapshots/verified-objects.ts'
 import type { BackupDeps } from './backups.ts'
 
 export type AdoptionJobDeps = Pick<BackupDeps, 'metadata' | 'objects' | 'clock' | 'realm'> & { logger: Logger }
@@ -73,8 +73,8 @@ export class AdoptionJob implements JobSource {
 /** A manifest has neither the backup's name nor its item count. Errors: Damaged; those of the store. */
 async function recordOf(objects: ObjectStore, name: string, id: string): Promise<BackupRecord> {
   const stored = await getWhole(objects, name)
-  const sealed = { name, size: stored.length, sha256: hash('sha256', stored, 'hex') }
-  const manifest = await readManifest(objects, sealed)
+  const ref = { name, size: stored.length, sha256: hash('sha256', stored, 'hex') }
+  const manifest = await readManifest(objects, ref)
   if (manifest.format !== 1) throw new Damaged(`${name} was written by a newer version of Tavola`)
   const parts = objectsOf(manifest)
   await checkPresent(objects, name.slice(0, name.lastIndexOf('/') + 1), parts)
@@ -87,12 +87,12 @@ async function recordOf(objects: ObjectStore, name: string, id: string): Promise
     createdAt: Number.parseInt(id, 10),
     table,
     statistics: { items: 0, bytes: parts.reduce((sum, { size }) => sum + size, 0) },
-    manifest: sealed,
+    manifest: ref,
   }
 }
 
 /** The lost installation may have been in the middle of deleting the backup. Errors: Damaged. */
-async function checkPresent(objects: ObjectStore, folder: string, parts: Sealed[]): Promise<void> {
+async function checkPresent(objects: ObjectStore, folder: string, parts: ObjectRef[]): Promise<void> {
   const missing = new Set(parts.map(({ name }) => name))
   for await (const { name } of objects.list(folder)) missing.delete(name)
   const [first] = missing

@@ -11,7 +11,7 @@ import { problemEntry } from '../../../cluster/state/service-problems.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
-import type { Guard, MetadataEntry } from '../../../ports/metadata/metadata.ts'
+import type { MetadataEntry, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { BucketDenied, deleteAll, NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { same } from '../restores/restore-job.ts'
@@ -74,8 +74,8 @@ export class BackupJob implements JobSource {
     // Each attempt has its own prefix, because a former controller may still be writing.
     const own = `${all}${clock.now()}/`
     try {
-      const { sealed } = await takeSnapshot(record.table, this.#deps, own, signal, count)
-      if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest: sealed }))) return
+      const { ref } = await takeSnapshot(record.table, this.#deps, own, signal, count)
+      if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest: ref }))) return
     } catch (error) {
       if (!signal.aborted) await deleteAll(objects, own).catch(() => {})
       if (signal.aborted || (await this.#isRetryable(error, record))) throw error
@@ -168,8 +168,8 @@ export class BackupJob implements JobSource {
       table: source,
       statistics: (await tables.statistics(table)).table,
     }
-    const { sealed } = await takeSnapshot(table, this.#deps, backupObjects(record), signal, count)
-    const value = JSON.stringify({ ...record, manifest: sealed })
+    const { ref } = await takeSnapshot(table, this.#deps, backupObjects(record), signal, count)
+    const value = JSON.stringify({ ...record, manifest: ref })
     await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] })
   }
 
@@ -180,6 +180,6 @@ export class BackupJob implements JobSource {
   }
 }
 
-function guardOf({ key, version }: MetadataEntry): Guard {
+function guardOf({ key, version }: MetadataEntry): VersionGuard {
   return { key, version }
 }

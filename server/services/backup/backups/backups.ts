@@ -10,8 +10,8 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { NO_STORE, NO_STORE_MESSAGE, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { type BackupRecord, backupKey, backupsPrefix } from '../records.ts'
-import { Damaged, getIntact } from '../snapshots/sealed.ts'
 import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
+import { Damaged, getIntact } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
 export type BackupDeps = {
@@ -92,17 +92,17 @@ export class Backups {
   }
 
   /** Verifies the checksums of a small backup, or the object sizes of a large one. Errors: Damaged. */
-  async check({ manifest: sealed }: BackupRecord): Promise<void> {
+  async check({ manifest: ref }: BackupRecord): Promise<void> {
     this.requireStore()
     const { objects } = this.#deps
-    const manifest = await readManifest(objects, sealed!).catch(refuseKey)
+    const manifest = await readManifest(objects, ref!).catch(refuseKey)
     const parts = objectsOf(manifest)
     if (parts.reduce((sum, { size }) => sum + size, 0) <= CHECKED_BYTES) {
       for (const part of parts) await getIntact(objects, part)
       return
     }
     const sizes = new Map<string, number>()
-    const folder = sealed!.name.slice(0, sealed!.name.lastIndexOf('/') + 1)
+    const folder = ref!.name.slice(0, ref!.name.lastIndexOf('/') + 1)
     for await (const { name, size } of objects.list(folder)) sizes.set(name, size)
     for (const { name, size } of parts)
       if ((sizes.get(name) ?? -1) < size) throw new Damaged(`the object ${name} is missing or truncated`)

@@ -7,9 +7,9 @@ import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
-import { Damaged, getSealed, type Sealed } from './sealed.ts'
+import { Damaged, getVerified, type ObjectRef } from './verified-objects.ts'
 
-export type Segment = Sealed & { first: Position; last: Position }
+export type Segment = ObjectRef & { first: Position; last: Position }
 
 export type ReadEntry = { position: Position; entry: Entry }
 
@@ -45,7 +45,7 @@ export async function* readEntries(
     if (segment.last <= position) continue
     if (segment.first > position + 1)
       throw new Damaged(`entries from ${position + 1} to ${segment.first - 1} are missing before ${segment.name}`)
-    for (const { at, bytes } of unpack(await getSealed(objects, segment), segment)) {
+    for (const { at, bytes } of unpack(await getVerified(objects, segment), segment)) {
       if (at <= position || at > last) continue
       const entry = decode(bytes, cipher, `entry ${at} in ${segment.name}`)
       if (chain !== undefined && entry.previous !== chain)

@@ -18,8 +18,8 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { LogRetention } from './log-retention.ts'
 import { leadingHistory, type Partitions } from './partitions.ts'
-import { getSealed, putSealed, type Sealed } from './sealed.ts'
 import { packEntries, type Segment } from './segment.ts'
+import { getVerified, type ObjectRef, putVerified } from './verified-objects.ts'
 
 export type SnapshotPart = {
   partition: string
@@ -28,7 +28,7 @@ export type SnapshotPart = {
   scanned: Position
   /** The last entry in `log`, which begins after `start`. */
   end: Position
-  rows: Sealed[]
+  rows: ObjectRef[]
   log: Segment[]
 }
 
@@ -55,7 +55,7 @@ export async function takeSnapshot(
   prefix: string,
   signal: Signal,
   count: Count = () => {},
-): Promise<{ manifest: Manifest; sealed: Sealed }> {
+): Promise<{ manifest: Manifest; ref: ObjectRef }> {
   const source = { ...table, ...(await otherPartitions(table, deps)) }
   const retention = new LogRetention(prefix, deps.clock)
   try {
@@ -68,8 +68,8 @@ export async function takeSnapshot(
     for (const copy of copies) await copyLog(copy, await copy.history.settled(time))
     if (await otherPartitions(source, deps)) return await takeSnapshot(table, deps, prefix, signal, count)
     const manifest: Manifest = { format: 1, table: source, time, parts: copies.map(({ part }) => part) }
-    const sealed = await putSealed(deps.objects, prefix + MANIFEST, Buffer.from(JSON.stringify(manifest)))
-    return { manifest, sealed }
+    const ref = await putVerified(deps.objects, prefix + MANIFEST, Buffer.from(JSON.stringify(manifest)))
+    return { manifest, ref }
   } finally {
     await retention.release()
   }
@@ -121,7 +121,7 @@ async function copyRows({ part, history, objects, clock, folder, signal }: Copy,
     bytes += text.length
     if (bytes >= OBJECT_BYTES || (bytes > 0 && !after)) {
       const name = `${folder}rows-${numbered(part.rows.length)}.zst`
-      part.rows.push(await putSealed(objects, name, Buffer.concat(texts)))
+      part.rows.push(await putVerified(objects, name, Buffer.concat(texts)))
       texts = []
       bytes = 0
     }
@@ -138,18 +138,18 @@ async function copyLog({ part, history, objects, folder, signal }: Copy, upTo: P
     invariant(entries[0]?.position === part.end + 1, `partition ${part.partition} no longer has entry ${part.end + 1}`)
     const [first, last] = [part.end + 1, entries.at(-1)!.position]
     const name = `${folder}log-${numbered(part.log.length)}.zst`
-    part.log.push({ ...(await putSealed(objects, name, packEntries(entries))), first, last })
+    part.log.push({ ...(await putVerified(objects, name, packEntries(entries))), first, last })
     part.end = last
   }
 }
 
 /** Errors: Damaged. */
-export async function readManifest(objects: ObjectStore, sealed: Sealed): Promise<Manifest> {
-  return JSON.parse((await getSealed(objects, sealed)).toString()) as Manifest
+export async function readManifest(objects: ObjectStore, ref: ObjectRef): Promise<Manifest> {
+  return JSON.parse((await getVerified(objects, ref)).toString()) as Manifest
 }
 
 /** All objects of a snapshot but its manifest. */
-export function objectsOf({ parts }: Manifest): Sealed[] {
+export function objectsOf({ parts }: Manifest): ObjectRef[] {
   return parts.flatMap(({ rows, log }) => [...rows, ...log])
 }
 

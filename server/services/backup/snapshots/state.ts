@@ -13,9 +13,9 @@ import type { Keyring } from '../../../ports/encryption/keyring.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
-import { Damaged, getSealed } from './sealed.ts'
 import { readEntries, type Segment } from './segment.ts'
 import type { Manifest, SnapshotPart } from './snapshot.ts'
+import { Damaged, getVerified } from './verified-objects.ts'
 
 /** A snapshot, and for each of its parts the entries that reach from it to `time` at least. */
 export type Moment = {
@@ -65,8 +65,8 @@ const YIELD_EVERY = 200
 /** Yields the scanned rows, which are not consistent without the log entries. */
 export async function* rowsOf(objects: ObjectStore, { rows }: SnapshotPart): AsyncGenerator<string> {
   let count = 0
-  for (const sealed of rows) {
-    const text = (await getSealed(objects, sealed)).toString()
+  for (const ref of rows) {
+    const text = (await getVerified(objects, ref)).toString()
     for (let start = 0; start < text.length; ) {
       const end = text.indexOf('\n', start)
       if (++count % YIELD_EVERY === 0) await setImmediate()

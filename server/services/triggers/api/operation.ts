@@ -3,14 +3,14 @@
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Infer, Structure } from '../../../gateway/shape/shape.ts'
-import type { Target } from '../targets.ts'
+import type { TriggerTarget } from '../targets.ts'
 import type { Triggers } from '../triggers.ts'
 
 export type TriggerCall = {
   triggers: Triggers
   streams: Pick<Streams, 'find'>
   /** Returns the reason why a target cannot be called, if there is one. */
-  refusal(target: Target): Promise<string | undefined>
+  refusal(target: TriggerTarget): Promise<string | undefined>
   region: string
   account: string
   now(): number

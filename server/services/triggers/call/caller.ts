@@ -2,13 +2,13 @@
 import type { Clock } from '../../../base/clock.ts'
 import { DEFAULT_ACCOUNT } from '../../../data/model/account.ts'
 import type { Signing } from '../records.ts'
-import { type HostRule, isAllowedUrl, isReserved, ownerOf, type Target } from '../targets.ts'
+import { type HostRule, isAllowedUrl, isReserved, ownerOf, type TriggerTarget } from '../targets.ts'
 import { FunctionEndpoint, type Resolver, systemResolver } from './function-endpoint.ts'
 import { type Answer, post, type Request } from './http.ts'
 import { awsSignature, hmacSignature } from './signing.ts'
 
 export type Invocation = {
-  target: Target
+  target: TriggerTarget
   /** The event as JSON. */
   body: string
   /** The id of the batch, which stays the same on retries. */
@@ -35,7 +35,7 @@ export interface Messenger {
   ask(subject: string, body: string, headers: Record<string, string>, timeoutMs: number): Promise<string>
 }
 
-export type CallerOptions = {
+export type TargetClientOptions = {
   /** The URL of a Lambda Invoke API. */
   functionEndpoint?: string
   /** The hosts that webhooks may use. */
@@ -57,14 +57,14 @@ const EXCEEDS_STREAM_LIMIT = /"err_code":10054\b/
 /** The Lambda runtime interface emulator serves its one function under this name. */
 const EMULATOR_FUNCTION = 'function'
 
-export class Caller {
-  readonly #options: CallerOptions
+export class TargetClient {
+  readonly #options: TargetClientOptions
   readonly #messenger: Messenger | undefined
   readonly #clock: Clock
   /** It is set if webhooks must stay away from the function endpoint, where they could call any account's functions. */
   readonly #endpoint: FunctionEndpoint | undefined
 
-  constructor(options: CallerOptions, messenger: Messenger | undefined, clock: Clock) {
+  constructor(options: TargetClientOptions, messenger: Messenger | undefined, clock: Clock) {
     this.#options = options
     this.#messenger = messenger
     this.#clock = clock
@@ -74,7 +74,7 @@ export class Caller {
   }
 
   /** Returns the reason why a target cannot be called, if there is one. */
-  async refusal(target: Target): Promise<string | undefined> {
+  async refusal(target: TriggerTarget): Promise<string | undefined> {
     const refusal = this.#refusalByName(target)
     if (refusal !== undefined || !('url' in target)) return refusal
     // A name that cannot be resolved yet is accepted, because every call checks its connection.
@@ -82,11 +82,11 @@ export class Caller {
     return isEndpoint ? CALL_BY_NAME : undefined
   }
 
-  #refusalByName(target: Target): string | undefined {
+  #refusalByName(target: TriggerTarget): string | undefined {
     return this.#serverRefusal(target) ?? this.#accountRefusal(target)
   }
 
-  #accountRefusal(target: Target): string | undefined {
+  #accountRefusal(target: TriggerTarget): string | undefined {
     const { account } = this.#options
     if (account === undefined) return undefined
     if ('url' in target) return this.#endpoint?.isNamedBy(new URL(target.url)) ? CALL_BY_NAME : undefined
@@ -96,7 +96,7 @@ export class Caller {
       : `the subject belongs to another account; use one whose first token is ${account}`
   }
 
-  #serverRefusal(target: Target): string | undefined {
+  #serverRefusal(target: TriggerTarget): string | undefined {
     if (target.kind === 'lambda')
       return this.#options.functionEndpoint === undefined ? 'no function endpoint is configured' : undefined
     if (target.kind === 'nats') {
@@ -121,7 +121,7 @@ export class Caller {
     return this.invoke({ ...invocation, target: { ...target, name: EMULATOR_FUNCTION } })
   }
 
-  #post(target: Exclude<Target, { kind: 'nats' }>, invocation: Invocation): Promise<Answer> {
+  #post(target: Exclude<TriggerTarget, { kind: 'nats' }>, invocation: Invocation): Promise<Answer> {
     const request = this.#requestOf(target, invocation)
     const checkPeer = 'url' in target ? (address: string) => this.#checkPeer(new URL(target.url), address) : undefined
     return post({ ...request, headers: { ...request.headers, ...traceOf(invocation) }, checkPeer })
@@ -136,7 +136,7 @@ export class Caller {
   }
 
   #requestOf(
-    target: Exclude<Target, { kind: 'nats' }>,
+    target: Exclude<TriggerTarget, { kind: 'nats' }>,
     { body, id, source, subject, timeoutMs, signing, signal }: Invocation,
   ): Request {
     const now = this.#clock.now()

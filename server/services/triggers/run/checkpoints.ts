@@ -1,8 +1,8 @@
 /** Batches the checkpoints of all local shards, so that a process makes only a few commits per second. */
 import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Guard, Metadata } from '../../../ports/metadata/metadata.ts'
+import type { Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
 
-type Save = { guard: Guard; put: { key: string; value: string }; resolve(isSaved: Promise<boolean>): void }
+type Save = { guard: VersionGuard; put: { key: string; value: string }; resolve(isSaved: Promise<boolean>): void }
 
 /** Progress is saved within this time, which bounds repeated deliveries after a crash. */
 const SAVE_MS = 500
@@ -29,7 +29,7 @@ export class Checkpoints {
   }
 
   /** Returns false only if this checkpoint's own guard failed. Errors: those of a commit. */
-  save(guard: Guard, put: Save['put']): Promise<boolean> {
+  save(guard: VersionGuard, put: Save['put']): Promise<boolean> {
     return new Promise(resolve => {
       this.#waiting.push({ guard, put, resolve })
       if (!this.#isBusy) void this.#work()

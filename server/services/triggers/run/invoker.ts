@@ -1,18 +1,18 @@
 /** Invokes a lane's target within the trigger's rate limits, and counts and interprets the results. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Caller } from '../call/caller.ts'
+import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import { batchResultOf, type Delivered, eventId, eventText, type WindowPart } from '../event.ts'
 import { failureText, type GivenUp } from '../failures.ts'
 import type { TriggerSettings } from '../records.ts'
-import type { Target } from '../targets.ts'
+import type { TriggerTarget } from '../targets.ts'
 import { needsSplit, type Reply } from './delivery.ts'
 import type { Limiter } from './limiter.ts'
 import type { StopSignal } from './stop-signal.ts'
 
 export type InvokerDeps = {
-  caller: Caller
+  caller: TargetClient
   limiter: Limiter
   counters: TriggerCounters
   stopping: StopSignal
@@ -24,8 +24,8 @@ export type InvokerDeps = {
 }
 
 export type InvokedTrigger = {
-  target: Target
-  onFailure: Target | undefined
+  target: TriggerTarget
+  onFailure: TriggerTarget | undefined
   functionArn: string
   streamArn: string
   shard: string

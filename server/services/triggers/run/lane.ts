@@ -38,7 +38,7 @@ const MAX_RETRY_MS = 10_000
 const MIN_POLL_MS = 20
 const MAX_POLL_MS = 200
 
-export class Lane {
+export class ShardLane {
   readonly #deps: LaneDeps
   readonly #policy: DeliveryPolicy
   readonly #window: TumblingWindow | undefined

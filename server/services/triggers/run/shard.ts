@@ -12,7 +12,7 @@ import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Lease, Metadata } from '../../../ports/metadata/metadata.ts'
 import { eventRecordText, type RecordContext } from '../../streams/record.ts'
 import { changeNames, isRetired, type Shard } from '../../streams/shards.ts'
-import type { Caller } from '../call/caller.ts'
+import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import type { Delivered } from '../event.ts'
 import { matches } from '../filter/match.ts'
@@ -22,7 +22,7 @@ import { type Checkpoint, checkpointKey, type LaneCheckpoint, runningKey, type T
 import { parseTarget } from '../targets.ts'
 import type { Checkpoints } from './checkpoints.ts'
 import { Invoker } from './invoker.ts'
-import { Lane } from './lane.ts'
+import { ShardLane } from './lane.ts'
 import { lanesFor } from './lanes.ts'
 import type { Limiter } from './limiter.ts'
 import { StopSignal } from './stop-signal.ts'
@@ -31,7 +31,7 @@ export type ShardDeps = {
   metadata: Metadata
   checkpoints: Checkpoints
   streams: Streams
-  caller: Caller
+  caller: TargetClient
   limiter: Limiter
   counters: TriggerCounters
   region: string
@@ -60,7 +60,7 @@ export class ShardRun {
   readonly #stopping: StopSignal
   readonly #context: RecordContext
   readonly #running: Promise<void>
-  #lanes: Lane[] = []
+  #lanes: ShardLane[] = []
   /** The last result of each lane. */
   readonly #results: Checkpoint['result'][] = []
   #isChanged = false
@@ -96,7 +96,7 @@ export class ShardRun {
     await Promise.all(this.#lanes.map(lane => this.#runLane(lane)))
   }
 
-  async #runLane(lane: Lane): Promise<void> {
+  async #runLane(lane: ShardLane): Promise<void> {
     await this.#retry(() => lane.run())
   }
 
@@ -117,14 +117,14 @@ export class ShardRun {
     return entry ? (JSON.parse(entry.value) as Checkpoint) : { lanes: [{ from: '0' }] }
   }
 
-  #lanesFrom({ lanes, result }: Checkpoint): Lane[] {
+  #lanesFrom({ lanes, result }: Checkpoint): ShardLane[] {
     this.#results[0] = result
     const { settings } = this.task.trigger
     const { parallelization } = settings
     return lanesFor(lanes, settings).map((checkpoint, number) => this.#lane(number, parallelization, checkpoint))
   }
 
-  #lane(number: number, of: number, checkpoint: LaneCheckpoint): Lane {
+  #lane(number: number, of: number, checkpoint: LaneCheckpoint): ShardLane {
     const { trigger, stream, shard, streamArn, functionArn } = this.task
     const { settings, functionName } = trigger
     const { clock, logger, counters } = this.#deps
@@ -150,7 +150,7 @@ export class ShardRun {
       invoker: new Invoker(called, { ...this.#deps, stopping, logger, result }),
       moved: () => this.#changed(),
     }
-    return new Lane(deps, checkpoint)
+    return new ShardLane(deps, checkpoint)
   }
 
   /** Reads a page, and reports changes that expired before the trigger reached them. */

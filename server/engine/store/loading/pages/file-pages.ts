@@ -3,7 +3,7 @@ import type { Disk } from '../../disk-threads.ts'
 import type { SlowReads } from '../slow-reads.ts'
 import { isInner } from './btree-page.ts'
 import { innerPages } from './inner-pages.ts'
-import { type Lane, MAX_RUN } from './page-reader.ts'
+import { MAX_RUN, type ReadPriority } from './page-reader.ts'
 import type { LoadedPages, Task } from './trees.ts'
 
 /** The kinds of fingerprints of a page. */
@@ -30,19 +30,19 @@ export class FilePages implements LoadedPages {
   }
 
   /** Resolves when the tasks have finished, or returns undefined if they did at once. It never rejects. */
-  run(tasks: Task[], lane: Lane): Promise<unknown> | undefined {
+  run(tasks: Task[], priority: ReadPriority): Promise<unknown> | undefined {
     innerPages.expire()
-    return all(tasks.map(task => this.#continue(task, lane)))
+    return all(tasks.map(task => this.#continue(task, priority)))
   }
 
-  #continue(task: Task, lane: Lane): Promise<unknown> | undefined {
+  #continue(task: Task, priority: ReadPriority): Promise<unknown> | undefined {
     try {
       while (this.#deps.resume()) {
         const { done, value } = task.next()
         if (done) break
         const wait =
-          typeof value[0] === 'number' ? this.#load(value as number[], lane) : this.run(value as Task[], lane)
-        if (wait) return wait.then(() => this.#continue(task, lane))
+          typeof value[0] === 'number' ? this.#load(value as number[], priority) : this.run(value as Task[], priority)
+        if (wait) return wait.then(() => this.#continue(task, priority))
       }
     } catch {
       // A page was being rewritten or is damaged. The statement that follows reads what it needs, and reports damage.
@@ -81,7 +81,7 @@ export class FilePages implements LoadedPages {
     return isRepeated
   }
 
-  #load(pages: number[], lane: Lane): Promise<unknown> | undefined {
+  #load(pages: number[], priority: ReadPriority): Promise<unknown> | undefined {
     const { recent } = this.#deps.disk
     const waits: (Promise<void> | undefined)[] = []
     const missing: number[] = []
@@ -98,14 +98,14 @@ export class FilePages implements LoadedPages {
     for (let at = 0, count = 1; at < missing.length; at += count) {
       const first = missing[at]!
       for (count = 1; count < MAX_RUN && missing[at + count] === first + count; ) count += 1
-      waits.push(this.#read(first, count, lane))
+      waits.push(this.#read(first, count, priority))
     }
     return all(waits)
   }
 
-  #read(first: number, count: number, lane: Lane): Promise<void> {
+  #read(first: number, count: number, priority: ReadPriority): Promise<void> {
     const { disk, path, slowReads, answered } = this.#deps
-    const reading = disk.loadPages(path, first, count, lane).then(ms => {
+    const reading = disk.loadPages(path, first, count, priority).then(ms => {
       for (let page = first; page < first + count; page++) {
         this.#loading.delete(page)
         disk.recent.add(this.#fingerprint(page, LOADED))
@@ -114,7 +114,7 @@ export class FilePages implements LoadedPages {
       answered()
     })
     // A request does not share the read of a scan, which may wait in a longer queue.
-    if (lane === 'requests' || lane === 'writes')
+    if (priority === 'requests' || priority === 'writes')
       for (let page = first; page < first + count; page++) this.#loading.set(page, reading)
     return reading
   }

@@ -7,9 +7,9 @@ import { promisify } from 'node:util'
 import { PAGE_SIZE } from '../../layout/keyed-rows.ts'
 import { DeviceWaits } from './device-waits.ts'
 
-/** The lanes in the order of their priority. */
-const LANES = ['writes', 'requests', 'scans', 'background'] as const
-export type Lane = (typeof LANES)[number]
+/** The priorities, highest first. */
+const PRIORITIES = ['writes', 'requests', 'scans', 'background'] as const
+export type ReadPriority = (typeof PRIORITIES)[number]
 
 /** bin/tavola.js gives the pool 64 threads. The others stay free for the log and for other work. */
 const MAX_RUNNING = 56
@@ -20,7 +20,7 @@ type File = { descriptor: Promise<number | undefined>; opened?: number; reads: S
 type Read = { file: File; first: number; count: number; resolve(ms: number): void }
 
 export class PageReader {
-  readonly #queues: Record<Lane, Read[]> = { writes: [], requests: [], scans: [], background: [] }
+  readonly #queues: Record<ReadPriority, Read[]> = { writes: [], requests: [], scans: [], background: [] }
   readonly #files = new Map<string, File>()
   /** All threads read into one buffer, because its content is never used. */
   #discarded: Buffer | undefined
@@ -29,12 +29,12 @@ export class PageReader {
   #running = 0
   #turn = 0
 
-  backlog(lane: Lane): number {
-    return this.#queues[lane].length
+  backlog(priority: ReadPriority): number {
+    return this.#queues[priority].length
   }
 
   /** Resolves with the time for which the read has waited for a device, or with 0. It never rejects. */
-  load(path: string, first: number, count: number, lane: Lane): Promise<number> {
+  load(path: string, first: number, count: number, priority: ReadPriority): Promise<number> {
     const file = this.#files.get(path) ?? this.#open(path)
     const { promise, resolve: settle } = Promise.withResolvers<number>()
     const resolve = (ms: number) => {
@@ -42,7 +42,7 @@ export class PageReader {
       settle(ms)
     }
     const enqueue = () => {
-      this.#queues[lane].push({ file, first, count, resolve })
+      this.#queues[priority].push({ file, first, count, resolve })
       this.#dispatch()
     }
     file.reads.add(promise)
@@ -62,9 +62,9 @@ export class PageReader {
   async drain(path: string): Promise<void> {
     const file = this.#files.get(path)
     if (!file) return
-    for (const lane of LANES) {
-      for (const read of this.#queues[lane]) if (read.file === file) read.resolve(0)
-      this.#queues[lane] = this.#queues[lane].filter(read => read.file !== file)
+    for (const priority of PRIORITIES) {
+      for (const read of this.#queues[priority]) if (read.file === file) read.resolve(0)
+      this.#queues[priority] = this.#queues[priority].filter(read => read.file !== file)
     }
     await Promise.all(file.reads)
   }

@@ -1,10 +1,10 @@
 /** Decides whether the reads or the writes of one table or global index are admitted. */
 import type { Access, LimitCause } from '../model/throttling.ts'
-import { type Ledger, type Resource, WHOLE } from './ledger.ts'
+import { type CapacityLedger, type Resource, WHOLE } from './ledger.ts'
 import { type BucketSize, KEY_RANGE_LIMITS, type Limit } from './limits.ts'
 import type { Round, SharedBucket } from './shared-bucket.ts'
 
-export type GateRules = {
+export type LimiterRules = {
   id: string
   access: Access
   limit: Limit
@@ -14,12 +14,12 @@ export type GateRules = {
 
 type Buckets = { round: Round; resource: Resource; whole: SharedBucket; account: SharedBucket | undefined }
 
-export class Gate {
-  readonly rules: GateRules
-  readonly #ledger: Ledger
+export class CapacityLimiter {
+  readonly rules: LimiterRules
+  readonly #ledger: CapacityLedger
   #buckets: Buckets | undefined
 
-  constructor(ledger: Ledger, rules: GateRules) {
+  constructor(ledger: CapacityLedger, rules: LimiterRules) {
     this.#ledger = ledger
     this.rules = rules
   }

@@ -1,6 +1,7 @@
-/** The gates of a table and its global indexes, for one version of its record and of its account's quotas. */
-import { Gate } from '../../data/capacity/gate.ts'
-import type { Ledger } from '../../data/capacity/ledger.ts'
+/** The limiters of a table and its global indexes, for one version of its record and of its account's quotas. */
+
+import type { CapacityLedger } from '../../data/capacity/ledger.ts'
+import { CapacityLimiter } from '../../data/capacity/limiter.ts'
 import {
   DEFAULT_TABLE_UNITS,
   keyRangeOf,
@@ -19,29 +20,29 @@ import type { CheckCommand, WriteCommand, WriteUnits } from '../../engine/partit
 import type { Quotas } from './quota-record.ts'
 
 type Command = WriteCommand | CheckCommand
-type IndexGates = Record<Access, Gate> & { index: GlobalIndexRecord }
+type IndexLimiters = Record<Access, CapacityLimiter> & { index: GlobalIndexRecord }
 
 /** Only this much of an index key is hashed. Valid partition keys are no longer. */
 const hashed = Buffer.alloc(2048)
 
-export class TableGates {
+export class TableLimiters {
   readonly table: TableRecord
   readonly quotas: Quotas
-  readonly read: Gate
-  readonly write: Gate
-  /** The gates of global indexes by name. An index that is being built or deleted has none. */
-  readonly indexes = new Map<string, IndexGates>()
+  readonly read: CapacityLimiter
+  readonly write: CapacityLimiter
+  /** The limiters of global indexes by name. An index that is being built or deleted has none. */
+  readonly indexes = new Map<string, IndexLimiters>()
 
-  constructor(ledger: Ledger, table: TableRecord, quotas: Quotas, burstSeconds: number) {
+  constructor(ledger: CapacityLedger, table: TableRecord, quotas: Quotas, burstSeconds: number) {
     this.table = table
     this.quotas = quotas
-    const gate = (subject: TableRecord | GlobalIndexRecord, access: Access) =>
-      this.#gate(ledger, subject, access, burstSeconds)
-    this.read = gate(table, 'read')
-    this.write = gate(table, 'write')
+    const limiter = (subject: TableRecord | GlobalIndexRecord, access: Access) =>
+      this.#limiter(ledger, subject, access, burstSeconds)
+    this.read = limiter(table, 'read')
+    this.write = limiter(table, 'write')
     for (const index of table.globalIndexes) {
       if (index.status === 'CREATING' || index.status === 'DELETING') continue
-      this.indexes.set(index.name, { index, read: gate(index, 'read'), write: gate(index, 'write') })
+      this.indexes.set(index.name, { index, read: limiter(index, 'read'), write: limiter(index, 'write') })
     }
   }
 
@@ -61,26 +62,35 @@ export class TableGates {
   chargeIndexes(command: Command, { indexes }: WriteUnits): void {
     for (const name in indexes) {
       const units = getOwn(indexes, name)!
-      const gates = this.indexes.get(name)
-      if (gates) gates.write.charge(rangeInIndex(gates.index, command), units)
+      const limiters = this.indexes.get(name)
+      if (limiters) limiters.write.charge(rangeInIndex(limiters.index, command), units)
       else if (this.table.localIndexes.some(index => index.name === name))
         this.write.charge(rangeOfKey(command.key), units)
     }
   }
 
-  #gate(ledger: Ledger, subject: TableRecord | GlobalIndexRecord, access: Access, burstSeconds: number): Gate {
+  #limiter(
+    ledger: CapacityLedger,
+    subject: TableRecord | GlobalIndexRecord,
+    access: Access,
+    burstSeconds: number,
+  ): CapacityLimiter {
     const { table, quotas } = this
     // A restored table may have the index ids of its source.
     const id = subject === table ? `${table.id}/${access}` : `${table.id}/${subject.id}/${access}`
     if (table.billingMode === 'PROVISIONED')
-      return new Gate(ledger, { id, access, limit: provisionedLimit(subject.throughput[access], burstSeconds) })
+      return new CapacityLimiter(ledger, {
+        id,
+        access,
+        limit: provisionedLimit(subject.throughput[access], burstSeconds),
+      })
     const limit = onDemandLimit(subject, access, quotas.tableUnits ?? DEFAULT_TABLE_UNITS)
     const rate = access === 'read' ? quotas.readUnits : quotas.writeUnits
     const account =
       rate === undefined
         ? undefined
         : { id: `${accountOf(table)}/${access}`, limit: steadyLimit('account-quota', rate) }
-    return new Gate(ledger, { id: `${id}/on-demand`, access, limit, account })
+    return new CapacityLimiter(ledger, { id: `${id}/on-demand`, access, limit, account })
   }
 }
 

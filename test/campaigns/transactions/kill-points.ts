@@ -7,12 +7,12 @@ export const KINDS = ['prepare', 'commit', 'abort', 'resolve', 'token', 'write']
 export const TIMES = ['before', 'durable', 'applied'] as const
 
 /** The `count`th entry of a kind, counted from the start of the process. */
-export type Moment = { kind: (typeof KINDS)[number]; time: (typeof TIMES)[number]; count: number }
+export type KillPoint = { kind: (typeof KINDS)[number]; time: (typeof TIMES)[number]; count: number }
 
-export function kindsOf(bytes: Uint8Array): Moment['kind'][] {
+export function kindsOf(bytes: Uint8Array): KillPoint['kind'][] {
   const entry = decodeEntry(bytes)
   if (entry.kind !== 'write') return []
-  const steps = (entry.steps ?? []).flatMap((step): Moment['kind'][] => {
+  const steps = (entry.steps ?? []).flatMap((step): KillPoint['kind'][] => {
     if (step.kind === 'decide') return [step.outcome === 'committed' ? 'commit' : 'abort']
     return step.kind === 'forget' ? [] : [step.kind]
   })

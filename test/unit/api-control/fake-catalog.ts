@@ -15,7 +15,7 @@ import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.
 export type Json = any
 
-export type World = {
+export type FakeCatalog = {
   /** Runs an operation as `http/` does, and gives its answer as a client reads it. */
   run<S extends Structure>(operation: Operation<S>, request: object): Promise<Json>
   /** Finishes all work under way: what was CREATING or UPDATING is ACTIVE, what was DELETING is gone. */
@@ -33,7 +33,7 @@ export const START = Date.UTC(2024, 1, 29, 12, 30, 15, 250)
 export const ACCOUNT = '123456789012'
 export const ARN = `arn:aws:dynamodb:eu-west-1:${ACCOUNT}:table/`
 
-export function world(): World {
+export function fakeCatalog(): FakeCatalog {
   const records = new Map<string, TableRecord>()
   const statistics = new Map<string, TableStatistics>()
   let now = START

@@ -20,7 +20,7 @@ import { POOL_DEFAULTS, recordOf, STORAGE, tableOf } from './tables.ts'
 
 const REALM = { account: '123456789012', region: 'us-east-1' }
 
-export class Stage {
+export class OperatorSetup {
   readonly clock = new ManualClock()
   readonly kubernetes = new ApiServer()
   readonly client = new KubeClient(this.kubernetes)

@@ -3,7 +3,7 @@ import { connect, type NatsConnection } from '@nats-io/transport-node'
 import type { NatsCluster } from '../../scripts/cluster/nats.ts'
 import { launch, type Running, tavola } from '../contestants.ts'
 
-export type World = {
+export type Servers = {
   nats: NatsCluster
   /** The size of an item. */
   bytes: number
@@ -12,17 +12,17 @@ export type World = {
 }
 
 /** The arguments that make a process publish to these NATS servers. */
-export function publishing({ nats }: World): string[] {
+export function publishing({ nats }: Servers): string[] {
   return ['--nats', nats.urls.join(), '--changes-replicas', String(nats.urls.length)]
 }
 
-export async function begin(world: World, args: string[]): Promise<Running> {
+export async function begin(setup: Servers, args: string[]): Promise<Running> {
   const started = await launch(tavola(args))
-  world.running.push(started)
+  setup.running.push(started)
   return started
 }
 
-export async function withNats<T>({ nats }: World, work: (connection: NatsConnection) => Promise<T>): Promise<T> {
+export async function withNats<T>({ nats }: Servers, work: (connection: NatsConnection) => Promise<T>): Promise<T> {
   const connection = await connect({ servers: nats.urls })
   try {
     return await work(connection)

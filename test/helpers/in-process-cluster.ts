@@ -12,7 +12,7 @@ import { MemoryLogStore } from '../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 
-export type World = {
+export type InProcessCluster = {
   metadata: Metadata
   /** Starts a storage node in a zone of its own; it ends with the world, or before. */
   storage(node: string, options?: Partial<StorageOptions>): Promise<RunningStorage>
@@ -20,7 +20,7 @@ export type World = {
   close(): Promise<void>
 }
 
-export function makeWorld(logger: Logger = silent): World {
+export function makeCluster(logger: Logger = silent): InProcessCluster {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const logs = new MemoryLogStore()
   const running: RunningNode[] = []
@@ -34,7 +34,7 @@ export function makeWorld(logger: Logger = silent): World {
     metadata,
     storage(node, options) {
       const place = { node, zone: `zone of ${node}`, rpcHost: '127.0.0.1', rpcPort: 0 }
-      const ground = { checkpointer: noCheckpointer, folder: undefined, seen: undefined }
+      const ground = { checkpointer: noCheckpointer, folder: undefined, diskMetrics: undefined }
       const shared = { metadata: lent(metadata), logs: lentLogs(logs) }
       return started(startStorage({ ...defaults, ...place, ...options }, { ...ground, ...shared }))
     },

@@ -27,7 +27,7 @@ export type Json = any
 type Row = { key: Buffer; image: Image }
 type Rows = Map<string, Row>
 
-export type World = {
+export type FakeDatabase = {
   /** Runs an operation, passing the request and response through JSON. */
   run(operation: Operation, request: object): Promise<Json>
   /** The code and message of what an operation throws. */
@@ -39,7 +39,7 @@ export type World = {
   ballast: { bytes: number }
 }
 
-export function world(...records: TableRecord[]): World {
+export function fakeDatabase(...records: TableRecord[]): FakeDatabase {
   const rows = new Map<string, Rows>()
   const faults = new Map<string, Error>()
   const ballast = { bytes: 0 }

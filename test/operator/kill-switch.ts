@@ -6,7 +6,7 @@ import { type Metadata, MetadataUnavailable } from '../../server/ports/metadata/
 
 const READS = /^(Describe|List|Get)/
 
-export class Mortal {
+export class KillSwitch {
   /** Writes so far: to the API server, to the DynamoDB API, to the metadata. */
   effects = 0
   /** Requests to the API server so far, by method. */

@@ -13,7 +13,7 @@ export type ApplicableEntry = { position: number; bytes: Uint8Array; entry: Entr
 /** While a commit waits for its probe, the transaction may grow to this multiple of its usual size. */
 const MAX_FULLNESS = 4
 
-export class WriteGate {
+export class CommitGuard {
   readonly #store: Store
   readonly #threads: Checkpointer
   /** The entries whose pages are being read, and with null those whose pages have been read. */

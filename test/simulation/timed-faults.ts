@@ -10,7 +10,7 @@ const LOOK_MS = 5
 /** A log is trimmed two rounds after its entries are in all files. */
 const CHECKPOINT_MS = 250
 
-export const MOMENTS = {
+export const TIMED_FAULTS = {
   'deposed while appending': {
     draw: ({ choices, setup }) => ({ amount: choices.below(1000), ms: setup.leaseMs + choices.between(1000, 4000) }),
     begin(world, { amount, ms }) {
@@ -87,7 +87,7 @@ export const MOMENTS = {
   },
 } satisfies Record<string, Fault>
 
-export const MOMENT_KINDS = Object.keys(MOMENTS) as (keyof typeof MOMENTS)[]
+export const TIMED_KINDS = Object.keys(TIMED_FAULTS) as (keyof typeof TIMED_FAULTS)[]
 
 /** Cuts the node off from the metadata and delays its timers, including the lease timer. */
 function isUnaware(world: World, node: string, ms: number): void {

@@ -7,7 +7,7 @@ import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import { getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
 
 /** A reference to an object, with its size and checksum before any encryption. */
-export type Sealed = { name: string; size: number; sha256: string }
+export type ObjectRef = { name: string; size: number; sha256: string }
 
 /** An object of a backup or archive is missing or altered. */
 export class Damaged extends Error {
@@ -18,11 +18,11 @@ const compress = promisify(zstdCompress)
 const decompress = promisify(zstdDecompress)
 
 /** `nameOf` may put the hash into the name. */
-export async function putSealed(
+export async function putVerified(
   objects: ObjectStore,
   nameOf: string | ((sha256: string) => string),
   bytes: Uint8Array,
-): Promise<Sealed> {
+): Promise<ObjectRef> {
   const stored = await compress(bytes)
   const sha256 = hash('sha256', stored, 'hex')
   const name = typeof nameOf === 'string' ? nameOf : nameOf(sha256)
@@ -31,12 +31,12 @@ export async function putSealed(
 }
 
 /** Errors: Damaged. */
-export async function getSealed(objects: ObjectStore, sealed: Sealed): Promise<Buffer> {
-  return decompress(await getIntact(objects, sealed))
+export async function getVerified(objects: ObjectStore, ref: ObjectRef): Promise<Buffer> {
+  return decompress(await getIntact(objects, ref))
 }
 
 /** Returns the verified bytes without decompressing them. Errors: Damaged. */
-export async function getIntact(objects: ObjectStore, { name, sha256 }: Sealed): Promise<Buffer> {
+export async function getIntact(objects: ObjectStore, { name, sha256 }: ObjectRef): Promise<Buffer> {
   const stored = await getWhole(objects, name).catch(error => {
     if (error instanceof NotAuthentic) throw new Damaged(`the object ${name} is not what was written: ${error.message}`)
     throw error instanceof ObjectMissing ? new Damaged(`the object ${name} is missing`) : error

@@ -10,14 +10,14 @@ import { type BenchTable, createTable } from '../workload.ts'
 /** Called now and then with the items done so far. */
 export type Progress = (items: number) => void
 
-export type Way = 'BatchWriteItem' | 'Scan' | 'export' | 'import'
+export type Method = 'BatchWriteItem' | 'Scan' | 'export' | 'import'
 
 type Json = { [member: string]: never }
 
 const BUCKET = 'bench'
 const POLL_MS = 100
 
-export const WAYS: { [W in Way]: (server: Running, table: BenchTable, progress: Progress) => Promise<void> } = {
+export const METHODS: { [W in Method]: (server: Running, table: BenchTable, progress: Progress) => Promise<void> } = {
   /** Writes batches of 25 items on eight connections. It creates the table that the other methods use. */
   async BatchWriteItem({ port }, table) {
     await load({ kind: 'fill', port, table })

@@ -9,7 +9,7 @@ export type Attribute = { name: string; type: ScalarType }
 /** `carried` lists the projected non-key attributes, or is undefined for all. */
 export type Index = { name: string; kind: 'LOCAL' | 'GLOBAL'; key: Attribute[]; carried: string[] | undefined }
 
-export type Twins = {
+export type TablePair = {
   /** The table for item requests. */
   native: string
   /** The table for statements. */
@@ -22,7 +22,7 @@ const attribute = (name: string, type: ScalarType): Attribute => ({ name, type }
 const G = attribute('g', 'S')
 const H = attribute('h', 'N')
 
-const SHAPES: Pick<Twins, 'key' | 'indexes'>[] = [
+const SHAPES: Pick<TablePair, 'key' | 'indexes'>[] = [
   { key: [attribute('pk', 'S')], indexes: [] },
   {
     key: [attribute('pk', 'S'), attribute('sk', 'N')],
@@ -41,15 +41,15 @@ const SHAPES: Pick<Twins, 'key' | 'indexes'>[] = [
   { key: [attribute('pk', 'B'), attribute('sk', 'B')], indexes: [] },
 ]
 
-export async function makeTwins(send: Send): Promise<Twins[]> {
-  const twins = SHAPES.map((shape, i) => ({ ...shape, native: `native-${i}`, spoken: `spoken-${i}` }))
-  for (const pair of twins) {
+export async function makeTablePairs(send: Send): Promise<TablePair[]> {
+  const tables = SHAPES.map((shape, i) => ({ ...shape, native: `native-${i}`, spoken: `spoken-${i}` }))
+  for (const pair of tables) {
     for (const name of [pair.native, pair.spoken]) await answerOf(send, 'CreateTable', tableRequest(name, pair))
   }
-  return twins
+  return tables
 }
 
-function tableRequest(TableName: string, { key, indexes }: Twins): object {
+function tableRequest(TableName: string, { key, indexes }: TablePair): object {
   const attributes = new Map([key, ...indexes.map(index => index.key)].flat().map(({ name, type }) => [name, type]))
   const of = (kind: Index['kind']) => {
     const list = indexes.filter(index => index.kind === kind).map(indexRequest)
@@ -75,18 +75,18 @@ function keySchema(key: Attribute[]): object[] {
   return key.map(({ name }, i) => ({ AttributeName: name, KeyType: i === 0 ? 'HASH' : 'RANGE' }))
 }
 
-export function randomKey(random: Random, { key }: Twins): Item {
+export function randomKey(random: Random, { key }: TablePair): Item {
   return Object.fromEntries(key.map(({ name, type }) => [name, keyValue(random, type)]))
 }
 
-export function randomItem(random: Random, twins: Twins): Item {
-  return { ...randomKey(random, twins), ...otherAttributes(random) }
+export function randomItem(random: Random, tables: TablePair): Item {
+  return { ...randomKey(random, tables), ...otherAttributes(random) }
 }
 
-export async function fill(send: Send, random: Random, twins: Twins, count: number): Promise<void> {
+export async function fill(send: Send, random: Random, tables: TablePair, count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
-    const Item = randomItem(random, twins)
-    for (const TableName of [twins.native, twins.spoken]) await answerOf(send, 'PutItem', { TableName, Item })
+    const Item = randomItem(random, tables)
+    for (const TableName of [tables.native, tables.spoken]) await answerOf(send, 'PutItem', { TableName, Item })
   }
 }
 
@@ -97,7 +97,7 @@ export async function itemsOf(send: Send, TableName: string, IndexName?: string)
 }
 
 /** @throws Difference */
-export async function compareTwins(send: Send, { native, spoken, indexes }: Twins): Promise<void> {
+export async function compareTables(send: Send, { native, spoken, indexes }: TablePair): Promise<void> {
   for (const index of [undefined, ...indexes.map(({ name }) => name)]) {
     const [expected, actual] = [await itemsOf(send, native, index), await itemsOf(send, spoken, index)]
     expectEqual(`${spoken} ${index ?? ''}`, sorted(actual), sorted(expected))

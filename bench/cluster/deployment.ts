@@ -8,7 +8,7 @@ import type { BenchTable } from '../workload.ts'
 /** The time that a process may need to start on a busy machine. */
 const START_MS = 120_000
 
-export type World = {
+export type Deployment = {
   cluster: TavolaCluster
   /** The port of the API server under load. */
   port: number
@@ -20,10 +20,10 @@ export type World = {
 }
 
 /** Starts one API server and a table, by default with three partitions. Errors: etcd or NATS cannot be fetched. */
-export async function startWorld(
+export async function startDeployment(
   options: { port: number; storageNodes: number; disk: string | undefined; partitions?: number; main?: string },
   table: BenchTable,
-): Promise<World> {
+): Promise<Deployment> {
   const { port, storageNodes, disk, partitions = 3, main } = options
   const folder = await makeFolder(disk)
   const cluster = await TavolaCluster.prepare({
@@ -48,7 +48,7 @@ export async function startWorld(
 }
 
 /** Returns the number of entries ever appended to the cluster's logs, as counted by NATS. */
-export async function appended({ cluster }: World): Promise<number> {
+export async function appended({ cluster }: Deployment): Promise<number> {
   const { hostname, port } = new URL(cluster.nats!.urls[0]!)
   const answer = await fetch(`http://${hostname}:${Number(port) + 2}/jsz?accounts=true&streams=true`)
   const { account_details: accounts = [] } = (await answer.json()) as {

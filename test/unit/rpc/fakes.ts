@@ -12,13 +12,13 @@ export const PUT: WriteCommand = put(item('a', 1))
 export const KEY = PUT.key
 
 /** Reads find nothing, and writes wait until the test settles them. */
-export type Standin = WholeLeader & {
+export type FakeLeader = WholeLeader & {
   written: number
   /** Settles the oldest pending write. */
   finish(error?: Error): void
 }
 
-export function standin(): Standin {
+export function fakeLeader(): FakeLeader {
   const waiting: ((error?: Error) => void)[] = []
   const leader = {
     written: 0,
@@ -31,7 +31,7 @@ export function standin(): Standin {
       })
     },
   }
-  return leader as unknown as Standin
+  return leader as unknown as FakeLeader
 }
 
 /** Leads the partition `p`, and nothing else. */
