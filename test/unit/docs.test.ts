@@ -1,5 +1,5 @@
 /** The generated pages agree with the code. */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import * as sdk from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { OPERATIONS } from '../../scripts/docs/operations.ts'
@@ -25,8 +25,9 @@ test('every operation that has a row is there', t => {
 })
 
 test('every operation has a file of its name', t => {
+  const files = readdirSync(new URL('../../server/services', import.meta.url), { recursive: true, encoding: 'utf8' })
   t.deepEqual(
-    all.map(({ name }) => name).filter(name => !readable(`../../server/api/${name}.ts`)),
+    all.map(({ name }) => name).filter(name => !files.some(file => file.endsWith(`/${name}.ts`))),
     [],
   )
 })
@@ -43,11 +44,3 @@ test('the lists of options and metrics are up to date', t => {
     t.is(page, regenerate(page, generate()), 'npm run docs')
   }
 })
-
-function readable(path: string): boolean {
-  try {
-    return readFileSync(new URL(path, import.meta.url)).length > 0
-  } catch {
-    return false
-  }
-}
