@@ -1,10 +1,12 @@
 /** The operator's cached view of the metadata. Tables are identified by their qualified names. */
 
+import { jobsPrefix } from '../../server/cluster/jobs/account-jobs.ts'
 import { holdersOf, parsePartition, type Realm, realmOf } from '../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT, parseQualifiedName, qualifiedName } from '../../server/data/model/account.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { accountOfNamespace, type NamespaceRecord } from '../../server/gateway/access/accounts.ts'
 import {
+  BACKUPS,
   DRAINS,
   NAMESPACES,
   PARTITIONS,
@@ -14,7 +16,7 @@ import {
   TABLES,
 } from '../../server/ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
-import { type BackupRecord, backupsPrefix } from '../../server/services/backup/records.ts'
+import type { BackupRecord } from '../../server/services/backup/records.ts'
 import type { KubeObject } from '../kube/objects.ts'
 import type { Table } from '../resources/table.ts'
 import type { Placement } from '../specs/pool.ts'
@@ -141,7 +143,7 @@ export class Records {
       const [id, table] = [key.slice(TABLE_OWNERS.length), this.#read<Owner>(key)!.table]
       if (this.table(table)?.id === id) continue
       const backups = await this.#metadata.list(
-        backupsPrefix({ account: DEFAULT_ACCOUNT, region: this.#region }, table),
+        jobsPrefix(BACKUPS, { account: DEFAULT_ACCOUNT, region: this.#region }, table),
       )
       if (backups.every(({ value }) => (JSON.parse(value) as BackupRecord).table.id !== id))
         await this.#write(key, undefined)

@@ -80,6 +80,7 @@ export function rpcServerMetrics(server: { connections(): number }): Definition[
   ]
 }
 
+/** These kinds of jobs have a value even while none of them runs. */
 const JOBS = ['backup', 'restore', 'export', 'import', 'bulk_put']
 
 function jobs({ jobs }: ServerSources): Definition[] {
@@ -92,7 +93,8 @@ function jobs({ jobs }: ServerSources): Definition[] {
       read() {
         const running = jobs()
         const done = (job: string) => running.reduce((sum, { kind, items }) => sum + (kind === job ? items : 0), 0)
-        return JOBS.map(job => ({ labels: { job }, value: done(job) }))
+        const kinds = new Set([...JOBS, ...running.map(({ kind }) => kind)])
+        return [...kinds].map(job => ({ labels: { job }, value: done(job) }))
       },
     },
   ]

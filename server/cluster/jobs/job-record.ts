@@ -1,4 +1,4 @@
-/** Writes the progress and the outcome of an export or import to its record. */
+/** Writes the progress and the outcome of a job to its record. */
 
 import type { Clock } from '../../base/clock.ts'
 import { Periodic } from '../../base/periodic.ts'
@@ -20,14 +20,9 @@ export class JobRecord<R extends { status: string }> {
 
   /** Changes the record unless the job has ended, so that a late write of a former controller cannot restart it. */
   async update(changes: Partial<R>): Promise<void> {
-    const { metadata } = this.#deps
-    const key = this.#key
-    for (let entry = await metadata.get(key); entry; entry = await metadata.get(key)) {
-      const record = parseJson<R>(entry.value)
-      const value = JSON.stringify({ ...record, ...changes })
-      if (record.status !== 'IN_PROGRESS' || value === entry.value) return
-      if (await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })) return
-    }
+    await changeRecord<R>(this.#deps.metadata, this.#key, record =>
+      record.status === 'IN_PROGRESS' ? { ...record, ...changes } : undefined,
+    )
   }
 
   /** Saves `progress` periodically until `work` settles. The next update makes up for a failed one. */
@@ -43,4 +38,15 @@ export class JobRecord<R extends { status: string }> {
       await saving
     }
   }
+}
+
+/** Returns the changed record, or undefined if there is none or `change` declines. `change` runs again after a conflict. */
+export async function changeRecord<R>(metadata: Metadata, key: string, change: (record: R) => R | undefined) {
+  for (let entry = await metadata.get(key); entry; entry = await metadata.get(key)) {
+    const record = change(parseJson<R>(entry.value))
+    const value = JSON.stringify(record)
+    if (!record || value === entry.value) return record
+    if (await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })) return record
+  }
+  return undefined
 }

@@ -1,6 +1,6 @@
 /**
- * Runs backup, restore, archive, export, import and bulk tasks on the controller. Tasks are derived from the metadata on
- * every change and periodically, so a new controller continues where the old one stopped.
+ * Runs the long jobs of a service on the controller. Tasks are derived from the metadata on every change and
+ * periodically, so a new controller continues where the old one stopped. A new kind of job is a new `JobSource`.
  */
 
 import type { Clock } from '../../base/clock.ts'
@@ -11,7 +11,7 @@ import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 /** The progress of a task, as shown in metrics. */
-export type Job = { kind: 'backup' | 'restore' | 'export' | 'import' | 'bulk_put'; table: string; items: number }
+export type Job = { kind: string; table: string; items: number }
 
 /** Adds items to the progress of a job. */
 export type Count = (items: number) => void
@@ -26,6 +26,8 @@ export function causeOf(error: unknown): string {
 }
 
 export interface JobSource {
+  /** A metadata change under one of these prefixes starts a search for tasks. */
+  readonly watched?: string[]
   /** Returns the tasks that are due. */
   tasks(): Promise<Task[]>
 }
@@ -35,12 +37,12 @@ const INTERVAL_MS = 2000
 /** A task that keeps failing is logged once in this interval. */
 const LOG_INTERVAL_MS = 60_000
 
+type RunnerDeps = { metadata: Metadata; clock: Clock; logger: Logger }
+
 export class JobRunner {
-  readonly #metadata: Metadata
-  readonly #prefixes: string[]
+  readonly #deps: RunnerDeps
+  readonly #service: string
   readonly #sources: JobSource[]
-  readonly #clock: Clock
-  readonly #logger: Logger
   readonly #running = new Map<string, Promise<void>>()
   readonly #jobs = new Set<Job>()
   #unwatch: (() => void)[] = []
@@ -53,15 +55,12 @@ export class JobRunner {
   #round: Promise<void> | undefined
   #again = false
 
-  /** A metadata change under one of `prefixes` triggers a search for tasks. */
-  constructor(deps: { metadata: Metadata; clock: Clock; logger: Logger }, prefixes: string[], sources: JobSource[]) {
-    const { metadata, clock, logger } = deps
-    this.#metadata = metadata
-    this.#prefixes = prefixes
+  /** `service` names the tasks in the log. */
+  constructor(deps: RunnerDeps, service: string, sources: JobSource[]) {
+    this.#deps = deps
+    this.#service = service
     this.#sources = sources
-    this.#clock = clock
-    this.#logger = logger
-    this.#periodic = new Periodic(clock, INTERVAL_MS, () => this.poll())
+    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.poll())
   }
 
   get isActive(): boolean {
@@ -74,7 +73,8 @@ export class JobRunner {
     this.#signal = signal
     this.#isStarted = true
     const poll = () => void this.poll()
-    for (const prefix of this.#prefixes) this.#unwatch.push(await this.#metadata.watch(prefix, poll))
+    for (const prefix of new Set(this.#sources.flatMap(({ watched = [] }) => watched)))
+      this.#unwatch.push(await this.#deps.metadata.watch(prefix, poll))
     if (this.#isStarted) this.#periodic.start()
   }
 
@@ -103,7 +103,7 @@ export class JobRunner {
       this.#again = false
       for (const source of this.#sources) {
         const tasks = await source.tasks().catch(error => {
-          this.#logger.error({ err: error }, 'cannot list the pending backup tasks; retrying')
+          this.#deps.logger.error({ err: error }, `cannot list the pending ${this.#service} tasks; retrying`)
           return []
         })
         for (const task of tasks) this.#run(task)
@@ -113,12 +113,12 @@ export class JobRunner {
 
   /** A missing leader is only a warning, because the table may be being deleted. */
   #failed(task: string, error: Error): void {
-    const now = this.#clock.monotonic()
+    const now = this.#deps.clock.monotonic()
     for (const [key, time] of this.#loggedAt) if (now - time >= LOG_INTERVAL_MS) this.#loggedAt.delete(key)
     if (this.#loggedAt.has(task)) return
     this.#loggedAt.set(task, now)
     const level = error instanceof LeaderError ? 'warn' : 'error'
-    this.#logger[level]({ err: error, task }, 'a backup task failed; it will be tried again')
+    this.#deps.logger[level]({ err: error, task }, `a ${this.#service} task failed; it will be tried again`)
   }
 
   #run(task: Task): void {

@@ -1,9 +1,10 @@
-/** Decides when an export or import that keeps failing is abandoned. A new controller starts counting again. */
+/** Decides when a job that keeps failing is abandoned. A new controller starts counting again. */
 
 import type { Clock } from '../../base/clock.ts'
 import { Aborted } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
+import type { JobFailure } from './account-jobs.ts'
 import { isTransient } from './fill.ts'
 import { causeOf } from './job-runner.ts'
 
@@ -26,7 +27,7 @@ export class RetryLimit {
   }
 
   /** Records an attempt that failed after `items` items. Throws `error` if the job should be retried. */
-  failure(job: string, error: unknown, items: number): { code: string; message: string } {
+  failure(job: string, error: unknown, items: number): JobFailure {
     if (isTransient(error) || OUTAGES.some(type => error instanceof type)) throw error
     const now = this.#clock.now()
     const known = this.#streaks.get(job)

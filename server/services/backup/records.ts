@@ -1,5 +1,6 @@
 /** Metadata records of backups and archives. Keys contain the table, so that a prefix selects one table's records. */
 
+import { jobsPrefix } from '../../cluster/jobs/account-jobs.ts'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
@@ -41,14 +42,8 @@ export type ArchiveRecord = {
 
 export type Base = { time: number; manifest: ObjectRef; bytes: number }
 
-/** Returns the key prefix of one table's backups, or of all backups. */
-export function backupsPrefix({ account, region }: Realm, table?: string): string {
-  const all = `${BACKUPS}${account}/${region}/`
-  return table === undefined ? all : `${all}${table}/`
-}
-
 export function backupKey(realm: Realm, table: string, id: string): string {
-  return backupsPrefix(realm, table) + id
+  return jobsPrefix(BACKUPS, realm, table) + id
 }
 
 export function archiveKey(tableId: string, id: string): string {

@@ -1,17 +1,7 @@
 /** Assembles the backup services that requests use and the jobs that do the work. */
 
-import type { Clock } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Random } from '../../base/random.ts'
 import { JobRunner } from '../../cluster/jobs/job-runner.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
-import type { Items } from '../../cluster/state/database.ts'
-import type { Leaders } from '../../cluster/state/leaders.ts'
-import type { Realm } from '../../cluster/state/records.ts'
-import type { TableKeys } from '../../ports/encryption/table-keys.ts'
-import { BACKUPS, BULK_STARTS, IMPORTS, TABLES } from '../../ports/metadata/keys.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
-import type { Buckets, ObjectStore } from '../../ports/objects/objects.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { backupMetrics } from '../../telemetry/service-metrics.ts'
 import { ArchiveJob } from './archives/archive-job.ts'
@@ -23,8 +13,9 @@ import { HealthJob } from './backups/health-job.ts'
 import { BulkJob } from './bulk/job.ts'
 import { BulkOperations } from './bulk/operations.ts'
 import type { AdmitBulk } from './bulk/writer.ts'
+import type { BackupDeps } from './deps.ts'
 import { ExportJob } from './exports/export-job.ts'
-import { EXPORT_ROOTS, Exports } from './exports/exports.ts'
+import { Exports } from './exports/exports.ts'
 import { ImportJob } from './imports/import-job.ts'
 import { Imports } from './imports/imports.ts'
 import { RestoreJob } from './restores/restore-job.ts'
@@ -38,23 +29,10 @@ export type BackupServices = {
   bulk: BulkOperations
 }
 
-export type ServiceDeps = {
-  metadata: Metadata
+export type ServiceDeps = BackupDeps & {
   tables: AllTables
-  items: Items
   admitBulk: AdmitBulk
-  leaders: Leaders
-  objects: ObjectStore
-  probedStore?: ObjectStore
-  buckets: Buckets
-  encryption?: TableKeys
-  clock: Clock
-  random: Random
-  logger: Logger
-  realm: Realm
   adoptBackups?: boolean
-  /** Checks that parsed JSON is a map of attribute values, as on the wire. Errors: DynamoError. */
-  checkJson(item: unknown): void
   /** Forwards requests for an immediate archive round, if another process runs the jobs. */
   archive?(tableId: string): void
 }
@@ -82,7 +60,7 @@ export function backupServices(deps: ServiceDeps): BackupSystem {
     healthJob,
     ...(deps.adoptBackups ? [new AdoptionJob(deps)] : []),
   ]
-  const runner = new JobRunner(deps, [TABLES, BACKUPS, ...EXPORT_ROOTS, IMPORTS, BULK_STARTS], sources)
+  const runner = new JobRunner(deps, 'backup', sources)
   const archive = (tableId: string) => {
     deps.clock.after(archiveJob.want(tableId), () => void runner.poll())
   }

@@ -2,11 +2,12 @@ import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { Aborted, NEVER_ABORTED } from '../../../server/base/signal.ts'
+import { jobsPrefix } from '../../../server/cluster/jobs/account-jobs.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
-import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
+import { ARCHIVES, EXPORTS } from '../../../server/ports/metadata/keys.ts'
 import { HealthJob } from '../../../server/services/backup/backups/health-job.ts'
-import { Exports, exportsPrefix } from '../../../server/services/backup/exports/exports.ts'
+import { Exports } from '../../../server/services/backup/exports/exports.ts'
 import { Damaged } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import { backupMetrics } from '../../../server/telemetry/service-metrics.ts'
 import { item, put } from '../partition/fixtures.ts'
@@ -146,7 +147,7 @@ test('an archive stays as long as an export is written from it', async t => {
   world.tables.set('Plain', table)
   await world.round()
   t.deepEqual(await world.at(history.at(-1)!.time), history.at(-1)!.rows)
-  const key = `${exportsPrefix(realm, 'Plain')}${record.id}`
+  const key = `${jobsPrefix(EXPORTS, realm, 'Plain')}${record.id}`
   await world.metadata.commit({
     guards: [],
     puts: [{ key, value: JSON.stringify({ ...record, status: 'COMPLETED' }) }],

@@ -4,18 +4,15 @@ import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { NEVER_ABORTED } from '../../../server/base/signal.ts'
+import { jobsPrefix } from '../../../server/cluster/jobs/account-jobs.ts'
 import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
+import { EXPORTS } from '../../../server/ports/metadata/keys.ts'
 import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/ports/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/ports/objects/s3/s3.ts'
 import { ExportJob } from '../../../server/services/backup/exports/export-job.ts'
-import {
-  type ExportRecord,
-  type ExportRequest,
-  Exports,
-  exportsPrefix,
-} from '../../../server/services/backup/exports/exports.ts'
+import { type ExportRecord, type ExportRequest, Exports } from '../../../server/services/backup/exports/exports.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
 import { all } from './fixtures.ts'
@@ -46,7 +43,7 @@ async function exported(
     status: 'IN_PROGRESS',
     startedAt: clock.time,
   }
-  const name = `${exportsPrefix(realm, 'Plain')}${record.id}`
+  const name = `${jobsPrefix(EXPORTS, realm, 'Plain')}${record.id}`
   await metadata.commit({ guards: [], puts: [{ key: name, value: JSON.stringify(record) }] })
   for (let minute = 0; minute < 20; minute++)
     for (const task of await job.tasks()) await task.run(NEVER_ABORTED, () => {}).catch(() => (clock.time += 60_000))
@@ -140,7 +137,7 @@ test('late progress does not change a finished job', async t => {
   const world = await archived()
   await world.round()
   const { record } = await exported(world, {})
-  const name = `${exportsPrefix(realm, 'Plain')}${record.id}`
+  const name = `${jobsPrefix(EXPORTS, realm, 'Plain')}${record.id}`
   await new JobRecord<ExportRecord>(world, name).update({ written: 7 })
   t.deepEqual(JSON.parse((await world.metadata.get(name))!.value), record)
 })

@@ -7,7 +7,7 @@ import { clock, settled, until } from '../replica/fakes.ts'
 
 function world(source: JobSource) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const runner = new JobRunner({ metadata, clock, logger: silent }, ['watched/'], [source])
+  const runner = new JobRunner({ metadata, clock, logger: silent }, 'backup', [{ ...source, watched: ['watched/'] }])
   const put = (key: string) => metadata.commit({ guards: [], puts: [{ key, value: '' }] })
   return { runner, put }
 }

@@ -53,7 +53,7 @@ export const exportTableToPointInTime = operation({
       clientToken: given.ClientToken,
       asked: JSON.stringify([given.ExportTime ?? null, given.IncrementalExportSpecification ?? null]),
     }
-    const earlier = given.ClientToken && (await exports.findByToken(table.name, given.ClientToken))
+    const earlier = given.ClientToken && (await exports.findByToken(given.ClientToken, table.name))
     if (earlier) {
       const { time: _, from: __, view: ___, ...before } = earlier.request
       if (isDeepStrictEqual(before, parseJson(JSON.stringify(parameters))))

@@ -1,16 +1,17 @@
 /** Resolves the ARNs of bulk operations, and converts their records to API responses. */
 
+import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { checkAccount, parseArn } from '../../../data/model/arn.ts'
 import { type DynamoError, resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { required, string, structure } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
-import { type BulkRecord, type Failure, isRunning } from '../bulk/records.ts'
+import { type BulkRecord, isRunning } from '../bulk/records.ts'
 
 type Place = Pick<Call, 'region' | 'account'>
 
 const KIND = 'bulk-operation/'
-const CANCELLED: Failure = { code: 'RequestCancelled', message: 'The request was cancelled' }
+const CANCELLED: JobFailure = { code: 'RequestCancelled', message: 'The request was cancelled' }
 
 export const BULK_ID = /^\d{14}-[0-9a-f]{8}$/
 

@@ -3,20 +3,18 @@
  * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
  */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
 import type { Signal } from '../../../base/signal.ts'
+import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
-import type { Tables } from '../../../cluster/state/database.ts'
-import type { Leaders } from '../../../cluster/state/leaders.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVE } from '../../../engine/replica/history.ts'
 import { ARCHIVES, TABLES } from '../../../ports/metadata/keys.ts'
-import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
+import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { deleteAll, type ObjectStore } from '../../../ports/objects/objects.ts'
-import { allExports, exportOf } from '../exports/exports.ts'
+import type { DepsWith } from '../deps.ts'
+import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
 import { leadingHistory } from '../snapshots/partitions.ts'
 import { packEntries } from '../snapshots/segment.ts'
@@ -24,15 +22,7 @@ import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snaps
 import { putVerified } from '../snapshots/verified-objects.ts'
 import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
 
-export type ArchiveJobDeps = {
-  metadata: Metadata
-  /** These are the tables of all accounts. */
-  tables: Tables
-  leaders: Leaders
-  objects: ObjectStore
-  clock: Clock
-  logger: Logger
-}
+type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'logger'>
 
 /** This interval bounds the writes that the archive lacks when a disk is lost. */
 const INTERVAL_MS = 10_000
@@ -43,6 +33,7 @@ const MIN_BASE_BYTES = 64 * 1024 * 1024
 const READ_BYTES = 4 * 1024 * 1024
 
 export class ArchiveJob implements JobSource {
+  readonly watched = [TABLES]
   readonly #deps: ArchiveJobDeps
   /** The monotonic time of the last round, by table id. */
   readonly #rounds = new Map<string, number>()
@@ -248,7 +239,7 @@ export class ArchiveJob implements JobSource {
   async #archivesInUse(tables: TableRecord[]): Promise<Set<string>> {
     const { metadata } = this.#deps
     const restored = tables.map(({ filling }) => filling).filter(filling => filling?.kind === 'archive')
-    const exports = (await allExports(metadata)).map(exportOf)
+    const exports = (await listJobs<ExportRecord>(metadata, EXPORT_ROOTS)).map(({ record }) => record)
     const exported = exports.filter(({ status }) => status === 'IN_PROGRESS').map(({ archive }) => archive)
     return new Set([...restored, ...exported].map(({ tableId, archive }) => archiveKey(tableId, archive)))
   }

@@ -1,10 +1,9 @@
 /** Reads archives: the restorable period of a table, and its state at a time within that period. */
-import type { Clock } from '../../../base/clock.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Position } from '../../../ports/log/log.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
 import type { Segment } from '../snapshots/segment.ts'
 import { readManifest } from '../snapshots/snapshot.ts'
@@ -12,11 +11,8 @@ import type { Moment } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
-export type ArchiveDeps = {
+type ArchiveDeps = DepsWith<'objects'> & {
   tables: Pick<Tables, 'find'>
-  metadata: Metadata
-  objects: ObjectStore
-  clock: Clock
   /** Requests an immediate archive round. */
   archive(tableId: string): void
 }

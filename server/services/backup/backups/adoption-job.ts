@@ -4,19 +4,18 @@
  */
 
 import { hash } from 'node:crypto'
-import type { Logger } from '../../../base/logger.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
 import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
 import { Damaged, type ObjectRef } from '../snapshots/verified-objects.ts'
-import type { BackupDeps } from './backups.ts'
 
-export type AdoptionJobDeps = Pick<BackupDeps, 'metadata' | 'objects' | 'clock' | 'realm'> & { logger: Logger }
+type AdoptionJobDeps = DepsWith<'objects' | 'realm' | 'logger'>
 
 /** The groups are the backup's folder and its id. Each attempt at an on-demand backup has a folder of its own. */
 const MANIFEST_NAME = /^(backups\/[^/]+\/(\d{14}-[0-9a-f]{8})\/)(?:\d+\/)?manifest\.zst$/

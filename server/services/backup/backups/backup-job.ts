@@ -1,22 +1,20 @@
 /** Takes requested backups and the final backups of deleted tables, and removes deleted and expired backups. */
 
-import type { Logger } from '../../../base/logger.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { causeOf } from '../../../cluster/jobs/job-runner.ts'
-import type { Leaders } from '../../../cluster/state/leaders.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
 import { problemEntry } from '../../../cluster/state/service-problems.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { BACKUPS } from '../../../ports/metadata/keys.ts'
+import { BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { BucketDenied, deleteAll, NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { same } from '../restores/restore-job.ts'
 import { takeSnapshot } from '../snapshots/snapshot.ts'
-import type { BackupDeps } from './backups.ts'
 
 const DAY_MS = 24 * 3600 * 1000
 /** A backup that keeps failing is abandoned after this time. */
@@ -26,9 +24,10 @@ const SYSTEM_DAYS = 35
 /** A new controller retries an overdue final backup this long, because the cluster may just have been restarted. */
 const MIN_RETRY_MS = 10 * 60_000
 
-export type BackupJobDeps = BackupDeps & { leaders: Leaders; logger: Logger }
+type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'random' | 'realm' | 'logger'>
 
 export class BackupJob implements JobSource {
+  readonly watched = [TABLES, BACKUPS]
   readonly #deps: BackupJobDeps
   /** The time at which a final backup first failed in this process, by table id. */
   readonly #failingSince = new Map<string, number>()

@@ -1,27 +1,19 @@
 /** Reads and changes backup records on behalf of requests. */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Random } from '../../../base/random.ts'
-import type { Tables } from '../../../cluster/state/database.ts'
-import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import { jobsPrefix } from '../../../cluster/jobs/account-jobs.ts'
+import { stampedId } from '../../../cluster/state/records.ts'
 import { refuseKey } from '../../../cluster/state/table-encryption.ts'
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { NO_STORE, NO_STORE_MESSAGE, type ObjectStore } from '../../../ports/objects/objects.ts'
-import { type BackupRecord, backupKey, backupsPrefix } from '../records.ts'
+import { BACKUPS } from '../../../ports/metadata/keys.ts'
+import { NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
+import { type BackupRecord, backupKey } from '../records.ts'
 import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
 import { Damaged, getIntact } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
-export type BackupDeps = {
-  metadata: Metadata
-  tables: Tables
-  objects: ObjectStore
-  clock: Clock
-  random: Random
-  realm: Realm
-}
+type BackupsDeps = DepsWith<'tables' | 'objects' | 'random' | 'realm'>
 
 /** CreateBackup waits this long, so that a small backup contains no write made after the response. */
 const SETTLE_MS = 2000
@@ -29,9 +21,9 @@ const SETTLE_MS = 2000
 const CHECKED_BYTES = 64 * 1024 * 1024
 
 export class Backups {
-  readonly #deps: BackupDeps
+  readonly #deps: BackupsDeps
 
-  constructor(deps: BackupDeps) {
+  constructor(deps: BackupsDeps) {
     this.#deps = deps
   }
 
@@ -63,7 +55,7 @@ export class Backups {
 
   /** Lists the backups of one table or of all tables, oldest first. */
   async list(table?: string): Promise<BackupRecord[]> {
-    const entries = await this.#deps.metadata.list(backupsPrefix(this.#deps.realm, table))
+    const entries = await this.#deps.metadata.list(jobsPrefix(BACKUPS, this.#deps.realm, table))
     const records = entries.map(({ value }) => JSON.parse(value) as BackupRecord)
     return records.filter(({ status }) => status !== 'DELETING').sort((a, b) => (a.id < b.id ? -1 : 1))
   }
@@ -75,8 +67,7 @@ export class Backups {
     const entry = await metadata.get(key)
     if (!entry || statusOf(entry.value) !== record.status) return false
     const value = JSON.stringify({ ...record, status: 'DELETING' } satisfies BackupRecord)
-    const done = await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })
-    return done
+    return metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })
   }
 
   /** Returns the tables that are being restored from the backup. */

@@ -1,29 +1,18 @@
 /** Probes the backup store, measures the lag of archives, and keeps their problem records up to date. */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { Random } from '../../../base/random.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { causeOf, type JobSource, type Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import { ENCRYPTION_PROBLEMS, type ProblemRecord, problemEntry } from '../../../cluster/state/service-problems.ts'
 import { ARCHIVES, PROBLEMS } from '../../../ports/metadata/keys.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
 import { isArchived } from '../archives/archives.ts'
+import type { DepsWith } from '../deps.ts'
 import { type ArchiveRecord, archiveKey } from '../records.ts'
 
-export type HealthJobDeps = {
-  metadata: Metadata
-  tables: Pick<Tables, 'list' | 'find'>
-  /** The store is probed only if it was configured explicitly. */
-  probedStore?: ObjectStore
-  clock: Clock
-  random: Random
-  logger: Logger
-}
+type HealthJobDeps = DepsWith<'probedStore' | 'random' | 'logger'> & { tables: Pick<Tables, 'list' | 'find'> }
 
 const INTERVAL_MS = 30_000
 /** A healthy store is written to only this often, because a versioned bucket keeps every probe. */

@@ -1,6 +1,7 @@
 /** Gives one run of a bulk job the sole right to change the operation's records in the metadata. */
 
 import { Aborted } from '../../../base/signal.ts'
+import { changeRecord } from '../../../cluster/jobs/job-record.ts'
 import { BULK_OBJECTS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { type BulkRecord, type Checkpoint, isRunning } from './records.ts'
@@ -21,17 +22,13 @@ export class Attempt {
 
   /** Takes over from earlier attempts. Returns undefined if the operation has ended. */
   static async begin(metadata: Metadata, key: string): Promise<Attempt | undefined> {
-    for (let entry = await metadata.get(key); entry; entry = await metadata.get(key)) {
-      const record = JSON.parse(entry.value) as BulkRecord
-      if (!isRunning(record)) return undefined
-      record.attempt += 1
-      const puts = [{ key, value: JSON.stringify(record) }]
-      if (!(await metadata.commit({ guards: [{ key, version: entry.version }], puts }))) continue
-      const attempt = new Attempt(metadata, key, record)
-      for (const { value } of await metadata.list(attempt.#pages)) attempt.objects.push(...JSON.parse(value))
-      return attempt
-    }
-    return undefined
+    const record = await changeRecord<BulkRecord>(metadata, key, record =>
+      isRunning(record) ? { ...record, attempt: record.attempt + 1 } : undefined,
+    )
+    if (!record) return undefined
+    const attempt = new Attempt(metadata, key, record)
+    for (const { value } of await metadata.list(attempt.#pages)) attempt.objects.push(...JSON.parse(value))
+    return attempt
   }
 
   private constructor(metadata: Metadata, key: string, record: BulkRecord) {

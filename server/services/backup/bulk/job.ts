@@ -1,35 +1,37 @@
 /** Runs pending bulk operations on the controller, and removes the records of old ones. */
 
 import type { Signal } from '../../../base/signal.ts'
+import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { isTransient } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
-import { BULK_OPERATIONS } from '../../../ports/metadata/keys.ts'
+import { BULK_OPERATIONS, BULK_STARTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { ObjectMissing, openExisting } from '../../../ports/objects/objects.ts'
 import { storageFailure } from '../storage-failure.ts'
 import { Attempt } from './attempt.ts'
 import { Ingestion, type IngestionDeps, type JobParts } from './ingestion.ts'
 import { BulkInput } from './input.ts'
-import { BulkFailure, type BulkRecord, DAY_MS, type Failure, isRunning } from './records.ts'
+import { BulkFailure, type BulkRecord, DAY_MS, isRunning } from './records.ts'
 import { BulkWriter, type BulkWriterDeps, TableDeleted } from './writer.ts'
 
 export type BulkJobDeps = IngestionDeps & BulkWriterDeps & { metadata: Metadata; realm: Realm }
 
 const HISTORY_MS = 90 * DAY_MS
 
-const MODIFIED: Failure = {
+const MODIFIED: JobFailure = {
   code: 'ObjectModifiedInS3DuringImport',
   message: 'The objects under the input prefix were changed during the operation.',
 }
-const INCOMPLETE: Failure = {
+const INCOMPLETE: JobFailure = {
   code: 'ValidationException',
   message: 'Some of the items failed validation checks and were not ingested',
 }
 
 export class BulkJob implements JobSource {
+  readonly watched = [BULK_STARTS]
   readonly #deps: BulkJobDeps
   readonly #retries: RetryLimit
 
@@ -65,7 +67,7 @@ export class BulkJob implements JobSource {
   }
 
   /** Returns the operation's failure, if any. Throws if the job should be tried again. */
-  async #ingest(parts: JobParts): Promise<Failure | undefined> {
+  async #ingest(parts: JobParts): Promise<JobFailure | undefined> {
     const { attempt, signal } = parts
     const { id, status, parameters, input: listed } = attempt.record
     if (status === 'CANCELLING' && !listed) return undefined
@@ -74,7 +76,7 @@ export class BulkJob implements JobSource {
       return permanentFailure(error) ?? this.#retries.failure(id, error, attempt.record.checkpoint.processed)
     }
     let ingestion: Ingestion | undefined
-    let failure: Failure | undefined
+    let failure: JobFailure | undefined
     try {
       const bucket = await openExisting(this.#deps.buckets, parameters.input.S3Bucket)
       const input = await BulkInput.list(bucket, attempt.record)
@@ -94,7 +96,7 @@ export class BulkJob implements JobSource {
   }
 }
 
-function permanentFailure(error: unknown): Failure | undefined {
+function permanentFailure(error: unknown): JobFailure | undefined {
   if (error instanceof BulkFailure) return error.failure
   if (error instanceof ObjectMissing) return { code: 'S3NoSuchKey', message: error.message }
   if (error instanceof DynamoError && !isTransient(error)) return { code: error.code, message: error.message }

@@ -1,19 +1,15 @@
 /** Starts, finds and cancels the bulk operations of one account on behalf of requests. */
 
 import { isDeepStrictEqual } from 'node:util'
-import type { Clock } from '../../../base/clock.ts'
-import type { Random } from '../../../base/random.ts'
+import { type AccountJobDeps, TOKEN_MS } from '../../../cluster/jobs/account-jobs.ts'
+import { changeRecord } from '../../../cluster/jobs/job-record.ts'
 import { requireEverywhere } from '../../../cluster/state/protocol.ts'
-import { type Realm, stampedId } from '../../../cluster/state/records.ts'
+import { stampedId } from '../../../cluster/state/records.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BULK_STARTS } from '../../../ports/metadata/keys.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { type BulkParameters, type BulkRecord, bulkPrefix, FIRST_CHECKPOINT, isRunning } from './records.ts'
 
-export type BulkOperationDeps = { metadata: Metadata; clock: Clock; random: Random; realm: Realm }
-
-const TOKEN_MS = 8 * 3600 * 1000
 const MAX_RUNNING = 5
 
 const MISMATCH =
@@ -24,9 +20,9 @@ const TOO_MANY =
   `for the selected PerformanceTier, which is ${MAX_RUNNING}. Wait until other jobs finish, and try again.`
 
 export class BulkOperations {
-  readonly #deps: BulkOperationDeps
+  readonly #deps: AccountJobDeps
 
-  constructor(deps: BulkOperationDeps) {
+  constructor(deps: AccountJobDeps) {
     this.#deps = deps
   }
 
@@ -70,14 +66,11 @@ export class BulkOperations {
   /** Returns false if there is no such operation. Errors: ValidationException if it has ended. */
   async cancel(id: string): Promise<boolean> {
     const { metadata, realm } = this.#deps
-    const key = bulkPrefix(realm) + id
-    for (let entry = await metadata.get(key); entry; entry = await metadata.get(key)) {
-      const record = JSON.parse(entry.value) as BulkRecord
+    const cancelled = await changeRecord<BulkRecord>(metadata, bulkPrefix(realm) + id, record => {
       if (!isRunning(record)) throw validation(`Invalid Request: Operation already in terminal state: ${record.status}`)
-      const value = JSON.stringify({ ...record, status: 'CANCELLING' })
-      if (await metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })) return true
-    }
-    return false
+      return { ...record, status: 'CANCELLING' }
+    })
+    return cancelled !== undefined
   }
 }
 

@@ -1,5 +1,6 @@
 /** The metadata records of bulk operations. */
 
+import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import type { Realm } from '../../../cluster/state/records.ts'
 import { BULK_OPERATIONS } from '../../../ports/metadata/keys.ts'
 import type { Compression } from '../formats/lines.ts'
@@ -29,8 +30,6 @@ export type BulkParameters = {
   clientToken: string
 }
 
-export type Failure = { code: string; message: string }
-
 /** Everything before this point of the input has been written or reported. */
 export type Checkpoint = {
   /** The next record is the one at `index` in the input object at `object`. Both count from 0. */
@@ -47,7 +46,7 @@ export type Checkpoint = {
   /** An input object could not be read to its end. */
   isIncomplete?: boolean
   /** The output cannot be written. The items are written all the same. */
-  outputFailure?: Failure
+  outputFailure?: JobFailure
 }
 
 /** Times are epoch milliseconds. */
@@ -65,7 +64,7 @@ export type BulkRecord = {
   input?: { bytes: number; digest: string }
   checkpoint: Checkpoint
   /** This is set when nothing more will be written. The status changes when the receipts have been released. */
-  outcome?: { failure?: Failure; usage: IndexUsage }
+  outcome?: { failure?: JobFailure; usage: IndexUsage }
 }
 
 /** Billed bytes by index name. */
@@ -85,9 +84,9 @@ export const FIRST_CHECKPOINT: Checkpoint = {
 /** Ends an operation as FAILED. */
 export class BulkFailure extends Error {
   override name = 'BulkFailure'
-  readonly failure: Failure
+  readonly failure: JobFailure
 
-  constructor(failure: Failure) {
+  constructor(failure: JobFailure) {
     super(failure.message)
     this.failure = failure
   }

@@ -1,22 +1,21 @@
 /** Writes pending exports to their buckets. An interrupted export starts again. */
 
-import type { Clock } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
+import { type JobFailure, listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
-import { inRegion, type Realm } from '../../../cluster/state/records.ts'
+import { inRegion } from '../../../cluster/state/records.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import { keyOf } from '../../../data/model/key.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
 import { itemSize } from '../../../data/model/size.ts'
 import { schemaOf } from '../../../data/model/table.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
-import { type Buckets, type ObjectStore, openExisting } from '../../../ports/objects/objects.ts'
+import { openExisting } from '../../../ports/objects/objects.ts'
 import { momentOfArchive } from '../archives/archives.ts'
+import type { DepsWith } from '../deps.ts'
 import { dataFileWriter } from '../encryption.ts'
 import { ionChange, ionItem } from '../formats/ion-writer.ts'
 import { type Change, changesOfPart } from '../snapshots/changes.ts'
@@ -26,20 +25,12 @@ import { Damaged } from '../snapshots/verified-objects.ts'
 import { storageFailure } from '../storage-failure.ts'
 import { ExportFiles } from './export-files.ts'
 import { ExportFilter } from './export-filter.ts'
-import { allExports, type ExportRecord, type ExportRequest, exportOf } from './exports.ts'
+import { EXPORT_ROOTS, type ExportRecord, type ExportRequest } from './exports.ts'
 
-export type ExportJobDeps = {
-  metadata: Metadata
-  objects: ObjectStore
-  buckets: Buckets
-  encryption?: TableKeys
-  clock: Clock
-  realm: Realm
-}
-
-type Failure = NonNullable<ExportRecord['failure']>
+type ExportJobDeps = DepsWith<'objects' | 'buckets' | 'encryption' | 'realm'>
 
 export class ExportJob implements JobSource {
+  readonly watched = EXPORT_ROOTS
   readonly #deps: ExportJobDeps
   readonly #retries: RetryLimit
 
@@ -50,21 +41,17 @@ export class ExportJob implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const { metadata, realm } = this.#deps
-    const entries = inRegion(await allExports(metadata), realm.region)
-    return entries.flatMap(entry => {
-      const record = exportOf(entry)
-      return record.status === 'IN_PROGRESS'
-        ? {
-            key: entry.key,
-            job: { kind: 'export', table: record.tableName },
-            run: (signal, count) => this.#export(entry, record, signal, count),
-          }
-        : []
-    })
+    return inRegion(await listJobs<ExportRecord>(metadata, EXPORT_ROOTS), realm.region)
+      .filter(({ record }) => record.status === 'IN_PROGRESS')
+      .map(({ key, record }) => ({
+        key,
+        job: { kind: 'export', table: record.tableName },
+        run: (signal, count) => this.#export(key, record, signal, count),
+      }))
   }
 
-  async #export(entry: MetadataEntry, record: ExportRecord, signal: Signal, count: Count): Promise<void> {
-    const stored = new JobRecord<ExportRecord>(this.#deps, entry.key)
+  async #export(key: string, record: ExportRecord, signal: Signal, count: Count): Promise<void> {
+    const stored = new JobRecord<ExportRecord>(this.#deps, key)
     let written = 0
     const counting: Count = items => {
       written += items
@@ -160,6 +147,6 @@ function itemOf(json: string | undefined): Item | undefined {
 }
 
 /** Returns the export's failure if a retry cannot help. */
-function permanentFailure(error: Error): Failure | undefined {
+function permanentFailure(error: Error): JobFailure | undefined {
   return error instanceof Damaged ? { code: 'InternalServerError', message: error.message } : storageFailure(error)
 }

@@ -1,8 +1,7 @@
 /** Counts and logs the items that an import refuses, and remembers the first one for its FailureMessage. */
 import type { Logger } from '../../../base/logger.ts'
+import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
-
-export type Failure = NonNullable<ImportRecord['failure']>
 
 /** `index` counts the items of the file from 0, and `order` those of the whole import. */
 export type ItemPlace = { file: string; line: number; index: number; order: number }
@@ -43,7 +42,7 @@ export class ImportErrors {
   }
 
   /** An unreadable file takes precedence, because more data is missing. */
-  failure(): Failure | undefined {
+  failure(): JobFailure | undefined {
     const message = this.#firstFile ?? this.#firstItem?.message
     return message === undefined ? undefined : { code: CODE, message }
   }

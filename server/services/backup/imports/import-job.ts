@@ -3,15 +3,14 @@
  * interrupted import starts again.
  */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
 import type { Signal } from '../../../base/signal.ts'
+import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
+import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
-import type { Items, Tables } from '../../../cluster/state/database.ts'
-import { inRegion, type Realm, realmOf } from '../../../cluster/state/records.ts'
+import { inRegion, realmOf } from '../../../cluster/state/records.ts'
 import { inAccount, qualifiedName } from '../../../data/model/account.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -19,33 +18,22 @@ import { parseJson } from '../../../data/model/json.ts'
 import { validateItemKey } from '../../../data/model/key.ts'
 import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
 import { validateItemToWrite } from '../../../data/model/value.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { IMPORTS } from '../../../ports/metadata/keys.ts'
-import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'
-import { BucketDenied, BucketMissing, type Buckets, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { BucketDenied, BucketMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
 import { decryptedFile } from '../encryption.ts'
 import { fieldsOf, headersOf, itemOfRow, RowRefused } from '../formats/csv.ts'
 import { loadIon } from '../formats/ion-reader.ts'
 import { FileRefused, isDecompression, type Line, linesOf } from '../formats/lines.ts'
 import { untilActive, untilIndexed } from '../restores/readiness.ts'
 import { same } from '../restores/restore-job.ts'
-import { type Failure, ImportErrors } from './import-errors.ts'
+import { ImportErrors } from './import-errors.ts'
 import type { ImportCounts, ImportRecord, ImportRequest } from './imports.ts'
 
-export type ImportJobDeps = {
-  metadata: Metadata
-  tables: Tables
-  items: Items
-  buckets: Buckets
-  encryption?: TableKeys
-  clock: Clock
-  logger: Logger
-  realm: Realm
-  /** Checks that parsed JSON is a map of attribute values, as on the wire. Errors: DynamoError. */
-  checkJson(item: unknown): void
-}
+type ImportJobDeps = DepsWith<'tables' | 'items' | 'buckets' | 'encryption' | 'logger' | 'realm' | 'checkJson'>
 
 export class ImportJob implements JobSource {
+  readonly watched = [IMPORTS]
   readonly #deps: ImportJobDeps
   readonly #retries: RetryLimit
 
@@ -56,21 +44,17 @@ export class ImportJob implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const { metadata, realm } = this.#deps
-    const entries = inRegion(await metadata.list(IMPORTS), realm.region)
-    return entries.flatMap(entry => {
-      const record = JSON.parse(entry.value) as ImportRecord
-      record.table = inAccount(record.table, realmOf(entry.key).account)
-      return record.status === 'IN_PROGRESS'
-        ? {
-            key: entry.key,
-            job: { kind: 'import', table: record.table.name },
-            run: (signal, count) => this.#import(entry, record, signal, count),
-          }
-        : []
-    })
+    return inRegion(await listJobs<ImportRecord>(metadata, [IMPORTS]), realm.region)
+      .filter(({ record }) => record.status === 'IN_PROGRESS')
+      .map(({ key, record }) => ({
+        key,
+        job: { kind: 'import', table: record.table.name },
+        run: (signal, count) => this.#import(key, record, signal, count),
+      }))
   }
 
-  async #import({ key }: MetadataEntry, record: ImportRecord, signal: Signal, count: Count): Promise<void> {
+  async #import(key: string, record: ImportRecord, signal: Signal, count: Count): Promise<void> {
+    record.table = inAccount(record.table, realmOf(key).account)
     const stored = new JobRecord<ImportRecord>(this.#deps, key)
     const counts: ImportCounts = { bytes: 0, processed: 0, imported: 0, errors: 0 }
     let counted = 0
@@ -92,7 +76,7 @@ export class ImportJob implements JobSource {
     stored: JobRecord<ImportRecord>,
     counts: ImportCounts,
     signal: Signal,
-  ): Promise<Failure | undefined> {
+  ): Promise<JobFailure | undefined> {
     try {
       return await this.#createAndFill(record, stored, counts, signal)
     } catch (error) {
@@ -108,7 +92,7 @@ export class ImportJob implements JobSource {
     stored: JobRecord<ImportRecord>,
     counts: ImportCounts,
     signal: Signal,
-  ): Promise<Failure | undefined> {
+  ): Promise<JobFailure | undefined> {
     const { tables, buckets } = this.#deps
     const { id } = record.table
     const name = qualifiedName(record.table)
@@ -142,7 +126,7 @@ export class ImportJob implements JobSource {
   }
 
   /** Creates the table, or returns the failure if its encryption key is refused. */
-  async #create(table: TableRecord): Promise<Failure | undefined> {
+  async #create(table: TableRecord): Promise<JobFailure | undefined> {
     try {
       await this.#deps.tables.create(table)
       return undefined
@@ -170,7 +154,7 @@ export class ImportJob implements JobSource {
     bucket: ObjectStore,
     counts: ImportCounts,
     signal: Signal,
-  ): Promise<Failure | undefined> {
+  ): Promise<JobFailure | undefined> {
     const { format, compression } = record.request
     const delimiter = delimiterOf(record.request)
     const keyNames = table.keySchema.map(({ AttributeName }) => AttributeName)
@@ -224,7 +208,7 @@ export class ImportJob implements JobSource {
 }
 
 /** Returns the import's failure if a retry cannot help. */
-function permanentFailure(error: unknown): Failure | undefined {
+function permanentFailure(error: unknown): JobFailure | undefined {
   if (!(error instanceof BucketDenied)) return undefined
   return { code: error instanceof BucketMissing ? 'S3NoSuchBucket' : 'S3AccessDenied', message: error.message }
 }

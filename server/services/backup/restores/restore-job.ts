@@ -1,20 +1,16 @@
 /** Fills restored tables from a backup or an archive, verifies their items, and then activates them. */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
-import type { Items, Tables } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { Filling, TableRecord } from '../../../data/model/table.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { TABLES } from '../../../ports/metadata/keys.ts'
 import { momentOfArchive } from '../archives/archives.ts'
+import type { DepsWith } from '../deps.ts'
 import type { BackupRecord } from '../records.ts'
 import { readManifest } from '../snapshots/snapshot.ts'
 import { itemsAt, type Moment, withKeyring } from '../snapshots/state.ts'
@@ -22,17 +18,10 @@ import { Damaged } from '../snapshots/verified-objects.ts'
 import { itemDigest, tableDigest } from './digest.ts'
 import { untilIndexed } from './readiness.ts'
 
-export type RestoreJobDeps = {
-  metadata: Metadata
-  tables: Tables
-  items: Items
-  objects: ObjectStore
-  encryption?: TableKeys
-  clock: Clock
-  logger: Logger
-}
+type RestoreJobDeps = DepsWith<'tables' | 'items' | 'objects' | 'encryption' | 'logger'>
 
 export class RestoreJob implements JobSource {
+  readonly watched = [TABLES]
   readonly #deps: RestoreJobDeps
 
   constructor(deps: RestoreJobDeps) {

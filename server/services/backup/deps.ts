@@ -1,0 +1,32 @@
+/** What the backup services and jobs depend on. Each of them picks the members that it needs. */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Random } from '../../base/random.ts'
+import type { Items, Tables } from '../../cluster/state/database.ts'
+import type { Leaders } from '../../cluster/state/leaders.ts'
+import type { Realm } from '../../cluster/state/records.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Buckets, ObjectStore } from '../../ports/objects/objects.ts'
+
+export type BackupDeps = {
+  metadata: Metadata
+  /** Jobs get the tables of all accounts, and requests those of their own. */
+  tables: Tables
+  items: Items
+  leaders: Leaders
+  objects: ObjectStore
+  /** The store is probed only if it was configured explicitly. */
+  probedStore?: ObjectStore
+  buckets: Buckets
+  encryption?: TableKeys
+  clock: Clock
+  random: Random
+  logger: Logger
+  realm: Realm
+  /** Checks that parsed JSON is a map of attribute values, as on the wire. Errors: DynamoError. */
+  checkJson(item: unknown): void
+}
+
+/** Every part needs the metadata and the clock. */
+export type DepsWith<Names extends keyof BackupDeps> = Pick<BackupDeps, 'metadata' | 'clock' | Names>
