@@ -4,22 +4,21 @@ import type { StreamRecord } from '../../cluster/state/table-streams.ts'
 import { itemOfRow } from '../../data/codec/decode.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { keyOf } from '../../data/model/key.ts'
-import type { KeySchema } from '../../data/model/schema.ts'
 import { itemSize } from '../../data/model/size.ts'
+import { schemaOf } from '../../data/model/table.ts'
 import type { ChangeRow } from '../../engine/partition/command.ts'
-import type { changeNames } from './shards.ts'
+import { changeNames } from './shards.ts'
 
-/** The values that all records of a page share. */
-export type RecordContext = {
-  stream: StreamRecord
-  key: KeySchema
-  names: ReturnType<typeof changeNames>
-  region: string
-}
+export type RecordContext = ReturnType<typeof recordContext>
 
 const BY_SERVICE = ',"userIdentity":{"Type":"Service","PrincipalId":"dynamodb.amazonaws.com"}'
 /** Lambda events spell these members in lower case. */
 const BY_SERVICE_IN_EVENT = ',"userIdentity":{"type":"Service","principalId":"dynamodb.amazonaws.com"}'
+
+/** Returns the values that all records of a shard share. */
+export function recordContext(stream: StreamRecord, partition: string, region: string) {
+  return { stream, key: schemaOf(stream.table).key, names: changeNames(partition), region }
+}
 
 /** Formats a record for GetRecords. */
 export function recordText(change: ChangeRow, context: RecordContext, withImages = true): string {

@@ -1,12 +1,11 @@
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { type DynamoError, dynamo, validation } from '../../../data/model/errors.ts'
-import { schemaOf } from '../../../data/model/table.ts'
 import { type Call, JsonText, operation } from '../../../gateway/operation.ts'
 import { integer, required, string, structure, unquoted } from '../../../gateway/shape/shape.ts'
 import { checkKeyAccess } from '../../dynamodb/tables/encryption.ts'
 import { ITERATOR_LIFE_MS, iteratorText, parseIterator, type ShardIterator } from '../iterator.ts'
-import { recordText } from '../record.ts'
-import { canBeClosed, changeNames } from '../shards.ts'
+import { recordContext, recordText } from '../record.ts'
+import { canBeClosed } from '../shards.ts'
 import { findShard, findStream, shardNotFound } from './find.ts'
 import { TRIMMED } from './GetShardIterator.ts'
 
@@ -33,7 +32,7 @@ export const getRecords = operation({
     if (!page) throw shardNotFound()
     // An iterator at the trim horizon has no fixed position, so trimming cannot pass it.
     if (from !== undefined && from <= page.trimmed) throw dynamo('TrimmedDataAccessException', TRIMMED)
-    const context = { stream, key: schemaOf(stream.table).key, names: changeNames(partition), region: call.region }
+    const context = recordContext(stream, partition, call.region)
     const records = page.rows.map(change => recordText(change, context)).join(',')
     count(call, stream, page.rows.length, records)
     const resume = page.resume ?? (canBeClosed(stream, partition) ? undefined : page.until)

@@ -9,11 +9,10 @@ import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import { schemaOf } from '../../../data/model/table.ts'
 import type { ChangeRow, ChangesPage, ChangesRequest } from '../../../engine/partition/command.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
-import { eventNameOf, type RecordContext, recordText } from '../record.ts'
-import { changeNames, isRetired, type Shard } from '../shards.ts'
+import { eventNameOf, type RecordContext, recordContext, recordText } from '../record.ts'
+import { isRetired, type Shard } from '../shards.ts'
 import type { BusMessage, ChangeBus, Channel } from './bus.ts'
 
 /** The part of a local leader that a publisher uses. */
@@ -73,8 +72,7 @@ export class Publisher {
     this.#channel = channel
     this.#from = from
     this.#isRetired = isRetired(stream, shard)
-    const { key } = schemaOf(stream.table)
-    this.#context = { stream, key, names: changeNames(shard.partition), region: deps.region }
+    this.#context = recordContext(stream, shard.partition, deps.region)
     void this.#run()
   }
 

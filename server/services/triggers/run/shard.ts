@@ -6,12 +6,11 @@ import { retryUntilAborted } from '../../../base/retry.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import { schemaOf } from '../../../data/model/table.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Lease, Metadata } from '../../../ports/metadata/metadata.ts'
-import { eventRecordText, type RecordContext } from '../../streams/record.ts'
-import { changeNames, isRetired, type Shard } from '../../streams/shards.ts'
+import { eventRecordText, type RecordContext, recordContext } from '../../streams/record.ts'
+import { isRetired, type Shard } from '../../streams/shards.ts'
 import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import type { Delivered } from '../event.ts'
@@ -71,8 +70,7 @@ export class ShardRun {
     this.task = task
     this.#deps = deps
     this.#stopping = new StopSignal(deps.clock, task.lease)
-    const { key } = schemaOf(stream.table)
-    this.#context = { stream, key, names: changeNames(shard.partition), region: deps.region }
+    this.#context = recordContext(stream, shard.partition, deps.region)
     this.#running = this.#run()
   }
 
