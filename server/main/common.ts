@@ -9,7 +9,7 @@ import { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
 import type { TableKeys } from '../ports/encryption/table-keys.ts'
 import { type Metadata, MetadataUnavailable } from '../ports/metadata/metadata.ts'
-import { type RequestTracer, startTracing } from '../telemetry/tracing.ts'
+import type { RequestTracer } from '../telemetry/tracing.ts'
 import { type EncryptionOptions, openTableKeys } from './adapters/encryption.ts'
 
 export type CommonOptions = EncryptionOptions & {
@@ -50,7 +50,9 @@ export async function openCommon(options: CommonOptions, metadata: Metadata, shu
 export async function createCommon(options: CommonOptions, metadata: Metadata, shutdown: Shutdown): Promise<Common> {
   const { region, logger } = options
   const clock = systemClock
-  const requests = options.traces ? await startTracing(logger) : undefined
+  const requests = options.traces
+    ? (await import('../telemetry/opentelemetry.ts')).startOpenTelemetry(logger)
+    : undefined
   shutdown.add(() => requests?.close())
   shutdown.add(() => metadata.close())
   const leaseKeeper = new LeaseKeeper(metadata, clock, logger)

@@ -16,3 +16,14 @@ type Described = {
 export type Definition =
   | (Described & { kind: 'counter' | 'gauge'; read(): Readings<number> })
   | (Described & { kind: 'histogram'; read(): Readings<Histogram> })
+
+/** Returns a function that defines counters with the same labels. `select` picks a counter's value for `read`. */
+export function counters<Select>(labels: string[], read: (select: Select) => Readings<number>) {
+  return (name: string, help: string, select: Select): Definition => ({
+    name,
+    help,
+    kind: 'counter',
+    labels,
+    read: () => read(select),
+  })
+}

@@ -5,7 +5,7 @@ import type { Histogram } from '../base/histogram.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { Leader } from '../engine/replica/leader.ts'
-import type { Definition, Reading } from './definition.ts'
+import { counters, type Definition, type Reading } from './definition.ts'
 
 /** The sources of an API server's metrics. */
 export type ServerSources = {
@@ -147,12 +147,11 @@ function partitions({
       kind: 'histogram',
       read: () => [{ value: checkpoints.checkpoints }],
     },
-    {
-      name: 'tavola_checkpoint_failures_total',
-      help: 'Checkpoints that failed and will be tried again.',
-      kind: 'counter',
-      read: () => [{ value: checkpoints.failedCheckpoints }],
-    },
+    counter(
+      'tavola_checkpoint_failures_total',
+      'Checkpoints that failed and will be tried again.',
+      () => checkpoints.failedCheckpoints,
+    ),
   ]
 }
 
@@ -228,7 +227,7 @@ function publishing({ publishing }: PartitionSources): Definition[] {
 
 function log({ untrimmed, disk }: PartitionSources): Definition[] {
   const activity = disk?.log?.activity
-  const written = (read: (activity: LogActivity) => number) => () => (activity ? [{ value: read(activity) }] : [])
+  const written = counters([], (field: 'entries' | 'bytes') => (activity ? [{ value: activity[field] }] : []))
   return [
     {
       name: 'tavola_log_sync_seconds',
@@ -236,18 +235,8 @@ function log({ untrimmed, disk }: PartitionSources): Definition[] {
       kind: 'histogram',
       read: () => (activity ? [{ value: activity.sync }] : []),
     },
-    {
-      name: 'tavola_log_entries_total',
-      help: 'Entries written to the log.',
-      kind: 'counter',
-      read: written(({ entries }) => entries),
-    },
-    {
-      name: 'tavola_log_written_bytes_total',
-      help: 'Bytes written to the log.',
-      kind: 'counter',
-      read: written(({ bytes }) => bytes),
-    },
+    written('tavola_log_entries_total', 'Entries written to the log.', 'entries'),
+    written('tavola_log_written_bytes_total', 'Bytes written to the log.', 'bytes'),
     gauge(
       'tavola_log_untrimmed_bytes',
       'Bytes of log entries that a checkpoint, an index or an archive still needs.',

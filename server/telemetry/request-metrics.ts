@@ -1,19 +1,21 @@
 /** The metrics of requests, named after those of CloudWatch. */
 import type { Tables } from '../cluster/state/database.ts'
-import type { Definition, Reading } from './definition.ts'
+import { counters, type Definition, type Reading } from './definition.ts'
 import type { OperationSeries, TableSeries, UnitSeries } from './series.ts'
 import type { Telemetry } from './telemetry.ts'
 
 const OPERATION = ['operation', 'table']
-const TABLE = ['table']
-const INDEX = ['table', 'global_secondary_index']
 
 export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'>): Definition[] {
-  const byOperation = (read: (series: OperationSeries) => number | undefined) => () => operations(telemetry, read)
-  const byTable = (read: (series: TableSeries) => number) => () =>
-    telemetry.all().flatMap(series => countOf(series, read(series)))
-  const byIndex = (read: (series: TableSeries) => UnitSeries) => () =>
-    telemetry.all().flatMap(series => [...unitsOf(series, read(series), tables)])
+  const byOperation = counters(OPERATION, (read: (series: OperationSeries) => number | undefined) =>
+    operations(telemetry, read),
+  )
+  const byTable = counters(['table'], (read: (series: TableSeries) => number) =>
+    telemetry.all().flatMap(series => countOf(series, read(series))),
+  )
+  const byIndex = counters(['table', 'global_secondary_index'], (read: (series: TableSeries) => UnitSeries) =>
+    telemetry.all().flatMap(series => [...unitsOf(series, read(series), tables)]),
+  )
   return [
     {
       name: 'tavola_successful_request_latency_seconds',
@@ -22,41 +24,31 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
       labels: OPERATION,
       read: () => operations(telemetry, ({ latency }) => (latency.count > 0 ? latency : undefined)),
     },
-    {
-      name: 'tavola_consumed_read_capacity_units_total',
-      help: 'Read capacity units consumed by a table with its local indexes, or by a global index.',
-      kind: 'counter',
-      labels: INDEX,
-      read: byIndex(series => series.read),
-    },
-    {
-      name: 'tavola_consumed_write_capacity_units_total',
-      help: 'Write capacity units of a table with its local indexes, or of a global index. Failed conditions count.',
-      kind: 'counter',
-      labels: INDEX,
-      read: byIndex(series => series.written),
-    },
-    {
-      name: 'tavola_throttled_requests_total',
-      help: 'Throttled requests. A batch counts only if all of its items were throttled.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.throttled),
-    },
-    {
-      name: 'tavola_read_throttle_events_total',
-      help: 'Throttled reads of items and pages. The items of a batch count one by one.',
-      kind: 'counter',
-      labels: TABLE,
-      read: byTable(series => series.readThrottleEvents),
-    },
-    {
-      name: 'tavola_write_throttle_events_total',
-      help: 'Throttled writes. The items of a batch count one by one.',
-      kind: 'counter',
-      labels: TABLE,
-      read: byTable(series => series.writeThrottleEvents),
-    },
+    byIndex(
+      'tavola_consumed_read_capacity_units_total',
+      'Read capacity units consumed by a table with its local indexes, or by a global index.',
+      series => series.read,
+    ),
+    byIndex(
+      'tavola_consumed_write_capacity_units_total',
+      'Write capacity units of a table with its local indexes, or of a global index. Failed conditions count.',
+      series => series.written,
+    ),
+    byOperation(
+      'tavola_throttled_requests_total',
+      'Throttled requests. A batch counts only if all of its items were throttled.',
+      series => series.throttled,
+    ),
+    byTable(
+      'tavola_read_throttle_events_total',
+      'Throttled reads of items and pages. The items of a batch count one by one.',
+      series => series.readThrottleEvents,
+    ),
+    byTable(
+      'tavola_write_throttle_events_total',
+      'Throttled writes. The items of a batch count one by one.',
+      series => series.writeThrottleEvents,
+    ),
     {
       name: 'tavola_throttle_causes_total',
       help: 'Throttled requests by the limit or queue that refused them. The items of a batch count one by one.',
@@ -70,55 +62,37 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
           }),
         ),
     },
-    {
-      name: 'tavola_user_errors_total',
-      help: 'Requests with status 4xx, except throttled requests and failed conditions.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.userErrors),
-    },
-    {
-      name: 'tavola_system_errors_total',
-      help: 'Requests with status 5xx.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.systemErrors),
-    },
-    {
-      name: 'tavola_conditional_check_failed_requests_total',
-      help: 'Writes whose condition did not hold.',
-      kind: 'counter',
-      labels: TABLE,
-      read: byTable(series => series.conditionalCheckFailures),
-    },
-    {
-      name: 'tavola_transaction_conflict_total',
-      help: 'Items refused because a transaction was under way on them.',
-      kind: 'counter',
-      labels: TABLE,
-      read: byTable(series => series.transactionConflicts),
-    },
-    {
-      name: 'tavola_returned_item_count_total',
-      help: 'Items returned by Query and Scan, after the filter.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.returnedItems),
-    },
-    {
-      name: 'tavola_returned_records_count_total',
-      help: 'Change records in the answers of GetRecords.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.returnedRecords),
-    },
-    {
-      name: 'tavola_returned_bytes_total',
-      help: 'Bytes of change records in the answers of GetRecords.',
-      kind: 'counter',
-      labels: OPERATION,
-      read: byOperation(series => series.returnedBytes),
-    },
+    byOperation(
+      'tavola_user_errors_total',
+      'Requests with status 4xx, except throttled requests and failed conditions.',
+      series => series.userErrors,
+    ),
+    byOperation('tavola_system_errors_total', 'Requests with status 5xx.', series => series.systemErrors),
+    byTable(
+      'tavola_conditional_check_failed_requests_total',
+      'Writes whose condition did not hold.',
+      series => series.conditionalCheckFailures,
+    ),
+    byTable(
+      'tavola_transaction_conflict_total',
+      'Items refused because a transaction was under way on them.',
+      series => series.transactionConflicts,
+    ),
+    byOperation(
+      'tavola_returned_item_count_total',
+      'Items returned by Query and Scan, after the filter.',
+      series => series.returnedItems,
+    ),
+    byOperation(
+      'tavola_returned_records_count_total',
+      'Change records in the answers of GetRecords.',
+      series => series.returnedRecords,
+    ),
+    byOperation(
+      'tavola_returned_bytes_total',
+      'Bytes of change records in the answers of GetRecords.',
+      series => series.returnedBytes,
+    ),
     {
       name: 'tavola_requests_in_flight',
       help: 'Requests that have arrived and are not answered yet.',

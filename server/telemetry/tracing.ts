@@ -1,6 +1,5 @@
 /** The interface for tracing requests. */
 import type { IncomingHttpHeaders } from 'node:http'
-import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/tracer.ts'
 
 /** The fields that link a log line to its trace. */
@@ -31,10 +30,4 @@ export interface RequestTracer extends Tracer {
   begin(operation: string | undefined, requestId: string, headers: IncomingHttpHeaders): RequestSpan
   /** Sends the remaining spans. */
   close(): Promise<void>
-}
-
-/** Loads OpenTelemetry and starts the tracer that the OTEL_* variables describe. */
-export async function startTracing(logger: Logger): Promise<RequestTracer> {
-  const { startOpenTelemetry } = await import('./opentelemetry.ts')
-  return startOpenTelemetry(logger)
 }

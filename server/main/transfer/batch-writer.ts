@@ -36,7 +36,7 @@ type Write = { id: string; item: Item; json: string; origin: string | undefined 
 type Batch = { writes: Write[]; length: number; predecessors: Set<Batch>; done?: Promise<void> }
 type Output = { UnprocessedItems?: Record<string, object[]>; ConsumedCapacity?: { CapacityUnits?: number }[] }
 
-export const DEFAULT_CONCURRENCY = 16
+const DEFAULT_CONCURRENCY = 16
 const MAX_WRITES = 25
 /** A batch is closed at this length of JSON, which bounds the memory and stays far below the limit of a request. */
 const FULL_LENGTH = 1024 * 1024

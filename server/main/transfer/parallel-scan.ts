@@ -17,7 +17,7 @@ export type ScanOptions = {
 
 type Output = { Items: Item[]; LastEvaluatedKey?: Item; ConsumedCapacity?: { CapacityUnits?: number } }
 
-export const DEFAULT_SEGMENTS = 4
+const DEFAULT_SEGMENTS = 4
 /** Under a capacity limit, the first page is small because the size of the items is not known yet. */
 const FIRST_PAGE_ITEMS = 10
 

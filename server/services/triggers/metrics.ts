@@ -1,5 +1,5 @@
 /** The metrics of triggers that this process runs, named after those of Lambda's event source mappings. */
-import type { Definition } from '../../telemetry/definition.ts'
+import { counters, type Definition } from '../../telemetry/definition.ts'
 
 export type TriggerSeries = {
   table: string
@@ -15,22 +15,16 @@ export type TriggerSeries = {
 const LABELS = ['table', 'function']
 
 export function triggerMetrics(series: () => TriggerSeries[]): Definition[] {
-  const read = (value: (one: TriggerSeries) => number) => () =>
+  const read = (value: (one: TriggerSeries) => number) =>
     series().map(one => ({ labels: { table: one.table, function: one.functionName }, value: value(one) }))
-  const counter = (name: string, help: string, value: (one: TriggerSeries) => number): Definition => ({
-    name,
-    help,
-    kind: 'counter',
-    labels: LABELS,
-    read: read(value),
-  })
+  const counter = counters(LABELS, read)
   return [
     {
       name: 'tavola_trigger_iterator_age_seconds',
       help: 'Age of the last delivered record at its delivery, or of the first waiting one, in the slowest shard.',
       kind: 'gauge',
       labels: LABELS,
-      read: read(({ iteratorAge }) => iteratorAge / 1000),
+      read: () => read(({ iteratorAge }) => iteratorAge / 1000),
     },
     counter('tavola_trigger_invocations_total', 'Function invocations, including retries.', one => one.invocations),
     counter('tavola_trigger_errors_total', 'Invocations that failed or timed out.', one => one.errors),

@@ -84,7 +84,7 @@ export type Checkpoint = {
   result?: { text: string; time: number }
 }
 
-export function triggersPrefix({ account, region }: Realm): string {
+function triggersPrefix({ account, region }: Realm): string {
   return `${TRIGGERS}${account}/${region}/`
 }
 

@@ -1,10 +1,8 @@
 /** The recent counts of all processes of one API server, by table ID. They are only in its main process's memory. */
 import type { Clock } from '../../base/clock.ts'
 import { type Counts, sumOfCounts } from './counts.ts'
-import type { Step } from './sampler.ts'
+import { STEP_MS, type Step } from './sampler.ts'
 
-/** Steps begin at multiples of their length on the wall clock, so that those of several servers can be added. */
-export const STEP_MS = 5000
 const MINUTE_MS = 60_000
 const POINTS = 60
 

@@ -5,11 +5,12 @@
 import type { Clock } from '../../base/clock.ts'
 import type { TableSeries } from '../series.ts'
 import { type Counts, countsBetween, totalsOf } from './counts.ts'
-import { STEP_MS } from './request-history.ts'
 
 /** `time` is the start of the step in epoch milliseconds. The counts are by table ID. */
 export type Step = { time: number; tables: [id: string, counts: Counts][] }
 
+/** Steps begin at multiples of their length on the wall clock, so that those of several servers can be added. */
+export const STEP_MS = 5000
 /** Requests wait while tables are sampled, so only this many are sampled at once. */
 const TABLES_PER_TURN = 100
 

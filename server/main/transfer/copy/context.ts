@@ -20,7 +20,7 @@ export type Pair = {
 
 export type Timing = typeof TIMING
 
-export const TIMING = {
+const TIMING = {
   /** The time between two reads of an idle shard. */
   pollMs: 250,
   /** Shards are listed this often, and at once when one has ended. */

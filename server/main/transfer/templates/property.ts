@@ -5,7 +5,7 @@ import type { Functions } from './functions.ts'
 import { MissingValue, quoted } from './inputs.ts'
 
 /** The message begins with the place in the template. */
-export class InvalidProperty extends InvalidFile {}
+class InvalidProperty extends InvalidFile {}
 
 /** All methods throw InvalidProperty. */
 export class Property {
