@@ -3,7 +3,11 @@
  * settings follow from the options, and command.ts passes them to the functions that start the processes.
  */
 import type { Command } from 'commander'
+import type { ClusterOptions } from '../adapters/cluster-adapters.ts'
 import { natsTls, type PublishOptions } from '../adapters/nats.ts'
+import type { startNode } from '../embedded.ts'
+import type { startServer } from '../server.ts'
+import type { startStorageNode } from '../storage/storage-process.ts'
 import { group, option, type Values } from './options/declaration.ts'
 import {
   encryptionOptions,
@@ -33,6 +37,16 @@ export type ServerConfig = ReturnType<ReturnType<typeof defineServer>>
 export type StorageConfig = ReturnType<ReturnType<typeof defineStorage>>
 export type OperatorConfig = ReturnType<ReturnType<typeof defineOperator>>
 export type NodeConfig = EmbeddedConfig | ServerConfig | StorageConfig | OperatorConfig
+
+/** The compiler refuses an option that its process does not know by that name, unless it is listed as read here. */
+export type CheckedNames = ReadHere<
+  | Exclude<keyof EmbeddedConfig, keyof Parameters<typeof startNode>[0]>
+  | Exclude<keyof ServerConfig, keyof Parameters<typeof startServer>[0] | keyof ClusterOptions>
+  | Exclude<keyof StorageConfig, keyof Parameters<typeof startStorageNode>[0]>
+>
+type ReadHere<
+  Name extends 'role' | 'config' | 'logLevel' | 'forTests' | 'seedPaths' | 'nats' | `${'tls' | 'changes'}${string}`,
+> = Name
 
 /** What the variables of OpenTelemetry and AWS say. */
 export type Environment = { traces: boolean; s3Endpoint(own: { port: number; httpsPort?: number }): string | undefined }
@@ -150,7 +164,7 @@ function publishing(
   settings: Values<ReturnType<typeof publishOptions>[number]>,
   servers: string[] | undefined,
   prefix: string,
-  files: Parameters<typeof natsTls>[1],
+  files: ClusterOptions['tls'],
 ): PublishOptions | undefined {
   if (!servers) return undefined
   const { changesReplicas: replicas, changesLimitHours: limitHours } = settings

@@ -1,12 +1,13 @@
 /** Runs `top`, `sql` or `support`. */
 import { FatalError } from '../../../base/fatal-error.ts'
 import type { ToolName } from '../admin-commands.ts'
+import type { ApiOptions } from './api-client.ts'
 import type { Source } from './source.ts'
 import { runSqlShell, type Terminal } from './sql.ts'
 import { supportReport } from './support.ts'
 import { topText } from './top.ts'
 
-export type ToolOptions = { tool: ToolName; version: string; account?: string; namespace?: string }
+export type ToolOptions = ApiOptions & { tool: ToolName; version: string; account?: string; namespace?: string }
 
 /** Resolves with the text that remains to be printed. Errors: FatalError, MetadataUnavailable. */
 export async function runTool(options: ToolOptions, source: Source, terminal?: Terminal): Promise<string> {
