@@ -16,13 +16,11 @@ export class SingleFlight<T> {
   }
 
   run(): Promise<T> {
-    if (this.#running === undefined) return this.#begin()
-    this.#next ??= this.#running
-      .catch(() => {})
-      .then(() => {
-        this.#next = undefined
-        return this.#begin()
-      })
+    if (this.isIdle) return this.#begin()
+    this.#next ??= this.#running!.catch(() => {}).then(() => {
+      this.#next = undefined
+      return this.#begin()
+    })
     return this.#next
   }
 

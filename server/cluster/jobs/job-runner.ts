@@ -7,6 +7,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/signal.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
@@ -52,8 +53,7 @@ export class JobRunner {
   #isStarted = false
   /** This belongs to the latest start. It is aborted when the runner stops or this process is no longer the controller. */
   #signal: Signal | undefined
-  #round: Promise<void> | undefined
-  #again = false
+  readonly #search = new SingleFlight(() => this.#startDueTasks())
 
   /** `service` names the tasks in the log. */
   constructor(deps: RunnerDeps, service: string, sources: JobSource[]) {
@@ -83,7 +83,7 @@ export class JobRunner {
     this.#isStarted = false
     this.#periodic.stop()
     for (const unwatch of this.#unwatch.splice(0)) unwatch()
-    await this.#round
+    await this.poll()
     await Promise.all(this.#running.values())
   }
 
@@ -93,21 +93,17 @@ export class JobRunner {
 
   /** Searches for due tasks, and resolves when they have been started. */
   poll(): Promise<void> {
-    this.#again = true
-    this.#round ??= this.#startDueTasks().finally(() => (this.#round = undefined))
-    return this.#round
+    return this.#search.run()
   }
 
   async #startDueTasks(): Promise<void> {
-    while (this.#again && this.#isStarted) {
-      this.#again = false
-      for (const source of this.#sources) {
-        const tasks = await source.tasks().catch(error => {
-          this.#deps.logger.error({ err: error }, `cannot list the pending ${this.#service} tasks; retrying`)
-          return []
-        })
-        for (const task of tasks) this.#run(task)
-      }
+    if (!this.#isStarted) return
+    for (const source of this.#sources) {
+      const tasks = await source.tasks().catch(error => {
+        this.#deps.logger.error({ err: error }, `cannot list the pending ${this.#service} tasks; retrying`)
+        return []
+      })
+      for (const task of tasks) this.#run(task)
     }
   }
 

@@ -1,21 +1,11 @@
 /** The metrics of triggers that this process runs, named after those of Lambda's event source mappings. */
 import { counters, type Definition } from '../../telemetry/definition.ts'
-
-export type TriggerSeries = {
-  table: string
-  functionName: string
-  invocations: number
-  errors: number
-  throttles: number
-  deadLetters: number
-  gaps: number
-  iteratorAge: number
-}
+import type { TriggerCounters } from './counters.ts'
 
 const LABELS = ['table', 'function']
 
-export function triggerMetrics(series: () => TriggerSeries[]): Definition[] {
-  const read = (value: (one: TriggerSeries) => number) =>
+export function triggerMetrics(series: () => TriggerCounters[]): Definition[] {
+  const read = (value: (one: TriggerCounters) => number) =>
     series().map(one => ({ labels: { table: one.table, function: one.functionName }, value: value(one) }))
   const counter = counters(LABELS, read)
   return [

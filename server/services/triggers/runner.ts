@@ -7,6 +7,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import { PROTOCOL } from '../../cluster/state/protocol.ts'
@@ -64,23 +65,24 @@ export class Runner {
   #unwatch: (() => void)[] = []
   readonly #periodic: Periodic
   #stopped = false
-  #round: Promise<void> | undefined
-  #again = false
+  readonly #rounds = new SingleFlight(() =>
+    this.#reconcile().catch(err => this.#deps.logger.debug({ err }, 'cannot assign trigger shards; retrying')),
+  )
 
   constructor(deps: RunnerDeps) {
     this.#deps = deps
     this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#requestReconcile())
+    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => void this.#rounds.run())
   }
 
   async start(): Promise<void> {
     const { metadata, leaseKeeper, triggers } = this.#deps
-    triggers.listen(() => this.#requestReconcile())
+    triggers.listen(() => this.#rounds.run())
     this.#unwatch = [
       leaseKeeper.watch(() => this.#leaseChanged()),
-      await metadata.watch(RUNNERS, () => this.#requestReconcile()),
+      await metadata.watch(RUNNERS, () => this.#rounds.run()),
     ]
-    await this.#keys.start(metadata, () => this.#requestReconcile())
+    await this.#keys.start(metadata, () => this.#rounds.run())
     this.#periodic.start()
   }
 
@@ -90,7 +92,7 @@ export class Runner {
     this.#periodic.stop()
     this.#keys.stop()
     for (const unwatch of this.#unwatch) unwatch()
-    await this.#round
+    await this.#rounds.run()
     await Promise.all([...this.#transitions.values(), ...[...this.#runs.keys()].map(key => this.#end(key, GRACE_MS))])
     if (this.#lease)
       await this.#deps.metadata.commit({ guards: [], deletes: [runnerKey(this.#lease.id)] }).catch(() => {})
@@ -105,24 +107,11 @@ export class Runner {
     if (this.#deps.leaseKeeper.lease === this.#lease) return
     this.#lease = undefined
     for (const key of this.#runs.keys()) void this.#end(key, 0)
-    this.#requestReconcile()
-  }
-
-  #requestReconcile(): void {
-    this.#again = true
-    this.#round ??= this.#rounds().finally(() => (this.#round = undefined))
-  }
-
-  async #rounds(): Promise<void> {
-    while (this.#again && !this.#stopped) {
-      this.#again = false
-      await this.#reconcile().catch(error =>
-        this.#deps.logger.debug({ err: error }, 'cannot assign trigger shards; retrying'),
-      )
-    }
+    void this.#rounds.run()
   }
 
   async #reconcile(): Promise<void> {
+    if (this.#stopped) return
     const { triggers, leaseKeeper } = this.#deps
     if (!this.#lease) await this.#join(leaseKeeper.lease)
     if (!this.#lease) return
@@ -220,7 +209,7 @@ export class Runner {
     if (!run.isLost) await this.#release(key, run.task.held).catch(() => {})
     this.#runs.delete(key)
     this.#ending.delete(key)
-    this.#requestReconcile()
+    void this.#rounds.run()
   }
 
   async #release(key: string, version: number): Promise<void> {

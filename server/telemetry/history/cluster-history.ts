@@ -3,11 +3,10 @@
  * question into the metadata, and the others answer there. Nothing is written unless somebody looks at a chart.
  */
 
-import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
+import type { ReporterDeps } from '../../cluster/state/rate-reporter.ts'
 import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../ports/metadata/keys.ts'
-import type { Lease, Metadata, MetadataChange } from '../../ports/metadata/metadata.ts'
+import type { Lease, MetadataChange } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Figures } from '../activity-rates.ts'
 import { figuresOf, sumOfCounts } from './counts.ts'
@@ -20,7 +19,7 @@ const BURST_BYTES = 256 * 1024
 /** This stands for the key and its deletion. */
 const BYTES_PER_WRITE = 256
 
-type Deps = { metadata: Metadata; clock: Clock; leaseKeeper: Pick<LeaseKeeper, 'lease'>; logger: Logger }
+type Deps = ReporterDeps & { logger: Logger }
 
 /** Times are in epoch seconds. The last point of an hour is shorter than the others. */
 export type TableHistory = {

@@ -3,36 +3,26 @@
  * fully published, which keeps each item's changes in order (INV-S4).
  */
 
-import type { Clock } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { Realm } from '../../../cluster/state/records.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { PUBLISHED } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import { isRetired, parentsOf, type Shard, shardsOf } from '../shards.ts'
-import type { ChangeBus } from './bus.ts'
 import { Positions } from './positions.ts'
-import { type PublishedLeader, Publisher } from './publisher.ts'
+import { type PublishedLeader, Publisher, type PublisherDeps } from './publisher.ts'
 import { channelOf } from './subjects.ts'
 
-export type PublishersDeps = {
+export type PublishersDeps = Omit<PublisherDeps, 'region' | 'published'> & {
   metadata: Metadata
-  bus: ChangeBus
-  /** Encrypts the messages. Without it they are in clear text. */
-  cipher?: Cipher
   streams: Pick<Streams, 'list'>
   leader(partition: string): PublishedLeader | undefined
   realm: Pick<Realm, 'region'>
   /** The prefix of streams and subjects. */
   prefix: string
-  retentionMs: number
-  clock: Clock
-  logger: Logger
 }
 
 const INTERVAL_MS = 500
