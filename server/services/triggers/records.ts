@@ -84,12 +84,8 @@ export type Checkpoint = {
   result?: { text: string; time: number }
 }
 
-function triggersPrefix({ account, region }: Realm): string {
-  return `${TRIGGERS}${account}/${region}/`
-}
-
-export function triggerKey(realm: Realm, id: string): string {
-  return triggersPrefix(realm) + id
+export function triggerKey({ account, region }: Realm, id: string): string {
+  return `${TRIGGERS}${account}/${region}/${id}`
 }
 
 /** This key holds a trigger's id, and ensures that a target has only one trigger per stream. */

@@ -62,8 +62,8 @@ export class Backups {
 
   /** Returns false if the record was changed concurrently. */
   async delete(record: BackupRecord): Promise<boolean> {
-    const { metadata, realm } = this.#deps
-    const key = backupKey(realm, record.table.name, record.id)
+    const { metadata } = this.#deps
+    const key = this.key(record)
     const entry = await metadata.get(key)
     if (!entry || statusOf(entry.value) !== record.status) return false
     const value = JSON.stringify({ ...record, status: 'DELETING' } satisfies BackupRecord)
@@ -72,10 +72,9 @@ export class Backups {
 
   /** Returns the tables that are being restored from the backup. */
   users(record: BackupRecord): TableRecord[] {
-    const { tables, realm } = this.#deps
-    const key = backupKey(realm, record.table.name, record.id)
+    const { tables } = this.#deps
     const all = tables.list().flatMap(name => tables.find(name) ?? [])
-    return all.filter(({ filling }) => filling?.kind === 'backup' && filling.key === key)
+    return all.filter(({ filling }) => filling?.kind === 'backup' && filling.key === this.key(record))
   }
 
   key(record: BackupRecord): string {

@@ -1,14 +1,14 @@
 /** Starts, finds and cancels the bulk operations of one account on behalf of requests. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { type AccountJobDeps, TOKEN_MS } from '../../../cluster/jobs/account-jobs.ts'
+import { type AccountJobDeps, jobsPrefix, TOKEN_MS } from '../../../cluster/jobs/account-jobs.ts'
 import { changeRecord } from '../../../cluster/jobs/job-record.ts'
 import { requireEverywhere } from '../../../cluster/state/protocol.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { BULK_STARTS } from '../../../ports/metadata/keys.ts'
-import { type BulkParameters, type BulkRecord, bulkPrefix, FIRST_CHECKPOINT, isRunning } from './records.ts'
+import { BULK_OPERATIONS, BULK_STARTS } from '../../../ports/metadata/keys.ts'
+import { type BulkParameters, type BulkRecord, FIRST_CHECKPOINT, isRunning } from './records.ts'
 
 const MAX_RUNNING = 5
 
@@ -45,7 +45,7 @@ export class BulkOperations {
       const about = { id, account: realm.account, tableId: table.id, parameters, startedAt }
       const record: BulkRecord = { ...about, status: 'IN_PROGRESS', attempt: 0, checkpoint: FIRST_CHECKPOINT }
       const puts = [
-        { key: bulkPrefix(realm) + id, value: JSON.stringify(record) },
+        { key: jobsPrefix(BULK_OPERATIONS, realm) + id, value: JSON.stringify(record) },
         { key: starts, value: JSON.stringify(id) },
       ]
       if (await metadata.commit({ guards: [{ key: starts, version }], puts })) return record
@@ -53,20 +53,20 @@ export class BulkOperations {
   }
 
   async find(id: string): Promise<BulkRecord | undefined> {
-    const entry = await this.#deps.metadata.get(bulkPrefix(this.#deps.realm) + id)
+    const entry = await this.#deps.metadata.get(jobsPrefix(BULK_OPERATIONS, this.#deps.realm) + id)
     return entry && (JSON.parse(entry.value) as BulkRecord)
   }
 
   /** Returns the newest operation first. */
   async list(): Promise<BulkRecord[]> {
-    const entries = await this.#deps.metadata.list(bulkPrefix(this.#deps.realm))
+    const entries = await this.#deps.metadata.list(jobsPrefix(BULK_OPERATIONS, this.#deps.realm))
     return entries.map(({ value }) => JSON.parse(value) as BulkRecord).reverse()
   }
 
   /** Returns false if there is no such operation. Errors: ValidationException if it has ended. */
   async cancel(id: string): Promise<boolean> {
     const { metadata, realm } = this.#deps
-    const cancelled = await changeRecord<BulkRecord>(metadata, bulkPrefix(realm) + id, record => {
+    const cancelled = await changeRecord<BulkRecord>(metadata, jobsPrefix(BULK_OPERATIONS, realm) + id, record => {
       if (!isRunning(record)) throw validation(`Invalid Request: Operation already in terminal state: ${record.status}`)
       return { ...record, status: 'CANCELLING' }
     })

@@ -1,8 +1,6 @@
 /** The metadata records of bulk operations. */
 
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
-import type { Realm } from '../../../cluster/state/records.ts'
-import { BULK_OPERATIONS } from '../../../ports/metadata/keys.ts'
 import type { Compression } from '../formats/lines.ts'
 
 export type OutputType = 'ERROR' | 'CONDITION_CHECK_FAILURE'
@@ -95,10 +93,6 @@ export class BulkFailure extends Error {
 export const DAY_MS = 24 * 3600 * 1000
 /** An operation fails after this time. Partitions keep its receipts for a day longer. */
 export const MAX_DURATION_MS = 30 * DAY_MS
-
-export function bulkPrefix({ account, region }: Realm): string {
-  return `${BULK_OPERATIONS}${account}/${region}/`
-}
 
 export function isRunning({ status }: BulkRecord): boolean {
   return status === 'IN_PROGRESS' || status === 'CANCELLING'

@@ -10,24 +10,16 @@ import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 
 const INTERVAL_MS = 30_000
 
-export class Positions {
+export class Positions extends WatchedMap<bigint> {
   readonly #metadata: Metadata
   readonly #clock: Clock
-  readonly #saved = new WatchedMap(PUBLISHING, ({ value }) => BigInt((JSON.parse(value) as { from: string }).from))
   #savedAt: number
 
   constructor(metadata: Metadata, clock: Clock) {
+    super(PUBLISHING, ({ value }) => BigInt((JSON.parse(value) as { from: string }).from))
     this.#metadata = metadata
     this.#clock = clock
     this.#savedAt = clock.monotonic()
-  }
-
-  async start(): Promise<void> {
-    await this.#saved.start(this.#metadata)
-  }
-
-  stop(): void {
-    this.#saved.stop()
   }
 
   get isDue(): boolean {
@@ -36,7 +28,7 @@ export class Positions {
 
   /** Returns a sequence number before which all changes of the shard were published. */
   of(shard: string): bigint {
-    return this.#saved.get(shard) ?? 0n
+    return this.get(shard) ?? 0n
   }
 
   /** Saves the changed positions in one commit. Errors: MetadataUnavailable. */
@@ -52,7 +44,7 @@ export class Positions {
 
   /** Deletes the positions of shards that no longer exist. Errors: MetadataUnavailable. */
   async forgetAllBut(shards: Set<string>): Promise<void> {
-    const deletes = [...this.#saved.keys()].filter(shard => !shards.has(shard)).map(shard => PUBLISHING + shard)
+    const deletes = [...this.keys()].filter(shard => !shards.has(shard)).map(shard => PUBLISHING + shard)
     if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
   }
 }

@@ -47,7 +47,7 @@ export class Publishers {
 
   async start(): Promise<void> {
     await this.#complete.start(this.#deps.metadata)
-    await this.#positions.start()
+    await this.#positions.start(this.#deps.metadata)
     this.#periodic.start()
     this.#periodic.runAfter(0)
   }
