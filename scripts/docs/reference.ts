@@ -8,6 +8,7 @@ import { triggerMetrics } from '../../server/services/triggers/metrics.ts'
 import type { Definition } from '../../server/telemetry/definition.ts'
 import {
   groupMetrics,
+  jobMetrics,
   partitionMetrics,
   rpcClientMetrics,
   rpcServerMetrics,
@@ -73,7 +74,12 @@ function metricTables(): string {
   // No value is read. The members only switch on the metrics that depend on the configuration.
   const sources = { publishing: {}, disk: { log: {} }, space() {} } as never
   const groups: Record<string, Definition[]> = {
-    'API servers': [...requestMetrics(sources, sources), ...serverMetrics(sources), ...backupMetrics(sources)],
+    'API servers': [
+      ...requestMetrics(sources, sources),
+      ...serverMetrics(sources),
+      ...jobMetrics(sources),
+      ...backupMetrics(sources),
+    ],
     'Access control': accessMetrics(sources),
     Triggers: triggerMetrics(sources),
     'Storage nodes': partitionMetrics(sources),

@@ -1,25 +1,21 @@
-import type { Metadata } from '../ports/metadata/metadata.ts'
-import type { Sts } from '../services/sts/sts.ts'
 import type { AccessControl } from './access/access-control.ts'
 import type { RecentEntries } from './access/audit/recent-entries.ts'
-import { type AccessRequest, accessDenied, type Caller } from './access/caller.ts'
+import { type AccessRequest, accessDenied } from './access/caller.ts'
 import type { HttpRequest } from './http/message.ts'
-import type { Guard } from './permissions/checker.ts'
+import type { PermissionChecker } from './permissions/checker.ts'
 import { isInNetworks, type Network, parseNetwork } from './policy/network.ts'
 
-export type GateDeps = {
+export type RequestAuthDeps = {
   access: AccessControl
-  guard: Guard
-  sts: Sts
+  checker: PermissionChecker
   recentEntries: RecentEntries
-  metadata: Pick<Metadata, 'list'>
   trustedProxies: Network[]
   /** Client certificates are checked in the handshake, so a plain port must not offer a way around them. */
   requiresTls: boolean
 }
 
 /** `active` is undefined while no feature of access control is on. Its code is then loaded only on demand. */
-export type Gates = { active: Gate | undefined; load(): Promise<Gate> }
+export type OptionalAuth = { active: RequestAuth | undefined; load(): Promise<RequestAuth> }
 
 /** `body` holds the bytes as they were sent. */
 export type Received = { id: string; operation: string; body: Buffer | string }
@@ -27,25 +23,24 @@ export type Received = { id: string; operation: string; body: Buffer | string }
 const MAX_PROXY_HOPS = 16
 
 /** Connects HTTP requests to access control. */
-export class Gate {
-  readonly deps: GateDeps
-  readonly guard: Guard
+export class RequestAuth {
+  readonly access: AccessControl
+  readonly checker: PermissionChecker
+  readonly recentEntries: RecentEntries
+  readonly #deps: RequestAuthDeps
 
-  constructor(deps: GateDeps) {
-    this.deps = deps
-    this.guard = deps.guard
-  }
-
-  /** Errors: DynamoDB's authentication errors. */
-  authenticate(request: HttpRequest, received: Received, signingName: string): Caller {
-    return this.deps.access.authenticate(this.describe(request, received), signingName)
+  constructor(deps: RequestAuthDeps) {
+    this.access = deps.access
+    this.checker = deps.checker
+    this.recentEntries = deps.recentEntries
+    this.#deps = deps
   }
 
   /** Errors: AccessDeniedException if the request needed TLS. */
   describe(request: HttpRequest, { id, operation, body }: Received): AccessRequest {
     const { method, url, headers, rawHeaders, socket } = request
     const isSecure = 'encrypted' in socket
-    if (this.deps.requiresTls && !isSecure)
+    if (this.#deps.requiresTls && !isSecure)
       throw accessDenied('This server requires a client certificate. Use its HTTPS port.')
     const address = socket.remoteAddress ?? ''
     const sourceIp = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address
@@ -72,7 +67,7 @@ export class Gate {
   }
 
   #isProxy(address: string): boolean {
-    const { trustedProxies } = this.deps
+    const { trustedProxies } = this.#deps
     return trustedProxies.length > 0 && isInNetworks(address, trustedProxies)
   }
 }

@@ -1,15 +1,15 @@
 /** The parts that every process has, whatever its role. */
 
-import { type Clock, systemClock } from '../base/clock.ts'
+import { systemClock } from '../base/clock.ts'
 import { FatalError } from '../base/fatal-error.ts'
 import type { Logger } from '../base/logger.ts'
+import { systemRandom } from '../base/random.ts'
 import type { Shutdown } from '../base/shutdown.ts'
-import { type Tracer, untraced } from '../base/tracer.ts'
+import { untraced } from '../base/tracer.ts'
 import { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
-import type { TableKeys } from '../ports/encryption/table-keys.ts'
+import type { Common } from '../gateway/service.ts'
 import { type Metadata, MetadataUnavailable } from '../ports/metadata/metadata.ts'
-import type { RequestTracer } from '../telemetry/tracing.ts'
 import { type EncryptionOptions, openTableKeys } from './adapters/encryption.ts'
 
 export type CommonOptions = EncryptionOptions & {
@@ -24,19 +24,6 @@ export type RunningNode = {
   endpoint: string
   /** Finishes the requests in progress, makes all files durable and releases the data folder. */
   close(): Promise<void>
-}
-
-export type Common = {
-  metadata: Metadata
-  leaseKeeper: LeaseKeeper
-  encryption?: TableKeys
-  /** The server's region and the default account. */
-  realm: { account: string; region: string }
-  clock: Clock
-  tracer: Tracer
-  /** The tracer for requests, if tracing is on. */
-  requests: RequestTracer | undefined
-  logger: Logger
 }
 
 /** `shutdown` closes the metadata, too. Errors: FatalError, if it can't be reached. */
@@ -59,7 +46,17 @@ export async function createCommon(options: CommonOptions, metadata: Metadata, s
   const realm = { account: DEFAULT_ACCOUNT, region }
   const encryption = await openTableKeys({ metadata, clock, logger }, options)
   await shutdown.start(encryption).catch(explainUnreachable)
-  return { metadata, leaseKeeper, encryption, realm, clock, tracer: requests ?? untraced, requests, logger }
+  return {
+    metadata,
+    leaseKeeper,
+    encryption,
+    realm,
+    clock,
+    random: systemRandom,
+    tracer: requests ?? untraced,
+    requests,
+    logger,
+  }
 }
 
 export function explainUnreachable(error: Error): never {

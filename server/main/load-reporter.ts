@@ -3,10 +3,10 @@
 import { systemFiles } from '../base/filesystem.ts'
 import { rateReporter } from '../cluster/state/rate-reporter.ts'
 import type { LoadRecord, LoadRequest } from '../cluster/state/scaling-records.ts'
+import type { Common } from '../gateway/service.ts'
 import { LOAD_REQUEST, LOADS } from '../ports/metadata/keys.ts'
 import type { Definition } from '../telemetry/definition.ts'
 import type { MergedMetrics } from '../telemetry/merged-metrics.ts'
-import type { Common } from './common.ts'
 
 /** `calls` counts the calls that the node has received since its start. */
 type StorageCounters = { node: string; folder: string | undefined; calls(): number }

@@ -2,7 +2,6 @@
 
 import { isIPv6 } from 'node:net'
 import { FatalError } from '../base/fatal-error.ts'
-import { systemRandom } from '../base/random.ts'
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { AllTables } from '../cluster/router/all-tables.ts'
 import { remoteNodeClient } from '../cluster/rpc/node-client.ts'
@@ -14,6 +13,7 @@ import type { PartitionHost } from '../cluster/storage-node/host.ts'
 import { scrubSettingsFor } from '../cluster/storage-node/scrub/scrubber.ts'
 import { FORMAT } from '../engine/store/format.ts'
 import { createStatusApp } from '../gateway/http/status.ts'
+import type { Common } from '../gateway/service.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
 import type { Definition } from '../telemetry/definition.ts'
 import { MergedMetrics } from '../telemetry/merged-metrics.ts'
@@ -23,7 +23,7 @@ import { etcdMetrics, installationMetrics } from '../telemetry/service-metrics.t
 import { openClusterClient } from './adapters/cluster-client.ts'
 import { endpointOf, type ListenOptions, listen } from './adapters/http-listener.ts'
 import { type PublishOptions, toNats } from './adapters/nats.ts'
-import { type Common, type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
 import { loadReporter } from './load-reporter.ts'
 import { createStorageHost, type StorageBackend, type StorageHostOptions } from './storage/storage-host.ts'
 import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
@@ -140,7 +140,7 @@ export async function buildStorage(
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   await directory.start()
-  const catalogDeps = { ...base, leaders: directory, random: systemRandom }
+  const catalogDeps = { ...base, leaders: directory }
   const tables = await shutdown.start(new AllTables(catalogDeps, options.region, onOneNode(node, 1)))
   return {
     host,

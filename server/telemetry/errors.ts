@@ -8,25 +8,19 @@ export type Access = 'read' | 'write'
 const CONDITION_FAILED = 'ConditionalCheckFailedException'
 const CONFLICT = 'TransactionConflictException'
 
-/** These operations count as one event. Batches and transactions report each of their parts. */
-const SINGLE: ReadonlyMap<string, Access> = new Map([
-  ['GetItem', 'read'],
-  ['Query', 'read'],
-  ['Scan', 'read'],
-  ['PutItem', 'write'],
-  ['UpdateItem', 'write'],
-  ['DeleteItem', 'write'],
-])
-
-/** Counts a failed request. `tables` has at least one element. */
-export function countError(tables: TableSeries[], operation: string | undefined, error: DynamoError): void {
+/** Counts a failed request. `tables` is not empty. `access` is undefined for requests that report each of their parts. */
+export function countError(
+  tables: TableSeries[],
+  operation: string | undefined,
+  error: DynamoError,
+  access?: Access,
+): void {
   const first = tables[0]!
   if (error.code === CONDITION_FAILED) {
     first.conditionalCheckFailures += 1
     first.written.table += error.consumed ?? 0
     return
   }
-  const access = SINGLE.get(operation ?? '')
   if (access) countRefusedPart(first, access, error.code)
   if (THROTTLING_CODES.has(error.code)) for (const series of tables) series.operation(operation).throttled += 1
   else if (error.status >= 500) for (const series of tables) series.operation(operation).systemErrors += 1

@@ -8,12 +8,6 @@ import type { Leader } from '../engine/replica/leader.ts'
 import { counters, type Definition, type Reading } from './definition.ts'
 
 /** The sources of an API server's metrics. */
-export type ServerSources = {
-  connections(): Promise<number>
-  /** Returns the running backups, restores, exports, imports and bulk puts. */
-  jobs(): { kind: string; items: number }[]
-}
-
 /** The sources of a storage node's metrics. The help texts below explain them. */
 export type PartitionSources = {
   tables: Pick<Tables, 'find' | 'list'>
@@ -36,8 +30,8 @@ export type PartitionSources = {
 
 type LogActivity = { entries: number; bytes: number; sync: Histogram }
 
-export function serverMetrics(sources: ServerSources): Definition[] {
-  return [gauge('tavola_connections', 'Open client connections.', sources.connections), ...jobs(sources)]
+export function serverMetrics(connections: () => Promise<number>): Definition[] {
+  return [gauge('tavola_connections', 'Open client connections.', connections)]
 }
 
 export function partitionMetrics(sources: PartitionSources): Definition[] {
@@ -83,7 +77,7 @@ export function rpcServerMetrics(server: { connections(): number }): Definition[
 /** These kinds of jobs have a value even while none of them runs. */
 const JOBS = ['backup', 'restore', 'export', 'import', 'bulk_put']
 
-function jobs({ jobs }: ServerSources): Definition[] {
+export function jobMetrics(jobs: () => { kind: string; items: number }[]): Definition[] {
   return [
     {
       name: 'tavola_job_items',

@@ -16,6 +16,7 @@ export class RequestMeter {
   readonly #telemetry: Telemetry
   readonly #operation: string | undefined
   readonly #id: string
+  readonly #access: Access | undefined
   readonly #span: RequestSpan | undefined
   #table: TableRecord | undefined
   /** The tables after the first. */
@@ -26,8 +27,9 @@ export class RequestMeter {
   /** One error for each pair of cause and reason. */
   #throttles: Map<string, Throttled> | undefined
 
-  /** `operation` is undefined if the request names no known operation. */
-  constructor(telemetry: Telemetry, operation: string | undefined, id: string, span: RequestSpan | undefined) {
+  /** `operation` is undefined if the request names no known operation. `access` is given for a single read or write. */
+  constructor(telemetry: Telemetry, operation: string | undefined, id: string, span?: RequestSpan, access?: Access) {
+    this.#access = access
     this.#telemetry = telemetry
     this.#operation = operation
     this.#id = id
@@ -100,6 +102,7 @@ export class RequestMeter {
       tables.map(table => this.#telemetry.series(table)),
       this.#operation,
       error,
+      this.#access,
     )
     this.#end(error.status, ms, error.code, error.status < 500 ? undefined : (cause as Error))
   }

@@ -2,11 +2,13 @@
  * Creates a meter for each request and keeps the counters. Only existing tables have series, so clients cannot fill the
  * memory by inventing names.
  */
+
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Logger } from '../base/logger.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import { qualifiedName } from '../data/model/account.ts'
 import type { TableRecord } from '../data/model/table.ts'
+import type { Access } from './errors.ts'
 import type { StepSampler } from './history/sampler.ts'
 import { RequestMeter } from './request.ts'
 import { TableSeries } from './series.ts'
@@ -44,9 +46,9 @@ export class Telemetry {
   }
 
   /** Begins to measure a request. `operation` is undefined if the request names no known operation. */
-  begin(operation: string | undefined, id: string, headers: IncomingHttpHeaders): RequestMeter {
+  begin(operation: string | undefined, id: string, headers: IncomingHttpHeaders, access?: Access): RequestMeter {
     this.inFlight += 1
-    return new RequestMeter(this, operation, id, this.#tracer?.begin(operation, id, headers))
+    return new RequestMeter(this, operation, id, this.#tracer?.begin(operation, id, headers), access)
   }
 
   /** Count in the result at once. The request history misses what is counted in a series that was kept. */

@@ -1,12 +1,14 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Policy variables look like template placeholders.
+
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { DynamoDB, type DynamoDBClientConfig, ListTablesCommand } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { operations, streamsOperations } from '../../server/services/dynamodb/operations.ts'
-import { hasPermissions, permissionsOf } from '../../server/services/dynamodb/permissions/operations.ts'
+import { operation } from '../../server/gateway/operation.ts'
+import { structure } from '../../server/gateway/shape/shape.ts'
 import { startTestNode } from '../helpers/node.ts'
+import { operations, streamsOperations } from '../helpers/operations.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
 import { BANK, keyOf, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 import { eventually } from './api.ts'
@@ -106,12 +108,15 @@ await sdk('shop').putItem({ TableName, Item: Key })
 
 test.after.always(() => node.close().then(folder.remove))
 
-test('every operation has permissions, and an unknown one is denied', t => {
+test('every operation has permissions', t => {
   t.deepEqual(
-    [...operations, ...streamsOperations].filter(({ name }) => !hasPermissions(name)),
+    [...operations, ...streamsOperations].filter(({ permissions }) => typeof permissions !== 'function'),
     [],
   )
-  t.throws(() => permissionsOf('NewOperation', {}, undefined as never), { code: 'AccessDeniedException' })
+  // @ts-expect-error An operation without permissions does not compile.
+  operation({ name: 'New', kind: 'control', input: structure({}), handle: () => ({}) })
+  // @ts-expect-error Neither does an item operation without its work.
+  operation({ name: 'New', kind: 'item-read', input: structure({}), permissions: () => [], handle: () => ({}) })
 })
 
 test("the SDK gets DynamoDB's errors and corrects its clock", async t => {

@@ -1,11 +1,12 @@
 /** The audit log and the exactness of policies, through the API. */
+
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { otherAccount } from '../../server/data/model/arn.ts'
 import type { AuditEntry } from '../../server/gateway/access/audit/audit-log.ts'
-import { operations, streamsOperations } from '../../server/services/dynamodb/operations.ts'
-import { otherAccount } from '../../server/services/dynamodb/policies/resource.ts'
 import { startTestNode } from '../helpers/node.ts'
+import { operations, streamsOperations } from '../helpers/operations.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { BANK, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 

@@ -1,11 +1,12 @@
 /** The generated pages agree with the code. */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import * as sdk from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { OPERATIONS } from '../../scripts/docs/operations.ts'
 import { REFERENCE_PAGES, regenerate } from '../../scripts/docs/reference.ts'
 import { apiPage } from '../../scripts/docs/table.ts'
-import { operations, streamsOperations } from '../../server/services/dynamodb/operations.ts'
+import { operations, streamsOperations } from '../helpers/operations.ts'
 
 const all = [...operations, ...streamsOperations]
 

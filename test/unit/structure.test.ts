@@ -7,61 +7,50 @@ import test from 'ava'
 const server = fileURLToPath(new URL('../../server', import.meta.url))
 const operator = fileURLToPath(new URL('../../operator', import.meta.url))
 
-/** A folder may import only itself and those before it; folders on one line may not import each other. */
+/**
+ * A part may import only itself and those in earlier rows. Parts in one row may not import each other. A service that
+ * is not listed is in the row of `services/*`.
+ */
 const LAYERS = [
   ['base'],
-  ['model'],
-  ['item-files'],
-  ['codec'],
-  ['expression'],
-  ['partiql'],
-  ['capacity'],
-  ['auth'],
-  ['etcd'],
-  ['log'],
-  ['metadata'],
-  ['objects'],
-  ['encryption'],
-  ['store'],
-  ['partition'],
-  ['replica'],
-  ['cluster'],
-  ['router', 'controller', 'storage-node'],
-  ['rpc'],
+  ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity'].map(name => [`data/${name}`]),
+  ...['etcd', 'nats', 'log', 'metadata', 'objects', 'encryption'].map(name => [`ports/${name}`]),
+  ...['store', 'partition', 'replica'].map(name => [`engine/${name}`]),
+  ['cluster/state'],
+  ['cluster/jobs'],
+  ['cluster/router', 'cluster/controller', 'cluster/storage-node'],
+  ['cluster/rpc'],
   ['telemetry'],
-  ['access', 'admission'],
-  ['streams', 'backup'],
-  ['triggers', 'autoscaling', 'usage'],
-  ['api'],
-  ['http'],
-  ['process'],
-  ['transfer'],
-  ['cli'],
+  ['gateway'],
+  ['services/dynamodb'],
+  ['services/streams', 'services/usage'],
+  ['services/*'],
+  ['main'],
 ]
 
 /** These folders use no I/O, clock or randomness. */
-const PURE = ['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity', 'auth', 'partition']
+const PURE = ['data', 'gateway/signing', 'gateway/policy', 'gateway/shape', 'engine/partition']
 const IMPURE_IMPORTS = /^node:(fs|net|http|https|child_process|worker_threads|timers|dns|os|sqlite)/
 const IMPURE_CALLS =
   /\b(Date\.now|new Date\(\)|performance\.now|Math\.random|randomUUID|randomBytes|setTimeout|setInterval|setImmediate|process\.)/
 
 /** Each library may be imported only in these folders. */
 const HOMES: Record<string, string[]> = {
-  koa: ['http'],
-  '@nats-io/transport-node': ['log', 'streams'],
-  '@nats-io/jetstream': ['log', 'streams'],
-  etcd3: ['etcd', 'log', 'metadata'],
-  cockatiel: ['etcd'],
-  commander: ['cli'],
-  pino: ['cli'],
+  koa: ['gateway'],
+  '@nats-io/transport-node': ['ports/log', 'ports/nats', 'services/streams/publish/nats', 'services/triggers/call'],
+  '@nats-io/jetstream': ['ports/log', 'ports/nats', 'services/streams/publish/nats', 'services/triggers/call'],
+  etcd3: ['ports/etcd', 'ports/log', 'ports/metadata'],
+  cockatiel: ['ports/etcd'],
+  commander: ['main/cli'],
+  pino: ['main/cli'],
   yaml: ['base'],
-  jose: ['access'],
-  'node:sqlite': ['store', 'metadata', 'transfer'],
-  '@aws-sdk/client-s3': ['objects'],
-  'ion-js': ['backup'],
-  '@aws-sdk/client-kms': ['encryption'],
-  '@aws-sdk/credential-provider-ini': ['transfer'],
-  '@aws-sdk/credential-provider-node': ['transfer'],
+  jose: ['services/sts'],
+  'node:sqlite': ['engine/store', 'ports/metadata', 'main/transfer'],
+  '@aws-sdk/client-s3': ['ports/objects'],
+  'ion-js': ['services/backup'],
+  '@aws-sdk/client-kms': ['ports/encryption'],
+  '@aws-sdk/credential-provider-ini': ['main/transfer'],
+  '@aws-sdk/credential-provider-node': ['main/transfer'],
   'prom-client': ['telemetry'],
   '@opentelemetry/api': ['telemetry'],
   '@opentelemetry/sdk-node': ['telemetry'],
@@ -69,17 +58,11 @@ const HOMES: Record<string, string[]> = {
 
 /** Adapters are chosen by the composition root. */
 const ADAPTERS = [
-  join('log', 'local'),
-  join('log', 'memory.ts'),
-  join('log', 'etcd'),
-  join('log', 'jetstream'),
-  join('metadata', 'local'),
-  join('metadata', 'etcd'),
-  join('objects', 'folder.ts'),
-  join('objects', 'memory.ts'),
-  join('objects', 's3'),
-  join('encryption', 'providers'),
-  join('streams', 'publish', 'nats'),
+  ...['local', 'memory.ts', 'etcd', 'jetstream'].map(name => `ports/log/${name}`),
+  ...['local', 'etcd'].map(name => `ports/metadata/${name}`),
+  ...['folder.ts', 'memory.ts', 's3'].map(name => `ports/objects/${name}`),
+  'ports/encryption/providers',
+  'services/streams/publish/nats',
 ]
 
 const MAX_LINES = 500
@@ -108,8 +91,15 @@ function folderOf(file: string): string {
   return file.includes(sep) ? file.split(sep)[0]! : '.'
 }
 
-function rankOf(folder: string): number {
-  return LAYERS.findIndex(layer => layer.includes(folder))
+const isIn = (file: string, path: string) => file === path || file.startsWith(`${path}/`)
+
+function partOf(file: string): string {
+  return LAYERS.flat().find(part => isIn(file, part)) ?? file.split('/', 2).join('/')
+}
+
+function rankOf(file: string): number {
+  const rank = LAYERS.findIndex(layer => layer.includes(partOf(file)))
+  return rank < 0 && isIn(file, 'services') ? LAYERS.findIndex(layer => layer.includes('services/*')) : rank
 }
 
 function targetOf(source: Source, specifier: string): string {
@@ -118,7 +108,7 @@ function targetOf(source: Source, specifier: string): string {
 
 test('every folder is assigned to a layer', t => {
   t.deepEqual(
-    [...new Set(sources.map(source => source.folder))].filter(folder => rankOf(folder) < 0),
+    sources.map(({ file }) => file).filter(file => rankOf(file) < 0),
     [],
   )
 })
@@ -128,10 +118,25 @@ test('a folder imports only those before it', t => {
     source.imports
       .filter(specifier => specifier.startsWith('.'))
       .map(specifier => targetOf(source, specifier))
-      .filter(target => folderOf(target) !== source.folder && rankOf(folderOf(target)) >= rankOf(source.folder))
+      .filter(target => partOf(target) !== partOf(source.file) && rankOf(target) >= rankOf(source.file))
       .map(target => `${source.file} -> ${target}`),
   )
   t.deepEqual(wrong, [])
+})
+
+test('no file imports itself through others, not even for a type', t => {
+  const byFile = new Map(sources.map(source => [source.file, source]))
+  const done = new Set<string>()
+  const circles: string[] = []
+  function visit(source: Source, path: string[]): void {
+    if (path.includes(source.file)) circles.push([...path.slice(path.indexOf(source.file)), source.file].join(' -> '))
+    if (done.has(source.file)) return
+    done.add(source.file)
+    for (const target of source.imports.flatMap(specifier => byFile.get(targetOf(source, specifier)) ?? []))
+      visit(target, [...path, source.file])
+  }
+  for (const source of sources) visit(source, [])
+  t.deepEqual(circles, [])
 })
 
 test('adapters are imported by the composition root alone', t => {
@@ -140,7 +145,7 @@ test('adapters are imported by the composition root alone', t => {
       .filter(specifier => specifier.startsWith('.'))
       .map(specifier => targetOf(source, specifier))
       .filter(target => ADAPTERS.some(adapter => target.startsWith(adapter) && !source.file.startsWith(adapter)))
-      .filter(() => source.folder !== 'process')
+      .filter(() => source.folder !== 'main')
       .map(target => `${source.file} -> ${target}`),
   )
   t.deepEqual(wrong, [])
@@ -149,7 +154,7 @@ test('adapters are imported by the composition root alone', t => {
 test('libraries are imported only in their folders', t => {
   const wrong = sources.flatMap(source =>
     source.imports
-      .filter(specifier => Object.hasOwn(HOMES, specifier) && !HOMES[specifier]!.includes(source.folder))
+      .filter(specifier => Object.hasOwn(HOMES, specifier) && !HOMES[specifier]!.some(home => isIn(source.file, home)))
       .map(specifier => `${source.file} -> ${specifier}`),
   )
   t.deepEqual(wrong, [])
@@ -157,7 +162,7 @@ test('libraries are imported only in their folders', t => {
 
 test('pure folders use no I/O, clock or randomness', t => {
   const wrong = sources
-    .filter(source => PURE.includes(source.folder))
+    .filter(source => PURE.some(folder => isIn(source.file, folder)))
     .filter(
       source => source.imports.some(specifier => IMPURE_IMPORTS.test(specifier)) || IMPURE_CALLS.test(source.text),
     )
@@ -166,7 +171,7 @@ test('pure folders use no I/O, clock or randomness', t => {
 })
 
 test('item-files and what it imports use nothing that a browser lacks', t => {
-  const reached = new Set(sources.filter(({ folder }) => folder === 'item-files'))
+  const reached = new Set(sources.filter(({ file }) => isIn(file, 'data/item-files')))
   for (const source of reached)
     for (const target of source.imports.map(specifier => targetOf(source, specifier)))
       reached.add(sources.find(({ file }) => file === target) ?? source)
@@ -182,7 +187,7 @@ test('item-files and what it imports use nothing that a browser lacks', t => {
 test('the environment is read in one place', t => {
   const readers = sources.filter(source => /\bprocess\.(env|argv)\b/.test(source.text)).map(source => source.file)
   t.deepEqual(
-    readers.filter(file => file !== join('cli', 'config.ts')),
+    readers.filter(file => file !== join('main', 'cli', 'config.ts')),
     [],
   )
 })
@@ -218,7 +223,7 @@ test('only the command knows the operator', t => {
   const knowing = sources.filter(({ imports }) => imports.some(name => name.includes('/operator/')))
   t.deepEqual(
     knowing.map(({ file }) => file),
-    [join('cli', 'command.ts')],
+    [join('main', 'cli', 'command.ts')],
   )
 })
 

@@ -1,10 +1,10 @@
 /** Amazon resource names of tables, their indexes and streams. */
 
-import type { Call } from '../../gateway/operation.ts'
 import { violationsText } from './error-texts.ts'
+import type { DynamoError } from './errors.ts'
 import { service, validation } from './errors.ts'
 
-type Place = Pick<Call, 'region' | 'account'>
+type Place = { region: string; account: string }
 
 export type Arn = {
   region: string
@@ -75,4 +75,9 @@ export function dataTableName(call: Place, given: string): string {
   if (arn?.region === call.region) return tableName(call, given)
   const constraint = arn ? 'Invalid AWS region' : ARN_FORMAT
   throw validation(violationsText([`Value '${given}' at 'tableName' failed to satisfy constraint: ${constraint}`]))
+}
+
+/** Refuses an action that no resource policy can share with another account. */
+export function otherAccount(): DynamoError {
+  return validation('This action is only supported by accounts that match the resource owner’s account.')
 }

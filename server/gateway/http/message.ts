@@ -54,3 +54,10 @@ export function refuseConnection(socket: Socket, status: string): void {
   const response = `HTTP/1.1 ${status}\r\nServer: Server\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
   socket.end(response, () => socket.destroy())
 }
+
+/** Koa's own `path` throws on some malformed URLs that node:http accepts. */
+export function pathOf(url: string): string {
+  const end = url.indexOf('?')
+  const path = end < 0 ? url : url.slice(0, end)
+  return path.startsWith('/') ? path : path.replace(/^https?:\/\/[^/]*/i, '') || '/'
+}

@@ -5,8 +5,6 @@
 import { readSignature } from '../signing/signature.ts'
 import type { HttpRequest, Reply } from './message.ts'
 
-/** The signing names of the services that Tavola has. */
-const SERVED = new Set(['dynamodb', 'sts', 'lambda', 'application-autoscaling'])
 /** These REST services use XML, and all others JSON. Only S3 sends its errors without an envelope. */
 const S3 = /^s3(express|-outposts|-object-lambda)?$/
 const REST_XML = new Set(['route53', 'cloudfront'])
@@ -33,9 +31,9 @@ export function isQueryProtocol({ headers, url }: HttpRequest): boolean {
 }
 
 /** Returns undefined unless the request is signed for another service. Ask only when no operation matches it. */
-export function otherServiceReply(request: HttpRequest, id: string): Reply | undefined {
+export function otherServiceReply(request: HttpRequest, id: string, served: Set<string>): Reply | undefined {
   const name = signingNameOf(request)
-  if (name === undefined || SERVED.has(name)) return undefined
+  if (name === undefined || served.has(name)) return undefined
   const message =
     `Tavola does not have the service ${name === 'monitoring' ? 'CloudWatch' : `'${name}'`}. ` +
     "It serves DynamoDB, DynamoDB Streams, STS, Application Auto Scaling and Lambda's event source mappings."

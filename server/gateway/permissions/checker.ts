@@ -1,48 +1,41 @@
-import { tableOfResource } from '../../data/model/arn.ts'
+import { otherAccount, tableOfResource } from '../../data/model/arn.ts'
 import { validation } from '../../data/model/errors.ts'
-import { permissionsOf } from '../../services/dynamodb/permissions/operations.ts'
-import { otherAccount } from '../../services/dynamodb/policies/resource.ts'
 import type { AccessControl } from '../access/access-control.ts'
 import { accessDenied, type Caller } from '../access/caller.ts'
 import type { Permission } from '../access/permission.ts'
 import { ACCOUNT_ID } from '../access/records.ts'
-import type { Admission } from '../operation.ts'
+import type { Authorization } from '../operation.ts'
 import { checkNewPolicy, LOCK_OUT, locksOut } from './new-policy.ts'
 import { type ResourceCatalog, Resources } from './resources.ts'
-
-export type GuardCatalog = ResourceCatalog & { refreshTable(account: string, name: string): Promise<boolean> }
 
 /** No valid request names more tables than this. */
 const MAX_REFRESHES = 100
 
 /** Authorizes a decoded request and chooses the account in which its handler runs. */
-export class Guard {
+export class PermissionChecker {
   readonly #access: AccessControl
-  readonly #catalog: GuardCatalog
+  readonly #catalog: ResourceCatalog
 
-  constructor(access: AccessControl, catalog: GuardCatalog) {
+  constructor(access: AccessControl, catalog: ResourceCatalog) {
     this.#access = access
     this.#catalog = catalog
-  }
-
-  admitOperation(caller: Caller, input: object): Admission | Promise<Admission> {
-    return this.admit(caller, resources => {
-      const permissions = permissionsOf(caller.request.operation, input, resources)
-      if (caller.credential && permissions.some(permission => isForeign(caller, permission)))
-        this.#checkAccounts(caller, permissions)
-      return permissions
-    })
   }
 
   /**
    * It is synchronous unless a table is missing from the cache.
    * @throws AccessDeniedException, ValidationException
    */
-  admit(caller: Caller, needs: (resources: Resources) => Permission[]): Admission | Promise<Admission> {
+  check(
+    caller: Caller,
+    needs: (resources: Resources) => Permission[],
+    checksAccounts = false,
+  ): Authorization | Promise<Authorization> {
     const { mode, audit } = this.#access
     if (mode === 'open' && audit.sinks.length === 0) return { account: caller.account }
     const resources = new Resources(this.#catalog, caller.account)
     const permissions = needs(resources)
+    if (checksAccounts && caller.credential && permissions.some(permission => isForeign(caller, permission)))
+      this.#checkAccounts(caller, permissions)
     if (resources.missing.length === 0 || !caller.credential) return this.#decide(caller, permissions)
     // Another server may just have created the table, with tags or a policy that change the decision.
     return this.#refresh(resources).then(() =>
@@ -50,7 +43,7 @@ export class Guard {
     )
   }
 
-  #decide(caller: Caller, permissions: Permission[]): Admission {
+  #decide(caller: Caller, permissions: Permission[]): Authorization {
     if (caller.credential) for (const permission of permissions) this.#checkLockOut(caller, permission)
     const refusals = this.#access.authorize(caller, permissions)
     if (!caller.credential) return { account: caller.account, refusals }
@@ -83,7 +76,7 @@ export class Guard {
     const valid = [...distinct.values()]
       .slice(0, MAX_REFRESHES)
       .filter(({ account, name }) => ACCOUNT_ID.test(account) && tableOfResource(`table/${name}`))
-    await Promise.all(valid.map(({ account, name }) => this.#catalog.refreshTable(account, name)))
+    await Promise.all(valid.map(({ account, name }) => this.#catalog.tables.refreshIn(account, name)))
   }
 }
 

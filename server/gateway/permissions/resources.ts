@@ -1,3 +1,4 @@
+import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { tableSchema } from '../../data/expression/table-schema.ts'
 import { parseArn, tableArn } from '../../data/model/arn.ts'
 import { getOwn } from '../../data/model/item.ts'
@@ -10,7 +11,7 @@ import { DEFAULT_ACCOUNT } from '../access/records.ts'
 export type ResourceCatalog = {
   region: string
   bucketOwners: ReadonlyMap<string, string>
-  findTable(account: string, name: string): TableRecord | undefined
+  tables: Pick<AllTables, 'findIn' | 'refreshIn'>
 }
 
 /** `key` is absent if the table or index does not exist. */
@@ -80,7 +81,7 @@ export class Resources {
     const arn = given.startsWith('arn:') ? parseArn(given) : undefined
     const account = arn?.account ?? this.account
     const name = arn?.resource.split('/', 2)[1] ?? given
-    const table = this.#catalog.findTable(account, name)
+    const table = this.#catalog.tables.findIn(account, name)
     if (!table) this.missing.push({ account, name })
     return table
   }

@@ -4,8 +4,8 @@ import type { Shutdown } from '../../base/shutdown.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { PartitionDirectory, type PartitionDirectoryDeps } from '../../cluster/rpc/directory.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
+import type { Common } from '../../gateway/service.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import type { Common } from '../common.ts'
 
 export type ClusterClient = { client: RpcClient; directory: PartitionDirectory }
 

@@ -1,6 +1,6 @@
 /** Loads the NATS client only if changes are published. */
+import type { Common } from '../../gateway/service.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
-import type { Common } from '../common.ts'
 import type { PreparePublishing } from './publishers.ts'
 
 export type PublishOptions = NatsPlace & {

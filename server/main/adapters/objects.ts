@@ -19,8 +19,6 @@ export type ObjectOptions = {
   region: string
   /** The store is `file:///folder` or `s3://bucket/prefix`. It defaults to a folder in `dataDir`. */
   backupStore?: string
-  /** Registers the backups in the store that the metadata lacks. */
-  adoptBackups?: boolean
   /** The buckets are in `file:///folder` or `s3:`. They default to folders in `dataDir`. */
   buckets?: string
   /** The endpoint defaults to AWS. */

@@ -1,13 +1,13 @@
 /** Assembles the publishing of changes to NATS on a storage node. */
 
 import type { Shutdown } from '../../base/shutdown.ts'
+import type { Common } from '../../gateway/service.ts'
 import { NatsLink } from '../../ports/nats/link.ts'
 import { ChannelCleanup } from '../../services/streams/publish/channel-cleanup.ts'
 import { NatsBus } from '../../services/streams/publish/nats/bus.ts'
 import type { PublishedLeader } from '../../services/streams/publish/publisher.ts'
 import { Publishers } from '../../services/streams/publish/publishers.ts'
 import { StreamCache } from '../../services/streams/publish/stream-cache.ts'
-import type { Common } from '../common.ts'
 import type { PublishOptions } from './nats.ts'
 
 export type StartedPublishing = { publishing: Publishers; limitMs: number; start(): Promise<void> }

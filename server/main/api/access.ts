@@ -2,35 +2,10 @@
 
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AuthMode } from '../../gateway/access/access-control.ts'
-import type { AuditLevel } from '../../gateway/access/audit/audit-log.ts'
-import type { GuardCatalog } from '../../gateway/permissions/checker.ts'
-import type { Gate, Gates } from '../../gateway/request-auth.ts'
-import type { TriggerOptions } from '../../services/triggers/service.ts'
+import type { OptionalAuth, RequestAuth } from '../../gateway/request-auth.ts'
+import type { Common } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
-import type { HttpsOptions } from '../adapters/http-listener.ts'
-import type { Common } from '../common.ts'
-
-/** main/cli/options/features.ts describes these settings. */
-export type AccessSettings = HttpsOptions &
-  Pick<TriggerOptions, 'triggerNats'> & {
-    auth?: AuthMode
-    credentials?: string
-    oidcUrl?: string
-    oidcCa?: string
-    oidcTokenFile?: string
-    oidcAudience?: string
-    metricsTokenFile?: string
-    trustedProxies?: string[]
-    bucketOwners?: [bucket: string, account: string][]
-    auditLog?: string
-    auditNats?: boolean
-    auditEvents?: AuditLevel
-  }
-
-export type AccessServices = Pick<GuardCatalog, 'findTable' | 'refreshTable'> & {
-  /** Writes to the standard output of the main process. */
-  writeOutput(text: string): Promise<void>
-}
+import type { AccessServices, AccessSettings } from './open-auth.ts'
 
 /** Errors: FatalError. */
 export async function startAccess(
@@ -38,12 +13,12 @@ export async function startAccess(
   settings: AccessSettings,
   services: AccessServices,
   shutdown: Shutdown,
-): Promise<Gates> {
+): Promise<OptionalAuth> {
   const auth = authMode(settings)
-  let loading: Promise<Gate> | undefined
+  let loading: Promise<RequestAuth> | undefined
   const load = () =>
-    (loading ??= import('./open-auth.ts').then(({ openGate }) =>
-      openGate(base, { ...settings, auth }, services, shutdown),
+    (loading ??= import('./open-auth.ts').then(({ openAuth }) =>
+      openAuth(base, { ...settings, auth }, services, shutdown),
     ))
   const isOn = auth !== 'open' || settings.auditLog || settings.auditNats || settings.httpsClientCa
   return { active: isOn ? await load() : undefined, load }
@@ -67,8 +42,8 @@ export function writeOutput(text: string): Promise<void> {
   return new Promise((resolve, reject) => process.stdout.write(text, error => (error ? reject(error) : resolve())))
 }
 
-export function accessMetrics({ active }: Pick<Gates, 'active'>): Definition[] {
-  const audit = active?.deps.access.audit
+export function accessMetrics({ active }: Pick<OptionalAuth, 'active'>): Definition[] {
+  const audit = active?.access.audit
   return [
     {
       name: 'tavola_access_requests_total',

@@ -1,6 +1,5 @@
 /** Puts quotas, capacity enforcement and the fair queue in front of the routers. Parts that are off are not loaded. */
 
-import { systemRandom } from '../../base/random.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
 import {
@@ -16,25 +15,21 @@ import { QuotaTables } from '../../gateway/admission/quota-tables.ts'
 import { AccountQuotas } from '../../gateway/admission/quotas.ts'
 import type { ReportPublisher } from '../../gateway/admission/report-keys.ts'
 import { canGrow, type DataPlane, screened } from '../../gateway/admission/screened.ts'
-import type { Operation } from '../../gateway/operation.ts'
-import type { AdmitBulk } from '../../services/backup/bulk/writer.ts'
-import type { Common } from '../common.ts'
+import type { RouteSteps } from '../../gateway/routes.ts'
+import type { BulkWriter, Common } from '../../gateway/service.ts'
 
 export type AdmissionDeps = Common &
   DataPlane & { insights: InsightsRecorder; publish: ReportPublisher; tablesOf(account: string): Tables }
 
 export type Admission = DataPlane & {
   tablesOf(account: string): Tables
-  /** Restores and imports use no capacity, and yield to requests. */
-  bulkItems: Items
-  /** Bulk operations do the same, and end when their account is full. */
-  admitBulk: AdmitBulk
-  queued(operation: Operation): Operation
+  bulk: BulkWriter
+  queue: RouteSteps['queue']
 }
 
-type Queueing = Pick<Admission, 'queued'> & { inBackground<T>(work: () => Promise<T>, items?: number): Promise<T> }
+type Queueing = RouteSteps & { inBackground<T>(work: () => Promise<T>, items?: number): Promise<T> }
 
-const NO_QUEUE: Queueing = { queued: operation => operation, inBackground: work => work() }
+const NO_QUEUE: Queueing = { inBackground: work => work() }
 
 /** A restored or imported item must also be read and parsed. */
 const BULK_WRITE_COST = 2
@@ -46,7 +41,7 @@ export async function startAdmission(
 ): Promise<Admission> {
   const { enforceCapacity, fairQueue = enforceCapacity } = options
   const quotas = await shutdown.start(new AccountQuotas(given, options))
-  const deps = { ...given, quotas, enforceCapacity, random: systemRandom }
+  const deps = { ...given, quotas, enforceCapacity }
   let plane: DataPlane = deps
   if (enforceCapacity) {
     const { Enforcer } = await import('../../gateway/admission/enforcer.ts')
@@ -67,12 +62,14 @@ export async function startAdmission(
     items: new InsightsItems(plane.items, deps.insights),
     transactions: insightsTransactions(plane.transactions, deps.insights),
     tablesOf: account => new QuotaTables(deps, account, deps.tablesOf(account)),
-    bulkItems: bulkItems(deps.items, quotas, queueing),
-    admitBulk(table, items, write) {
-      const refusal = quotas.bytesRefusal(accountOf(table))
-      return refusal ? Promise.reject(refusal) : queueing.inBackground(write, items)
+    bulk: {
+      items: bulkItems(deps.items, quotas, queueing),
+      admit(table, items, write) {
+        const refusal = quotas.bytesRefusal(accountOf(table))
+        return refusal ? Promise.reject(refusal) : queueing.inBackground(write, items)
+      },
     },
-    queued: queueing.queued,
+    queue: queueing.queue,
   }
 }
 
@@ -86,7 +83,7 @@ async function fairQueueing({ clock, insights, requests }: AdmissionDeps): Promi
   )
   return {
     inBackground: (work, items = 1) => queue.run(background, items * BULK_WRITE_COST, work),
-    queued: operation => operations.wrap(operation),
+    queue: (call, work, handle) => operations.run(call, work, handle),
   }
 }
 

@@ -8,6 +8,7 @@ import { readClusterStatus } from '../../cluster/controller/read-status.ts'
 import { Insights } from '../../cluster/router/contributor-insights.ts'
 import { reportPublisher } from '../../gateway/admission/report-keys.ts'
 import type { App } from '../../gateway/http/message.ts'
+import type { Common } from '../../gateway/service.ts'
 import { CONTROLLER_ELECTION } from '../../ports/metadata/keys.ts'
 import { getWhole, type ObjectEntry } from '../../ports/objects/objects.ts'
 import { activityReporter } from '../../telemetry/activity.ts'
@@ -19,17 +20,16 @@ import { problemMetrics } from '../../telemetry/problem-metrics.ts'
 import { scraper } from '../../telemetry/scrape.ts'
 import { etcdMetrics, installationMetrics } from '../../telemetry/service-metrics.ts'
 import { endpointOf, type ListenOptions, listen, prepareServer } from '../adapters/http-listener.ts'
-import type { Common } from '../common.ts'
 import { loadReporter } from '../load-reporter.ts'
 import type { Child } from '../workers/child.ts'
 import { loadMeter, type ProcessCount, processLimit } from '../workers/load.ts'
 import { RequestPool } from '../workers/request-pool.ts'
 import { SharedMetadata } from '../workers/shared-metadata.ts'
 import { warnIfOpen, writeOutput } from './access.ts'
-import { buildRequestPath, type GroupServices, type RequestPath, type RequestPathOptions } from './assemble.ts'
+import { type ApiOptions, type AssembledApi, assembleApi, type ProcessGroup } from './assemble.ts'
 import { type ControllerDeps, type ControllerOptions, controllerTasks } from './controller-tasks.ts'
 
-export type ApiServerOptions = RequestPathOptions &
+export type ApiServerOptions = ApiOptions &
   ListenOptions &
   ControllerOptions & {
     /** The number of processes that handle requests, including this one. The default is 1. */
@@ -40,7 +40,7 @@ export type ApiServerDeps = ControllerDeps & {
   /** Answers a request process's calls to partitions. It is given if the partitions are in this process. */
   servePartitions?(pipe: Socket): void
   /** It runs when tables can be created, but no client can connect yet. */
-  prepare?(path: RequestPath): Promise<void>
+  prepare?(api: AssembledApi): Promise<void>
   /** It takes the application to a port that outlives this server, which then opens none and has no endpoint. */
   mount?(app: App): void
 }
@@ -58,8 +58,10 @@ export async function serveApi(
   const insights = new Insights(base.clock)
   const history = new RequestHistory(base.clock)
   const clusterHistory = await shutdown.start(new ClusterHistory(base, history))
-  const group: GroupServices = {
+  const tasksInMain = new Map<string, (argument: string) => void>()
+  const group: ProcessGroup = {
     isMain: true,
+    inMain: (name, task) => tasksInMain.set(name, task).get(name)!,
     writeOutput,
     synchronize: () => metadata.synchronize(),
     reportCapacity: reportPublisher(base),
@@ -72,32 +74,35 @@ export async function serveApi(
   }
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
-  const pathDeps = { routing, group, connections, isReady: () => !isClosing }
-  const path = await buildRequestPath({ ...base, metadata }, options, pathDeps, shutdown)
+  const apiDeps = { routing, group, connections, isReady: () => !isClosing }
+  const api = await assembleApi({ ...base, metadata }, options, apiDeps, shutdown)
   const problems = new ProblemMonitor({ ...base, reporters })
-  const tasks = await controllerTasks(base, options, { ...deps, path, problems })
+  const tasks = await controllerTasks(base, options, { ...deps, api, problems })
   await shutdown.start(new LeaderElection(base, CONTROLLER_ELECTION, tasks))
 
   const metrics = new MergedMetrics(
     [
-      ...path.metrics,
+      ...api.metrics,
       ...etcdMetrics('metadata', base.metadata),
       ...installationMetrics(base.metadata),
       ...groupMetrics(),
       ...problemMetrics(problems),
     ],
-    path.tables,
+    api.tables,
   )
   await shutdown.start(activityReporter(base, () => metrics.definitions()))
   if (!servePartitions) await shutdown.start(loadReporter(base, metrics))
-  await prepare?.(path)
-  const server = mount ? await prepareServer(path.app, {}) : await listen(path.app, options)
+  await prepare?.(api)
+  const server = mount ? await prepareServer(api.app, {}) : await listen(api.app, options)
   const childOptions = { ...options, logger: base.logger, isEmbedded: servePartitions !== undefined }
-  const load = loadMeter(() => path.telemetry.served, connections)
+  const load = loadMeter(() => api.telemetry.served, connections)
   const attach = (child: Child) => {
     metadata.offerTo(child)
-    child.channel.offer({ reportCapacity: reportPublisher(base, child.ended) })
-    offerServices(child, group, path)
+    child.channel.offer({
+      reportCapacity: reportPublisher(base, child.ended),
+      runTask: (name, argument) => tasksInMain.get(name)!(argument),
+    })
+    offerServices(child, group, api)
     servePartitions?.(child.pipe)
   }
   const pool = new RequestPool({ options: childOptions, limit, server, metrics, load, attach })
@@ -107,12 +112,11 @@ export async function serveApi(
   })
   if (limit > 1) await pool.start()
   warnIfOpen(base, options)
-  mount?.(path.app)
+  mount?.(api.app)
   return mount ? '' : endpointOf(server)
 }
 
-function offerServices({ channel }: Child, group: GroupServices, { backup }: RequestPath): void {
-  const { objects } = backup
+function offerServices({ channel }: Child, group: ProcessGroup, { stores: { objects } }: AssembledApi): void {
   channel.offer({
     recordHistory: group.recordHistory,
     readHistory: group.readHistory,
@@ -123,7 +127,6 @@ function offerServices({ channel }: Child, group: GroupServices, { backup }: Req
     recordInsights(events) {
       for (const [kind, target, key, units] of events) group.insights[kind](target, key, units)
     },
-    archive: backup.archive,
     getObject: name => getWhole(objects, name),
     async listObjects(prefix) {
       const entries: ObjectEntry[] = []

@@ -1,174 +1,175 @@
-/** Builds everything that answers API requests, in the main process and in each request process. */
+/** Assembles everything that answers API requests: on a laptop, in an API server, in a request process and in the simulation. */
 
+import type { BackgroundTask } from '../../base/background-task.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
-import type { InsightsRecorder, InsightsTarget, InsightsWindow } from '../../cluster/router/contributor-insights.ts'
+import { DeletedTables } from '../../cluster/controller/deleted-tables.ts'
+import { AllTables } from '../../cluster/router/all-tables.ts'
+import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
+import { IdempotencyTokens } from '../../cluster/router/idempotency-tokens.ts'
+import { ItemRouter } from '../../cluster/router/item-router.ts'
+import { LeaderClient } from '../../cluster/router/leader-client.ts'
+import { ClusterStreams } from '../../cluster/router/streams.ts'
+import { TransactionCoordinator } from '../../cluster/router/transaction-coordinator.ts'
+import type { Database } from '../../cluster/state/database.ts'
 import { failureExplainer } from '../../cluster/state/full-etcd.ts'
-import { readInventory } from '../../cluster/state/inventory.ts'
 import { withKeyFailures } from '../../cluster/state/key-failures.ts'
 import { accountOf, type TableName } from '../../data/model/account.ts'
 import { tableArn } from '../../data/model/arn.ts'
 import type { AdmissionOptions } from '../../gateway/admission/options.ts'
 import type { ReportPublisher } from '../../gateway/admission/report-keys.ts'
 import { createApp } from '../../gateway/app.ts'
-import { type ApiDeps, ApiEndpoint } from '../../gateway/http/api-endpoint.ts'
 import type { ConsoleOptions } from '../../gateway/http/console.ts'
 import { MemoryBudget } from '../../gateway/http/memory-budget.ts'
-import type { ApiHandler } from '../../gateway/http/message.ts'
+import type { ApiHandler, App } from '../../gateway/http/message.ts'
+import type { Call, RequestContext } from '../../gateway/operation.ts'
+import { Pipeline } from '../../gateway/pipeline.ts'
+import {
+  type Common,
+  type MainProcessCalls,
+  perAccount,
+  type Server,
+  type StartedService,
+} from '../../gateway/service.ts'
 import { MetadataLost } from '../../ports/metadata/metadata.ts'
-import { type Scaling, type ScalingOptions, startScaling } from '../../services/autoscaling/service.ts'
-import { exportProgress } from '../../services/backup/api/export-progress.ts'
-import { openBackups, type StartedBackups } from '../../services/backup/service.ts'
-import type { ServiceDeps } from '../../services/backup/services.ts'
-import { tableActivityReport } from '../../services/dynamodb/insights/activity.ts'
-import { tableHistoryReport } from '../../services/dynamodb/insights/history.ts'
-import { contributorInsightsReport } from '../../services/dynamodb/insights/report.ts'
-import { operations, streamsOperations } from '../../services/dynamodb/operations.ts'
-import { startTriggers, type TriggerOptions } from '../../services/triggers/service.ts'
-import { readActivity } from '../../telemetry/activity.ts'
+import type { ObjectStore } from '../../ports/objects/objects.ts'
 import type { Definition } from '../../telemetry/definition.ts'
-import type { HistoryReader } from '../../telemetry/history/cluster-history.ts'
 import { type Step, StepSampler } from '../../telemetry/history/sampler.ts'
 import { serverMetrics } from '../../telemetry/node-metrics.ts'
 import { requestMetrics } from '../../telemetry/request-metrics.ts'
 import { Telemetry } from '../../telemetry/telemetry.ts'
-import { createAccounts } from '../accounts.ts'
-import type { ObjectOptions } from '../adapters/objects.ts'
-import type { Common } from '../common.ts'
-import { synchronized } from '../workers/synchronized.ts'
-import { type AccessSettings, accessMetrics, authMode, startAccess } from './access.ts'
-import { openDatabase, type SharedDatabase } from './database.ts'
+import { type ObjectOptions, openObjects } from '../adapters/objects.ts'
+import { withoutBackups } from '../adapters/private-backups.ts'
+import { accessMetrics, authMode, startAccess } from './access.ts'
+import { startAdmission } from './admission.ts'
+import type { AccessSettings } from './open-auth.ts'
 import type { Routing } from './routing.ts'
+import * as services from './services.ts'
+
+/** The options of all services together. */
+type ServiceOptions = (typeof services)[keyof typeof services] extends (server: Server, options: infer All) => unknown
+  ? All
+  : never
 
 /** The options are copied to request processes, so they must be plain data. */
-export type RequestPathOptions = ScalingOptions &
-  ConsoleOptions &
-  AdmissionOptions &
-  ObjectOptions &
-  TriggerOptions &
-  AccessSettings
+export type ApiOptions = ServiceOptions & ConsoleOptions & AdmissionOptions & ObjectOptions & AccessSettings
 
-/** What exists once for all processes behind a port. A request process forwards these calls to the main process. */
-export type GroupServices = {
-  isMain: boolean
+export type ProcessGroup = MainProcessCalls & {
   /** Resolves when all processes know the metadata changes that this one knows. */
   synchronize(): Promise<void>
   reportCapacity: ReportPublisher
   insights: InsightsRecorder
-  insightsWindows(target: InsightsTarget): Promise<InsightsWindow[]>
   recordHistory(step: Step): void
-  readHistory: HistoryReader
-  metricsText(): Promise<string>
-  clusterStatus(): Promise<string>
   writeOutput(text: string): Promise<void>
-  backup?: Partial<Pick<ServiceDeps, 'objects' | 'archive'>>
+  /** The backup store, if it is in the memory of the main process. */
+  objects?: ObjectStore
 }
 
-export type RequestPathDeps = {
-  routing: Routing
-  group: GroupServices
-  isReady(): boolean
-  connections(): Promise<number>
-}
+export type ApiDeps = { routing: Routing; group: ProcessGroup; isReady(): boolean; connections(): Promise<number> }
 
-export type RequestPath = SharedDatabase & {
-  app: ReturnType<typeof createApp>
+export type AssembledApi = Pick<Server, 'tables' | 'telemetry' | 'stores'> & {
+  app: Required<App>
   /** Returns a handler for this process's own requests. It neither authenticates nor throttles them. */
   internalApi(): ApiHandler
-  backup: StartedBackups
-  scaling: Scaling
-  telemetry: Telemetry
+  controllerTasks: BackgroundTask[]
   metrics: Definition[]
 }
 
-export async function buildRequestPath(
+export async function assembleApi(
   base: Common,
-  options: RequestPathOptions,
-  deps: RequestPathDeps,
+  options: ApiOptions,
+  { routing, group, isReady, connections }: ApiDeps,
   shutdown: Shutdown,
-): Promise<RequestPath> {
-  const { clock, logger } = base
-  const { region } = base.realm
-  const { routing, group } = deps
+): Promise<AssembledApi> {
+  const { metadata, realm, clock, random, logger, encryption } = base
+  const { leaders, peers, placement, indexWaitMs } = routing
+  const { region } = realm
 
-  const shared = await openDatabase(base, options, deps, shutdown)
-  const { tables, databaseOf, streamsOf } = shared
-  const backup = openBackups(base, options, { ...deps, ...shared }, shutdown)
-  const triggers = await startTriggers(base, { ...options, auth: authMode(options) }, streamsOf, shutdown, group.isMain)
-  const accounts = createAccounts(tables, account => ({
-    database: databaseOf(account),
-    streams: streamsOf(account),
-    backup: backup.servicesOf(account),
-    ...triggers.servicesOf(account),
-    region,
-    account,
-    now: () => clock.now(),
-  }))
-  const gates = await startAccess(base, options, { ...accounts, writeOutput: group.writeOutput }, shutdown)
+  // All accounts share the catalog and the routers, because a table's record names its account.
+  const tables = await shutdown.start(new AllTables({ ...base, leaders }, region, placement))
+  const deletedTables = await shutdown.start(new DeletedTables(metadata, realm, clock, logger))
+  const tokens = new IdempotencyTokens({ ...base, leaders }, realm, placement)
+  const items = new ItemRouter(tables, leaders, clock, indexWaitMs)
+  const routes = new LeaderClient(tables, leaders, clock)
+  const transactions = new TransactionCoordinator({ ...base, routes, peers, tokens })
+  const { insights, reportCapacity: publish, writeOutput, synchronize } = group
+  const tablesOf = (account: string) => tables.of(account)
+  const admission = await startAdmission(
+    { ...base, items, transactions, tablesOf, insights, publish },
+    options,
+    shutdown,
+  )
 
+  const databaseOf = perAccount(
+    (account): Database => ({
+      tables: admission.tablesOf(account),
+      items: admission.items,
+      transactions: admission.transactions,
+      encryption,
+      now: () => clock.now(),
+      soon: task => clock.soon(task),
+      uuid: () => random.uuid(),
+    }),
+  )
+  const streamsOf = perAccount(account => {
+    const remains = { list: () => deletedTables.list(account) }
+    return new ClusterStreams({ tables: tables.of(account), remains, leaders, clock })
+  })
+  const explainFailure = withKeyFailures(failureExplainer(metadata, clock), metadata, clock)
+  function callOf({ account, guest, refusals, requestId, meter, host, isInternal }: RequestContext): Call {
+    // The caches of a server that started on an emptied etcd would deny that any table exists.
+    if (metadata.isLost?.()) throw new MetadataLost()
+    const database = isInternal ? { ...databaseOf(account), items: admission.bulk.items } : databaseOf(account)
+    const streams = streamsOf(account)
+    return { database, streams, region, account, guest, refusals, requestId, meter, host, explainFailure }
+  }
+
+  const auth = await startAccess(base, options, { tables, writeOutput }, shutdown)
   const arnOf = (table: TableName) => tableArn({ region, account: accountOf(table) }, table.name)
   const telemetry = new Telemetry(tables, logger, base.requests, arnOf)
   telemetry.sampler = new StepSampler(clock, group.recordHistory)
   shutdown.add(() => telemetry.sampler?.flush())
-  const metrics = [
-    ...accessMetrics(gates),
-    ...requestMetrics(telemetry, tables),
-    ...serverMetrics({ connections: deps.connections, jobs: () => backup.runner.jobs() }),
-    ...triggers.metrics,
-    ...backup.metrics,
-    ...routing.metrics(tables),
-  ]
+  const { objects, probedStore, buckets, connection } = openObjects(options, encryption)
+  const stores = { objects: group.objects ?? objects, probedStore, buckets: withoutBackups(buckets, options) }
 
-  const explainFailure = withKeyFailures(failureExplainer(base.metadata, clock), base.metadata, clock)
-  const call: ApiDeps['call'] = (account, requestId, meter, host) => {
-    // The caches of a server that started on an emptied etcd would deny that any table exists.
-    if (base.metadata.isLost?.()) throw new MetadataLost()
-    const { database, streams, backup } = accounts.servicesOf(account)
-    return { database, streams, backup, region, account, requestId, meter, host, explainFailure }
-  }
-  const scaling = await startScaling(base, options, { call, tables, telemetry }, shutdown)
+  const { bulk, queue } = admission
+  const server = { ...base, tables, leaders, callOf, streamsOf, bulk, stores, auth, telemetry, group, shutdown }
+  const started: StartedService[] = []
+  for (const start of Object.values(services))
+    started.push(await start(server, { ...options, auth: authMode(options) }))
+  // The connection closes before the services stop, because a job may be waiting for a store that never answers.
+  shutdown.add(() => connection.close())
 
-  const autoScaling = { metadata: base.metadata, clock }
-  const internalApi = (): ApiHandler => {
-    const unthrottled: ApiDeps['call'] = async (...request) => {
-      const usual = await call(...request)
-      return { ...usual, database: { ...usual.database, items: shared.bulkItems } }
-    }
-    const open = { ...gates, active: undefined }
-    const own = { operations, streamsOperations, call: unthrottled, gates: open, telemetry, autoScaling }
-    const endpoint = new ApiEndpoint(own, new MemoryBudget())
-    return (request, id) => endpoint.post(request, id)
-  }
-
-  const app = createApp({
-    operations: operations.map(operation => synchronized(shared.queued(operation), group)),
-    streamsOperations,
-    gates,
-    metricsTokenFile: options.metricsTokenFile,
-    call,
-    explainFailure,
-    autoScaling,
-    adminPages: {
-      '/admin/usage': scaling.usagePage,
-      '/admin/inventory': {
-        action: 'DescribeCluster',
-        read: async () => JSON.stringify(await readInventory(base.metadata, region)),
-      },
-    },
-    lambda: accounts.servicesOf,
-    region,
-    ready: deps.isReady,
-    cluster: group.clusterStatus,
-    console: options.console,
-    consolePort: options.consolePort,
-    pages: {
-      '/export-progress': exportProgress,
-      '/table-activity': tableActivityReport(() => readActivity(base)),
-      '/table-history': tableHistoryReport(group.readHistory),
-      '/contributor-insights': contributorInsightsReport({ windows: group.insightsWindows }),
-    },
+  const apis = started.flatMap(service => service.apis)
+  const { console, consolePort } = options
+  return {
+    tables,
     telemetry,
-    metrics: group.metricsText,
-    logger,
-  })
-  return { ...shared, app, internalApi, backup, scaling, telemetry, metrics }
+    stores,
+    app: createApp({
+      apis,
+      auth,
+      telemetry,
+      explainFailure,
+      queue,
+      synchronize,
+      console,
+      consolePort,
+      region,
+      ready: isReady,
+      logger,
+    }),
+    internalApi() {
+      const open = { active: undefined, load: auth.load }
+      const pipeline = new Pipeline({ apis, auth: open, telemetry, isInternal: true }, new MemoryBudget())
+      return (request, id) => pipeline.post(request, id)
+    },
+    controllerTasks: [tokens, deletedTables.cleanup, ...started.flatMap(service => service.controllerTasks ?? [])],
+    metrics: [
+      ...accessMetrics(auth),
+      ...requestMetrics(telemetry, tables),
+      ...serverMetrics(connections),
+      ...started.flatMap(service => service.metrics ?? []),
+      ...routing.metrics(tables),
+    ],
+  }
 }

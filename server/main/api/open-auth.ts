@@ -1,29 +1,50 @@
-/** Assembles access control, STS and the destinations of the audit log. */
+/** Assembles access control and the destinations of the audit log. */
+
 import { appendFile } from 'node:fs/promises'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { AccessControl, type AuthMode } from '../../gateway/access/access-control.ts'
+import type { AuditLevel } from '../../gateway/access/audit/audit-log.ts'
 import { AuditLog, type AuditSink, recipientsOf } from '../../gateway/access/audit/audit-log.ts'
 import { BufferedSink, type Deliver } from '../../gateway/access/audit/buffered-sink.ts'
 import { RecentEntries } from '../../gateway/access/audit/recent-entries.ts'
-import { Guard } from '../../gateway/permissions/checker.ts'
+import { PermissionChecker } from '../../gateway/permissions/checker.ts'
 import { parseNetwork } from '../../gateway/policy/network.ts'
-import { Gate } from '../../gateway/request-auth.ts'
-import { Sts, type VerifyWebIdentity } from '../../services/sts/sts.ts'
-import type { WebIdentityVerifier } from '../../services/sts/web-identity.ts'
-import type { Common } from '../common.ts'
-import type { AccessServices, AccessSettings } from './access.ts'
+import { RequestAuth } from '../../gateway/request-auth.ts'
+import type { Common } from '../../gateway/service.ts'
+import type { NatsPlace } from '../../ports/nats/link.ts'
+import type { HttpsOptions } from '../adapters/http-listener.ts'
+
+/** main/cli/options/features.ts describes these settings. */
+export type AccessSettings = HttpsOptions & {
+  /** The audit log uses the NATS servers of the triggers. */
+  triggerNats?: NatsPlace & { prefix: string }
+  auth?: AuthMode
+  credentials?: string
+  trustedProxies?: string[]
+  bucketOwners?: [bucket: string, account: string][]
+  auditLog?: string
+  auditNats?: boolean
+  auditEvents?: AuditLevel
+}
+
+export type AccessServices = {
+  tables: AllTables
+  /** Writes to the standard output of the main process. */
+  writeOutput(text: string): Promise<void>
+}
 
 const FLUSH_TIMEOUT_MS = 3000
 
 /** Errors: FatalError. */
-export async function openGate(
+export async function openAuth(
   base: Common,
   settings: AccessSettings & { auth: AuthMode },
   services: AccessServices,
   shutdown: Shutdown,
-): Promise<Gate> {
+): Promise<RequestAuth> {
   const { auth: mode, credentials: credentialsFile, auditLog, auditEvents = 'all' } = settings
   const { region } = base.realm
   const recentEntries = new RecentEntries(base)
@@ -37,25 +58,17 @@ export async function openGate(
     ),
   )
   const access = await shutdown.start(new AccessControl(base, { mode, region, credentialsFile }, audit))
-  return new Gate({
+  return new RequestAuth({
     access,
-    guard: new Guard(access, { ...services, region, bucketOwners: new Map(settings.bucketOwners) }),
-    sts: new Sts(access, webIdentities(base, settings)),
+    checker: new PermissionChecker(access, {
+      tables: services.tables,
+      region,
+      bucketOwners: new Map(settings.bucketOwners),
+    }),
     recentEntries,
-    metadata: base.metadata,
     trustedProxies: (settings.trustedProxies ?? []).map(text => parseNetwork(text)!),
     requiresTls: settings.httpsClientCa !== undefined,
   })
-}
-
-function webIdentities(base: Common, settings: AccessSettings): VerifyWebIdentity {
-  const { oidcUrl: url, oidcCa: caFile, oidcTokenFile: tokenFile, oidcAudience: audience = 'tavola' } = settings
-  let verifier: WebIdentityVerifier | undefined
-  return async token => {
-    const { WebIdentityVerifier } = await import('../../services/sts/web-identity.ts')
-    verifier ??= new WebIdentityVerifier(base, url ? { url, caFile, tokenFile, audience } : undefined)
-    return verifier.verify(token)
-  }
 }
 
 /** The file is opened for each batch, so it can be rotated by renaming it, and several processes can append to it. */

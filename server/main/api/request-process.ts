@@ -6,19 +6,20 @@ import { InsightsBuffer } from '../../cluster/router/contributor-insights.ts'
 import type { RpcCaller } from '../../cluster/rpc/client.ts'
 import { Connection } from '../../cluster/rpc/connection.ts'
 import { remoteLeader } from '../../cluster/rpc/leader.ts'
+import type { Common } from '../../gateway/service.ts'
 import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 import { snapshotOf } from '../../telemetry/merged-metrics.ts'
 import { groupMetrics } from '../../telemetry/node-metrics.ts'
 import { prepareServer } from '../adapters/http-listener.ts'
-import { type Common, createCommon } from '../common.ts'
+import { createCommon } from '../common.ts'
 import type { ServerOptions } from '../server.ts'
 import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
 import { loadMeter } from '../workers/load.ts'
 import type { ChannelToMain } from '../workers/protocol.ts'
 import { metadataOfMain } from '../workers/shared-metadata.ts'
-import { buildRequestPath, type GroupServices } from './assemble.ts'
+import { assembleApi, type ProcessGroup } from './assemble.ts'
 import { clusterRouting, type EmbeddedRoutingOptions, embeddedRouting, type Routing } from './routing.ts'
 
 const INSIGHTS_FLUSH_MS = 1000
@@ -39,7 +40,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
   shutdown.add(() => insights.flush())
   await shutdown.start(new Periodic(base.clock, INSIGHTS_FLUSH_MS, () => insights.flush()))
   const hasBackupsInMemory = options.dataDir === undefined && options.backupStore === undefined
-  const group: GroupServices = {
+  const group: ProcessGroup = {
     isMain: false,
     synchronize: () => channel.call('synchronize'),
     reportCapacity: (member, report) => channel.call('reportCapacity', member, report),
@@ -50,20 +51,13 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
     metricsText: () => channel.call('metricsText'),
     clusterStatus: () => channel.call('clusterStatus'),
     writeOutput: text => channel.call('writeOutput', text),
-    backup: {
-      archive: tableId => channel.notify('archive', tableId),
-      ...(hasBackupsInMemory && { objects: objectsOfMain(channel) }),
-    },
+    inMain: name => argument => channel.notify('runTask', name, argument),
+    objects: hasBackupsInMemory ? objectsOfMain(channel) : undefined,
   }
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
-  const path = await buildRequestPath(
-    base,
-    options,
-    { routing, group, connections, isReady: () => !isClosing },
-    shutdown,
-  )
-  const server = await prepareServer(path.app, options)
+  const api = await assembleApi(base, options, { routing, group, connections, isReady: () => !isClosing }, shutdown)
+  const server = await prepareServer(api.app, options)
   shutdown.add(() => {
     isClosing = true
     return server.close()
@@ -71,8 +65,8 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
   channel.offer({
     accept: socket => void server.accept(socket),
     shed: count => server.shed(count),
-    load: loadMeter(() => path.telemetry.served, connections),
-    metrics: () => snapshotOf([...path.metrics, ...groupMetrics()], path.tables),
+    load: loadMeter(() => api.telemetry.served, connections),
+    metrics: () => snapshotOf([...api.metrics, ...groupMetrics()], api.tables),
     flushInsights: () => insights.flush(),
     renewTls: tls => void Object.assign(options.tls!, tls),
   })

@@ -8,9 +8,9 @@ import { type Leaders, peers } from '../../cluster/state/leaders.ts'
 import { onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
 import { partitionKey } from '../../cluster/state/records.ts'
 import type { Peers } from '../../engine/replica/transactions/peers.ts'
+import type { Common } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { rpcClientMetrics } from '../../telemetry/node-metrics.ts'
-import type { Common } from '../common.ts'
 import type { FindLeader } from '../storage/storage-host.ts'
 
 /** The name and zone of the storage node in embedded mode. */

@@ -2,15 +2,15 @@
 
 import { FatalError } from '../../base/fatal-error.ts'
 import type { ApiHandler } from '../../gateway/http/message.ts'
+import type { Common } from '../../gateway/service.ts'
 import { SEED, TABLES } from '../../ports/metadata/keys.ts'
-import type { Common } from '../common.ts'
-import type { RequestPath } from './assemble.ts'
+import type { AssembledApi } from './assemble.ts'
 
 /** Writes the seed. The handler neither authenticates nor throttles. Errors: FatalError. */
 export type Seed = (api: ApiHandler) => Promise<void>
 
 /** Errors: FatalError. */
-export async function seedOnce({ metadata, logger }: Common, path: RequestPath, seed: Seed): Promise<void> {
+export async function seedOnce({ metadata, logger }: Common, api: AssembledApi, seed: Seed): Promise<void> {
   const mark = (value: string) => metadata.commit({ guards: [], puts: [{ key: SEED, value }] })
   const hasTables = async () => (await metadata.list(TABLES)).length > 0
   const state = (await metadata.get(SEED))?.value
@@ -26,10 +26,10 @@ export async function seedOnce({ metadata, logger }: Common, path: RequestPath, 
   }
   await mark('started')
   try {
-    await seed(path.internalApi())
+    await seed(api.internalApi())
   } catch (error) {
     // All tables come from this attempt, because no client could connect yet.
-    await Promise.allSettled(path.tables.list().map(name => path.tables.delete(name, () => {})))
+    await Promise.allSettled(api.tables.list().map(name => api.tables.delete(name, () => {})))
     if (!(await hasTables())) await metadata.commit({ guards: [], deletes: [SEED] })
     throw error
   }

@@ -18,12 +18,12 @@ import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Checkpointer } from '../../engine/store/checkpointer.ts'
 import type { Converter } from '../../engine/store/conversion/converter.ts'
 import type { OpenStore } from '../../engine/store/store.ts'
+import type { Common } from '../../gateway/service.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import { Retention } from '../../services/streams/retention.ts'
 import type { PartitionSources } from '../../telemetry/node-metrics.ts'
 import type { PreparePublishing } from '../adapters/publishers.ts'
 import { peersOf } from '../api/routing.ts'
-import type { Common } from '../common.ts'
 
 /** The logs and files in which partitions are stored. */
 export type StorageBackend = {

@@ -36,7 +36,7 @@ export type MainFunctions = {
   insightsWindows(target: InsightsTarget): Promise<InsightsWindow[]>
   recordHistory(step: Step): void
   readHistory: HistoryReader
-  archive(tableId: string): void
+  runTask(name: string, argument: string): void
   getObject(name: string): Promise<Uint8Array>
   listObjects(prefix: string): Promise<ObjectEntry[]>
 }

@@ -1,25 +1,25 @@
-import { systemRandom } from '../../base/random.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { Server } from '../../gateway/service.ts'
 import { RequestMeter } from '../../telemetry/request.ts'
 import { Consumption } from '../usage/consumption.ts'
 import { setCapacity } from './api/set-capacity.ts'
 import type { ScalableTarget } from './records.ts'
 import { Scaler, type ScalerDeps } from './scaler.ts'
-import type { ScalingDeps } from './service.ts'
 
 /** Connects the scaler to the measured consumption and to UpdateTable, for one term of the controller. */
 export class TableScaling {
-  readonly #deps: ScalingDeps
+  readonly #deps: Server
   readonly #consumption: Consumption
   readonly #scaler: Scaler
   #isWatching = false
 
-  constructor(deps: ScalingDeps) {
+  constructor(deps: Server, periodMs: number) {
     this.#deps = deps
-    this.#consumption = new Consumption(deps.clock, deps.region, deps.periodMs)
+    this.#consumption = new Consumption(deps.clock, deps.realm.region, periodMs)
     this.#scaler = new Scaler({
       ...deps,
-      random: systemRandom,
+      region: deps.realm.region,
+      periodMs,
       consumption: this.#consumption,
       setCapacity: this.#setCapacity,
     })
@@ -37,8 +37,8 @@ export class TableScaling {
 
   /** The meter is never ended, so the call does not count as a client's request. */
   readonly #setCapacity: ScalerDeps['setCapacity'] = async (target, units) => {
-    const id = systemRandom.uuid()
-    const meter = new RequestMeter(this.#deps.telemetry, 'UpdateTable', id, undefined)
-    await setCapacity(target, units, await this.#deps.call(target.account, id, meter, undefined))
+    const requestId = this.#deps.random.uuid()
+    const meter = new RequestMeter(this.#deps.telemetry, 'UpdateTable', requestId)
+    await setCapacity(target, units, this.#deps.callOf({ account: target.account, requestId, meter }))
   }
 }

@@ -1,40 +1,35 @@
-/** Connects the backup services and jobs to their object stores. */
+/** Backups, point-in-time recovery, exports, imports and bulk puts. The controller runs their jobs. */
 
-import { systemRandom } from '../../base/random.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
+import type { RequestContext } from '../../gateway/operation.ts'
+import { DYNAMODB_JSON } from '../../gateway/protocols/aws-json.ts'
+import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
+import { api, perAccount, type Server, type StartedService } from '../../gateway/service.ts'
 import { convertImportedItem } from '../../gateway/shape/attribute-value.ts'
-import { type ObjectOptions, openObjects } from '../../main/adapters/objects.ts'
-import type { RequestPathDeps } from '../../main/api/assemble.ts'
-import type { SharedDatabase } from '../../main/api/database.ts'
-import type { Common } from '../../main/common.ts'
-import type { ObjectStore } from '../../ports/objects/objects.ts'
-import { withoutBackups } from './private-backups.ts'
-import { type BackupSystem, backupServices } from './services.ts'
+import { jobMetrics } from '../../telemetry/node-metrics.ts'
+import { exportProgress } from './api/export-progress.ts'
+import * as operations from './api/operations.ts'
+import { backupServices } from './services.ts'
 
-export type StartedBackups = BackupSystem & { objects: ObjectStore }
-
-export function openBackups(
-  base: Common,
-  options: ObjectOptions,
-  { routing, group, tables, bulkItems, admitBulk }: RequestPathDeps & SharedDatabase,
-  shutdown: Shutdown,
-): StartedBackups {
-  const stores = openObjects(options, base.encryption)
-  const backup = backupServices({
-    ...base,
+export function backup(server: Server, { adoptBackups }: { adoptBackups?: boolean }): StartedService {
+  const { bulk, stores, group, shutdown } = server
+  const { runner, metrics, servicesOf } = backupServices({
+    ...server,
     ...stores,
-    ...group.backup,
-    tables,
-    buckets: withoutBackups(stores.buckets, options),
-    items: bulkItems,
-    admitBulk,
-    leaders: routing.leaders,
-    random: systemRandom,
-    adoptBackups: options.adoptBackups,
+    items: bulk.items,
+    admitBulk: bulk.admit,
+    adoptBackups,
     checkJson: convertImportedItem,
+    inMain: group.inMain,
   })
-  shutdown.add(() => backup.runner.stop())
-  // The connection closes first, because a job may be waiting for a server that never answers.
-  shutdown.add(() => stores.connection.close())
-  return { ...backup, objects: stores.objects }
+  shutdown.add(() => runner.stop())
+  const backupOf = perAccount(servicesOf)
+  const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
+  return {
+    apis: [
+      api({ protocol: DYNAMODB_JSON, operations: Object.values(operations), callOf }),
+      api({ protocol: TABLE_PAGES, operations: [exportProgress], callOf }),
+    ],
+    controllerTasks: [runner],
+    metrics: [...jobMetrics(() => runner.jobs()), ...metrics],
+  }
 }

@@ -2,6 +2,8 @@
 
 import { JobRunner } from '../../cluster/jobs/job-runner.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
+import type { Call } from '../../gateway/operation.ts'
+import type { MainProcessCalls } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { backupMetrics } from '../../telemetry/service-metrics.ts'
 import { ArchiveJob } from './archives/archive-job.ts'
@@ -29,12 +31,13 @@ export type BackupServices = {
   bulk: BulkOperations
 }
 
+export type BackupCall = Call & { backup: BackupServices }
+
 export type ServiceDeps = BackupDeps & {
   tables: AllTables
   admitBulk: AdmitBulk
   adoptBackups?: boolean
-  /** Forwards requests for an immediate archive round, if another process runs the jobs. */
-  archive?(tableId: string): void
+  inMain: MainProcessCalls['inMain']
 }
 
 export type BackupSystem = {
@@ -42,8 +45,6 @@ export type BackupSystem = {
   /** The runner does the jobs of all accounts. */
   runner: JobRunner
   metrics: Definition[]
-  /** Starts the next archive round of a table as soon as possible. */
-  archive(tableId: string): void
 }
 
 /** The job runner is returned unstarted, because only the controller runs it. */
@@ -61,18 +62,19 @@ export function backupServices(deps: ServiceDeps): BackupSystem {
     ...(deps.adoptBackups ? [new AdoptionJob(deps)] : []),
   ]
   const runner = new JobRunner(deps, 'backup', sources)
-  const archive = (tableId: string) => {
-    deps.clock.after(archiveJob.want(tableId), () => void runner.poll())
-  }
+  // This starts the next archive round of a table as soon as possible.
+  const archive = deps.inMain('archive', tableId =>
+    deps.clock.after(archiveJob.want(tableId), () => void runner.poll()),
+  )
   const servicesOf = (account: string): BackupServices => {
     const own = { ...deps, tables: deps.tables.of(account), realm: { ...deps.realm, account } }
     return {
       backups: new Backups(own),
-      archives: new Archives({ ...own, archive: deps.archive ?? archive }),
+      archives: new Archives({ ...own, archive }),
       exports: new Exports(own),
       imports: new Imports(own),
       bulk: new BulkOperations(own),
     }
   }
-  return { servicesOf, runner, archive, metrics: backupMetrics(() => (runner.isActive ? healthJob.health : undefined)) }
+  return { servicesOf, runner, metrics: backupMetrics(() => (runner.isActive ? healthJob.health : undefined)) }
 }

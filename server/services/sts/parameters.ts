@@ -1,48 +1,5 @@
-/** STS uses AWS's query protocol: form parameters in, XML out. */
+/** Checks the parameters of STS's operations, with STS's own errors. */
 import { type DynamoError, service } from '../../data/model/errors.ts'
-
-export type XmlMembers = { [name: string]: string | XmlMembers | undefined }
-
-const NAMESPACE = 'https://sts.amazonaws.com/doc/2011-06-15/'
-const MAX_BODY_BYTES = 131_072
-
-/** STS has its own codes and statuses for the errors of authentication and authorization. */
-const TRANSLATIONS: Record<string, [code: string, status: number]> = {
-  MissingAuthenticationTokenException: ['MissingAuthenticationToken', 403],
-  IncompleteSignatureException: ['IncompleteSignature', 400],
-  InvalidSignatureException: ['SignatureDoesNotMatch', 403],
-  UnrecognizedClientException: ['InvalidClientTokenId', 403],
-  ExpiredTokenException: ['ExpiredToken', 403],
-  ExpiredIdentityToken: ['ExpiredTokenException', 400],
-  AccessDeniedException: ['AccessDenied', 403],
-  InternalServerError: ['InternalFailure', 500],
-}
-
-export function resultXml(action: string, result: XmlMembers, requestId: string): string {
-  return document(`${action}Response`, { [`${action}Result`]: result, ResponseMetadata: { RequestId: requestId } })
-}
-
-export function errorXml(error: DynamoError, requestId: string): { status: number; body: string } {
-  const [Code, status] = TRANSLATIONS[error.code] ?? [error.code, error.status]
-  const details = { Type: status < 500 ? 'Sender' : 'Receiver', Code, Message: error.message }
-  return { status, body: document('ErrorResponse', { Error: details, RequestId: requestId }) }
-}
-
-function document(root: string, members: XmlMembers): string {
-  return `<${root} xmlns="${NAMESPACE}">${content(members)}</${root}>\n`
-}
-
-function content(value: string | XmlMembers): string {
-  if (typeof value === 'string')
-    return value
-      .replaceAll('&', '&amp;')
-      .replaceAll('<', '&lt;')
-      .replaceAll('>', '&gt;')
-      .replaceAll(/[\p{Cc}\ufffe\uffff]/gu, ' ')
-  return Object.entries(value)
-    .map(([name, member]) => (member === undefined ? '' : `<${name}>${content(member)}</${name}>`))
-    .join('')
-}
 
 export function validationError(message: string): DynamoError {
   return service('ValidationError', message)
@@ -54,9 +11,8 @@ export type TextRule = { min: number; max: number; pattern?: string }
 export class Parameters {
   readonly #values: Map<string, string>
 
-  constructor(url: string, body: Buffer | string) {
-    if (body.length > MAX_BODY_BYTES) throw validationError(`The request is larger than ${MAX_BODY_BYTES} bytes.`)
-    this.#values = new Map(new URLSearchParams(`${url.replace(/^[^?]*/, '')}&${body}`))
+  constructor(values: object) {
+    this.#values = new Map(Object.entries(values))
   }
 
   get(name: string): string | undefined {

@@ -2,7 +2,7 @@
 
 import { DynamoError, service } from '../../data/model/errors.ts'
 import type { AccessControl } from '../../gateway/access/access-control.ts'
-import { type AccessRequest, accessDenied, type Caller, callerArn } from '../../gateway/access/caller.ts'
+import { accessDenied, type Caller, callerArn } from '../../gateway/access/caller.ts'
 import { sessionArn, tagKeys } from '../../gateway/access/credential.ts'
 import { type Role, uniqueId } from '../../gateway/access/identities.ts'
 import { type Permission, PermissionRequest, type Resource } from '../../gateway/access/permission.ts'
@@ -10,8 +10,9 @@ import { newAccessKey } from '../../gateway/access/records.ts'
 import { MAX_TOKEN_LENGTH, type Session } from '../../gateway/access/session-tokens.ts'
 import { Budget, BudgetExceeded, type ContextValue } from '../../gateway/policy/context.ts'
 import { type Decision, decide, denialReason } from '../../gateway/policy/decide.ts'
-import { type Parameters, validationError, type XmlMembers } from './parameters.ts'
-import { checkSupported, type RoleRequest, readRoleRequest, readTags, SESSION_NAME } from './role-request.ts'
+import type { XmlMembers } from '../../gateway/protocols/query.ts'
+import { type Parameters, validationError } from './parameters.ts'
+import { type RoleRequest, readRoleRequest, readTags, SESSION_NAME } from './role-request.ts'
 import type { WebIdentity } from './web-identity.ts'
 
 export type VerifyWebIdentity = (token: string) => Promise<WebIdentity>
@@ -19,8 +20,6 @@ export type VerifyWebIdentity = (token: string) => Promise<WebIdentity>
 type SessionDetails = Pick<Session, 'role' | 'policy' | 'keys' | 'subject'>
 
 type Requester = Caller & Required<Pick<Caller, 'newSession'>>
-
-export const STS_OPERATIONS = ['GetCallerIdentity', 'GetSessionToken', 'AssumeRole', 'AssumeRoleWithWebIdentity']
 
 const MAX_CHAINED_SECONDS = 3600
 const WEB_ACTION = 'sts:AssumeRoleWithWebIdentity'
@@ -35,31 +34,13 @@ export class Sts {
     this.#verifyWebIdentity = verifyWebIdentity
   }
 
-  /** Returns the members of the result of `request.operation`. Errors: DynamoError, to be sent with `errorXml`. */
-  async handle(request: AccessRequest, parameters: Parameters): Promise<XmlMembers> {
-    if (this.#access.mode !== 'open') checkSupported(parameters)
-    const caller = () => this.#access.authenticate(request, 'sts')
-    switch (request.operation) {
-      case 'GetCallerIdentity':
-        return this.#getCallerIdentity(caller())
-      case 'GetSessionToken':
-        return this.#getSessionToken(caller(), parameters)
-      case 'AssumeRole':
-        return this.#assumeRole(caller(), parameters)
-      case 'AssumeRoleWithWebIdentity':
-        return this.#assumeRoleWithWebIdentity(this.#access.unverified(request), parameters)
-      default:
-        throw service('InvalidAction', `Could not find the operation. Tavola supports ${STS_OPERATIONS.join(', ')}.`)
-    }
-  }
-
-  #getCallerIdentity(caller: Caller): XmlMembers {
+  getCallerIdentity(caller: Caller): XmlMembers {
     this.#access.authorize(caller, [{ action: 'sts:GetCallerIdentity', resource: { arn: '*' }, rule: 'owner' }])
     const { credential, account } = caller
     return { Arn: callerArn(caller), UserId: credential?.keys.get('aws:userid') ?? account, Account: account }
   }
 
-  async #getSessionToken(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
+  async getSessionToken(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
     const caller = requester(sender, callerArn(sender))
     const seconds = parameters.integer('DurationSeconds', 900, 129_600) ?? 43_200
     if (caller.credential?.session) throw accessDenied('Cannot call GetSessionToken with session credentials')
@@ -67,7 +48,7 @@ export class Sts {
     return { Credentials: await this.#issue(caller, seconds, caller.credential && {}) }
   }
 
-  async #assumeRole(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
+  async assumeRole(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
     const wanted = readRoleRequest(parameters)
     const caller = requester(sender, sessionArn(wanted, wanted.sessionName))
     const tags = readTags(parameters)
@@ -101,7 +82,7 @@ export class Sts {
     return { ...result, SourceIdentity: sourceIdentity }
   }
 
-  async #assumeRoleWithWebIdentity(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
+  async assumeRoleWithWebIdentity(sender: Caller, parameters: Parameters): Promise<XmlMembers> {
     const wanted = readRoleRequest(parameters)
     const caller = requester(sender, sessionArn(wanted, wanted.sessionName))
     const token = parameters.required('WebIdentityToken', { min: 4, max: 20_000 })

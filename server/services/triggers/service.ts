@@ -1,17 +1,16 @@
-/** Assembles the trigger API and this process's trigger runner. */
-import { systemRandom } from '../../base/random.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
-import type { Streams } from '../../cluster/router/streams.ts'
+/** Delivers the changes of streams to functions. Lambda's event source mappings configure it. */
+
 import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
-import type { Common } from '../../main/common.ts'
+import type { RequestContext } from '../../gateway/operation.ts'
+import { restJson } from '../../gateway/protocols/rest-json.ts'
+import { api, type Server, type StartedService } from '../../gateway/service.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
-import type { Definition } from '../../telemetry/definition.ts'
+import type { TriggerCall } from './api/operation.ts'
 import { type Messenger, TargetClient } from './call/caller.ts'
 import { triggerMetrics } from './metrics.ts'
 import { Runner } from './runner.ts'
-import type { TriggerTarget } from './targets.ts'
 import { TriggerCache } from './trigger-cache.ts'
-import { ClusterTriggers, type Triggers } from './triggers.ts'
+import { ClusterTriggers } from './triggers.ts'
 
 export type TriggerOptions = {
   /** The URL of a Lambda Invoke API. */
@@ -27,21 +26,16 @@ export type TriggerOptions = {
   auth?: 'open' | 'permissive' | 'required'
 }
 
-export type StartedTriggers = {
-  servicesOf(account: string): { triggers: Triggers; refusal(target: TriggerTarget): Promise<string | undefined> }
-  metrics: Definition[]
-}
+const LAMBDA_REST = restJson(
+  'lambda',
+  /^\/(2015-03-31|2017-03-31\/tags)\//,
+  'Of the Lambda API, Tavola serves only event source mappings and their tags.',
+)
 
-export async function startTriggers(
-  base: Common,
-  options: TriggerOptions,
-  streamsOf: (account: string) => Streams,
-  shutdown: Shutdown,
-  runsTriggers = true,
-): Promise<StartedTriggers> {
-  const { metadata, realm, clock } = base
+export async function triggers(server: Server, options: TriggerOptions): Promise<StartedService> {
+  const { metadata, realm, clock, random, streamsOf, shutdown } = server
   const { functionEndpoint, triggerHosts: hosts = [], triggerKeyId: keyId = 'tavola', triggerSecret: secret } = options
-  const messenger = await openMessenger(options.triggerNats, base, shutdown)
+  const messenger = await openMessenger(options.triggerNats, server)
   const credentials = secret === undefined ? undefined : { keyId, secret }
   const prefix = options.triggerNats?.prefix
   const { region } = realm
@@ -51,21 +45,27 @@ export async function startTriggers(
     return new TargetClient(isRestricted ? { ...settings, account } : settings, messenger, clock)
   }
   const known = await shutdown.start(new TriggerCache(metadata, realm))
-  const runner = new Runner({ ...base, triggers: known, streamsOf, callerOf, region, random: systemRandom })
-  if (runsTriggers) await shutdown.start(runner)
+  const runner = new Runner({ ...server, triggers: known, callerOf, region })
+  if (server.group.isMain) await shutdown.start(runner)
+  const callOf = ({ account, meter }: RequestContext): TriggerCall => ({
+    triggers: new ClusterTriggers({ metadata, known, realm: { account, region }, clock, random }),
+    streams: streamsOf(account),
+    refusal: target => callerOf(account).refusal(target),
+    region,
+    account,
+    now: () => clock.now(),
+    meter,
+  })
+  const operations = async () => Object.values(await import('./api/operations.ts'))
   return {
-    servicesOf: account => ({
-      triggers: new ClusterTriggers({ metadata, known, realm: { account, region }, clock, random: systemRandom }),
-      refusal: target => callerOf(account).refusal(target),
-    }),
+    apis: [api({ protocol: LAMBDA_REST, operations, callOf })],
     metrics: triggerMetrics(() => runner.counters()),
   }
 }
 
 async function openMessenger(
   place: NatsPlace | undefined,
-  { clock }: Common,
-  shutdown: Shutdown,
+  { clock, shutdown }: Server,
 ): Promise<Messenger | undefined> {
   if (!place) return undefined
   const { NatsLink } = await import('../../ports/nats/link.ts')

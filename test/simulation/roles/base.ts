@@ -1,9 +1,10 @@
 /** The dependencies that all simulated processes share. */
+
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
-import type { Common } from '../../../server/main/common.ts'
+import type { Common } from '../../../server/gateway/service.ts'
 import type { Line } from '../environment/link.ts'
 import { SimMetadata } from '../environment/metadata.ts'
 import type { Process } from '../environment/process.ts'
@@ -30,7 +31,17 @@ export function baseOf(process: Process, world: World): Common {
   const logger = world.options.loud ? loud(process.name, world) : silent
   const leaseKeeper = new LeaseKeeper(metadata, clock, logger)
   const encryption = world.keys?.forProcess({ metadata, clock, logger })
-  return { metadata, leaseKeeper, encryption, realm: REALM, clock, tracer: untraced, requests: undefined, logger }
+  return {
+    metadata,
+    leaseKeeper,
+    encryption,
+    realm: REALM,
+    clock,
+    random: process.identities,
+    tracer: untraced,
+    requests: undefined,
+    logger,
+  }
 }
 
 /** Returns a logger that prints, for debugging a run. */

@@ -1,31 +1,24 @@
-/** A simulated API server, wired like process/api-server.ts but without HTTP. */
+/** A simulated API server. It has the real assembly and pipeline, and requests reach it without sockets. */
 
-import { DeletedTables } from '../../../server/cluster/controller/deleted-tables.ts'
-import { KeyManager } from '../../../server/cluster/controller/encryption/key-manager.ts'
+import type { Socket } from 'node:net'
+import { Shutdown } from '../../../server/base/shutdown.ts'
 import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
-import { type RebalanceIntervals, Rebalancer } from '../../../server/cluster/controller/rebalance/rebalancer.ts'
+import { ProblemMonitor } from '../../../server/cluster/controller/problem-monitor.ts'
+import type { RebalanceIntervals } from '../../../server/cluster/controller/rebalance/rebalancer.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
-import { TableLifecycle } from '../../../server/cluster/controller/table-lifecycle.ts'
-import { IdempotencyTokens } from '../../../server/cluster/router/idempotency-tokens.ts'
-import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
-import { LeaderClient } from '../../../server/cluster/router/leader-client.ts'
-import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
-import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
-import { TransactionCoordinator } from '../../../server/cluster/router/transaction-coordinator.ts'
+import { Insights } from '../../../server/cluster/router/contributor-insights.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import { remoteReporters } from '../../../server/cluster/rpc/node-client.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
 import { DEFAULT_POOL } from '../../../server/cluster/state/records.ts'
-import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import { JsonText, type Operation } from '../../../server/gateway/operation.ts'
-import type { JsonObject } from '../../../server/gateway/shape/convert.ts'
-import { decode } from '../../../server/gateway/shape/decode.ts'
+import { reportPublisher } from '../../../server/gateway/admission/report-keys.ts'
+import { type AssembledApi, assembleApi, type ProcessGroup } from '../../../server/main/api/assemble.ts'
+import { controllerTasks } from '../../../server/main/api/controller-tasks.ts'
 import { peersOf } from '../../../server/main/api/routing.ts'
 import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
-import type { BackupServices } from '../../../server/services/backup/services.ts'
-import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
-import { Telemetry } from '../../../server/telemetry/telemetry.ts'
+import * as streamsOperations from '../../../server/services/streams/api/operations.ts'
+import type { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import { EARLIER_SERVER } from '../consumers.ts'
 import type { Process } from '../environment/process.ts'
 import { askerOf } from '../environment/rpc.ts'
@@ -48,66 +41,75 @@ export type ServerRole = {
 /** The intervals are short because runs are short. */
 const PACES: RebalanceIntervals = { busyMs: 200, idleMs: 1000, steadyMs: 1000, joinAgainMs: 5000, leadAgainMs: 2000 }
 
-const byName = new Map<string, Operation>([...operations, ...streamsOperations].map(each => [each.name, each]))
+/** Faults start the splits and merges, so the policy never runs. */
+const OPTIONS = { region: REALM.region, dataDir: undefined, growthMs: 2 ** 30, splitBytes: 0, splitRate: 0 }
+
+const STREAMS = new Set(Object.values(streamsOperations).map(({ name }) => name))
+
+const UNVERIFIED = {
+  authorization: 'AWS4-HMAC-SHA256 Credential=a/20000101/test/dynamodb/aws4_request, SignedHeaders=host, Signature=0',
+  'x-amz-date': '20000101T000000Z',
+  'content-type': 'application/x-amz-json-1.0',
+}
 
 export function startServer(process: Process, world: World): ServerRole {
   const base = baseOf(process, world)
-  const { metadata, clock, logger, realm, encryption } = base
+  const { metadata, clock } = base
   const { partitions, replicas, repairAfterMs } = world.options
   const client = askerOf(process, world.network, world.asked)
   const nothing = { leader: () => undefined, replica: () => undefined }
   const leaders = new PartitionDirectory({ metadata, client, zone: 'zone of n0', here: nothing })
-  const shared = { ...base, leaders, random: process.identities }
-  if (world.options.encryption?.isLate) shared.encryption = undefined
-  const placement = overNodes(metadata, replicas, partitions)
-  const catalog = new TableCatalog(shared, REALM, placement)
-  const remains = new DeletedTables(metadata, realm, clock, logger)
-  const tokens = new IdempotencyTokens(shared, REALM, placement)
-  const items = new ItemRouter(catalog, leaders, clock, 0)
-  const routes = new LeaderClient(catalog, leaders, clock)
-  const peers = peersOf(base, partition => leaders.find(partition))
-  const transactions = new TransactionCoordinator({ ...shared, routes, peers, tokens })
-  const keeping = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs }
-  const mover = new Rebalancer({ ...base, reporters: remoteReporters(client) }, { ...keeping, intervals: PACES })
-  const lifecycle = new TableLifecycle(metadata, placement, clock, logger)
-  const keyDeps = { ...base, reporters: remoteReporters(client), backedUpTables: async () => [] }
-  const keyManagers = encryption ? [new KeyManager({ ...keyDeps, encryption })] : []
-  const elected = new LeaderElection(base, CONTROLLER_ELECTION, [
-    lifecycle,
-    tokens,
-    remains.cleanup,
-    mover,
-    ...keyManagers,
-  ])
-  const streams = new ClusterStreams({ tables: catalog, remains, leaders, clock })
-  const database = {
-    tables: catalog,
-    items,
-    transactions,
-    encryption,
-    now: () => clock.now(),
-    uuid: () => process.identities.uuid(),
-    soon: (task: () => void) => clock.soon(task),
+  const routing = {
+    leaders,
+    peers: peersOf(base, partition => leaders.find(partition)),
+    placement: overNodes(metadata, replicas, partitions),
+    indexWaitMs: 0,
+    metrics: () => [],
   }
-  const telemetry = new Telemetry(catalog, logger)
-  const backup = undefined as unknown as BackupServices
+  const unused = () => Promise.reject(new Error('the simulation reads no pages'))
+  const group: ProcessGroup = {
+    isMain: true,
+    inMain: (_, task) => task,
+    synchronize: async () => {},
+    reportCapacity: reportPublisher(base),
+    insights: new Insights(clock),
+    recordHistory() {},
+    insightsWindows: unused,
+    readHistory: unused,
+    metricsText: unused,
+    clusterStatus: unused,
+    writeOutput: unused,
+  }
+  const causes = new Map<string, unknown>()
+  let api: AssembledApi
+  let requests = 0
   const start = async () => {
     await base.leaseKeeper.start()
-    if (encryption) await encryption.start()
+    await base.encryption?.start()
     await leaders.start()
-    await catalog.start()
-    await remains.start()
-    await elected.start()
+    // Without keys, the catalog creates tables in clear text. The controller encrypts them later.
+    const own = world.options.encryption?.isLate ? { ...base, encryption: undefined } : base
+    const deps = { routing, group, isReady: () => true, connections: async () => 0 }
+    api = await assembleApi(own, OPTIONS, deps, new Shutdown())
+    keepCauses(api.telemetry, causes)
+    const reporters = remoteReporters(client)
+    const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals: PACES }
+    const problems = new ProblemMonitor({ ...base, reporters })
+    const tasks = await controllerTasks(base, OPTIONS, { routing, reporters, controller, api, problems })
+    await new LeaderElection(base, CONTROLLER_ELECTION, tasks).start()
   }
   const request = async (name: string, input: object) => {
-    const operation = byName.get(name)!
-    const meter = telemetry.begin(name, name, {})
-    const call = { database, streams, backup, region: realm.region, account: DEFAULT_ACCOUNT, requestId: name, meter }
-    const answer = await operation.handle(decode(operation.input, input as JsonObject), call)
-    return answer === undefined ? {} : JSON.parse(answer instanceof JsonText ? answer.text : JSON.stringify(answer))
+    const id = String(requests++)
+    const headers = { ...UNVERIFIED, 'x-amz-target': `DynamoDB${STREAMS.has(name) ? 'Streams' : ''}_20120810.${name}` }
+    const body = Buffer.from(JSON.stringify(input))
+    const socket = { once() {}, off() {} } as unknown as Socket
+    const reply = await api.app.api({ method: 'POST', url: '/', headers, rawHeaders: [], body, socket }, id)
+    reply.onSent?.()
+    if (reply.status !== 200) throw causes.get(id)
+    return JSON.parse(reply.body.toString() || '{}')
   }
   const reshard = async (table: string, choose: (table: TableRecord) => Cuts | undefined) => {
-    await catalog.change(table, (current, now) => {
+    await api.tables.of(REALM.account).change(table, (current, now) => {
       const cuts = choose(current)
       // The previous version also merges tables with a stream.
       const seen = world.metadata.entries.has(EARLIER_SERVER) ? { ...current, stream: undefined } : current
@@ -120,4 +122,18 @@ export function startServer(process: Process, world: World): ServerRole {
     isUp = true
   })
   return { process, started, isUp: () => isUp, request, reshard }
+}
+
+/** Clients get the error that was thrown, so that they can tell a bug from the effect of a fault. */
+function keepCauses(telemetry: Telemetry, causes: Map<string, unknown>): void {
+  const begin = telemetry.begin.bind(telemetry)
+  telemetry.begin = (operation, id, ...rest) => {
+    const meter = begin(operation, id, ...rest)
+    const failed = meter.failed.bind(meter)
+    meter.failed = (error, cause) => {
+      causes.set(id, cause)
+      failed(error, cause)
+    }
+    return meter
+  }
 }

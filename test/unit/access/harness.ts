@@ -1,4 +1,5 @@
 /** Two servers' access control on shared metadata and a manual clock. One issues sessions and the other verifies. */
+
 import type { ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
@@ -17,8 +18,7 @@ import {
 } from '../../../server/gateway/access/records.ts'
 import { type Credentials, signRequest } from '../../../server/gateway/signing/sign.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { Parameters } from '../../../server/services/sts/parameters.ts'
-import { Sts } from '../../../server/services/sts/sts.ts'
+import { stsOperations } from '../../../server/services/sts/operations.ts'
 import { WebIdentityVerifier } from '../../../server/services/sts/web-identity.ts'
 import { startIssuer } from '../../helpers/issuer.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
@@ -100,9 +100,12 @@ export async function startAccess(t: ExecutionContext, options: Partial<AccessOp
       }
     },
     async session(operation: string, credentials: Credentials, parameters: object = {}): Promise<Credentials> {
+      const all = stsOperations(issuing, token => verifier.verify(token))
+      const { input, handle, isUnsigned } = all.find(({ name }) => name === operation)!
+      const sent = { ...request(credentials, 'sts'), operation }
       const form = new URLSearchParams({ RoleArn: roleArn(SHOP, 'worker'), RoleSessionName: 'job', ...parameters })
-      const sts = new Sts(issuing, token => verifier.verify(token))
-      const result = await sts.handle({ ...request(credentials, 'sts'), operation }, new Parameters('/', `${form}`))
+      const caller = isUnsigned ? issuing.unverified(sent) : issuing.authenticate(sent, 'sts')
+      const result = (await handle(input(Object.fromEntries(form)), caller)) as { Credentials: object }
       const { AccessKeyId, SecretAccessKey, SessionToken } = result.Credentials as Record<string, string>
       await flushTasks()
       return { accessKeyId: AccessKeyId!, secretAccessKey: SecretAccessKey!, sessionToken: SessionToken }

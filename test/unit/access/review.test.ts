@@ -1,11 +1,12 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Policy variables look like template placeholders.
+
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { checkExactPolicies, warningsOf } from '../../../server/gateway/access/review.ts'
 import { ACTIONS } from '../../../server/gateway/policy/vocabulary.ts'
-import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
+import { operations, streamsOperations } from '../../helpers/operations.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { SHOP, startAccess } from './harness.ts'
 

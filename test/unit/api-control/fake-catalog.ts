@@ -1,4 +1,5 @@
 /** An in-memory fake of the table catalog. Status transitions finish when the test calls `settle`. */
+
 import type { ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -6,10 +7,10 @@ import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import type { Items, TableStatistics, Tables, Transactions } from '../../../server/cluster/state/database.ts'
 import { DynamoError, dynamo, resourceNotFound, validation } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import type { Call, Operation } from '../../../server/gateway/operation.ts'
+import type { Operation } from '../../../server/gateway/operation.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import type { Structure } from '../../../server/gateway/shape/shape.ts'
-import type { BackupServices } from '../../../server/services/backup/services.ts'
+import type { BackupCall, BackupServices } from '../../../server/services/backup/services.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.
@@ -40,7 +41,7 @@ export function fakeCatalog(): FakeCatalog {
   let ids = 0
   const tables = tablesOf(records, statistics, () => now)
   const leaders = { find: () => undefined }
-  const call: Call = {
+  const call: BackupCall = {
     database: {
       tables,
       items: undefined as unknown as Items,
@@ -69,7 +70,10 @@ export function fakeCatalog(): FakeCatalog {
   }
   return {
     async run(operation, request) {
-      const answer = await operation.handle(decode(operation.input, copy(request) as Record<string, never>), call)
+      const answer = await operation.handle(
+        decode(operation.input, copy(request) as Record<string, never>) as never,
+        call,
+      )
       return answer === undefined ? undefined : copy(answer)
     },
     settle() {

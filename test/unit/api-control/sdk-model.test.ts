@@ -2,10 +2,10 @@
  * Compares the server's input shapes with the installed AWS SDK. It reads the SDK's type declarations, because the
  * schemas that the SDK exports at run time do not say which enum a member has.
  */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { enumeration, integer, type Shape, structure } from '../../../server/gateway/shape/shape.ts'
-import { operations, streamsOperations } from '../../../server/services/dynamodb/operations.ts'
 import { createEventSourceMapping } from '../../../server/services/triggers/api/CreateEventSourceMapping.ts'
 import { deleteEventSourceMapping } from '../../../server/services/triggers/api/DeleteEventSourceMapping.ts'
 import { getEventSourceMapping } from '../../../server/services/triggers/api/GetEventSourceMapping.ts'
@@ -15,6 +15,7 @@ import { inapplicable } from '../../../server/services/triggers/api/shape.ts'
 import { tagMapping } from '../../../server/services/triggers/api/TagResource.ts'
 import { untagMapping } from '../../../server/services/triggers/api/UntagResource.ts'
 import { updateEventSourceMapping } from '../../../server/services/triggers/api/UpdateEventSourceMapping.ts'
+import { operations, streamsOperations } from '../../helpers/operations.ts'
 
 /** The shape kinds that correspond to the SDK's basic types. */
 const KINDS: Record<string, Shape['kind']> = {

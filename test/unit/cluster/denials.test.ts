@@ -1,14 +1,16 @@
 /** Nothing of a table is denied before the metadata was asked: another server may have told of it. */
+
 import test from 'ava'
 import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Call } from '../../../server/gateway/operation.ts'
+import { retryOnStaleCatalog } from '../../../server/gateway/stale-catalog.ts'
 import { insightsSubject } from '../../../server/services/dynamodb/insights/insights.ts'
 import { sourceOf } from '../../../server/services/dynamodb/items/source.ts'
 import { getResourcePolicy } from '../../../server/services/dynamodb/policies/GetResourcePolicy.ts'
 import { findHolder } from '../../../server/services/dynamodb/policies/resource.ts'
 import { selectedSource } from '../../../server/services/dynamodb/statements/source.ts'
-import { findForControl, findForData, knowingTables } from '../../../server/services/dynamodb/tables/find.ts'
+import { findForControl, findForData } from '../../../server/services/dynamodb/tables/find.ts'
 import { findTagged } from '../../../server/services/dynamodb/tables/tags.ts'
 import { findShard, findStream } from '../../../server/services/streams/api/find.ts'
 import { table } from '../api-data/fake-database.ts'
@@ -74,7 +76,12 @@ for (const [what, find, before, now] of finders)
   test(`${what} that a late server does not know of is found`, async t => {
     const call = late(before, now)
     t.throws(() => find(call))
-    await t.notThrowsAsync(knowingTables(call, () => find(call)))
+    await t.notThrowsAsync(
+      retryOnStaleCatalog(
+        table => call.database.tables.refresh(table),
+        () => find(call),
+      ),
+    )
   })
 
 test('only the metadata can tell that a shard does not exist', async t => {

@@ -1,4 +1,5 @@
 /** A real HTTP server around a few tiny operations, and a client that shows what is on the wire. */
+
 import { once } from 'node:events'
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
@@ -6,21 +7,29 @@ import type { ExecutionContext } from 'ava'
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { validation } from '../../../server/data/model/errors.ts'
 import { createApp } from '../../../server/gateway/app.ts'
-import type { LambdaWorld } from '../../../server/gateway/http/lambda.ts'
 import type { MemoryLimits } from '../../../server/gateway/http/memory-budget.ts'
 import { createServer, type HttpServer, type ServerOptions } from '../../../server/gateway/http/server.ts'
+import type { RequestContext } from '../../../server/gateway/operation.ts'
 import { type Call, JsonText, operation } from '../../../server/gateway/operation.ts'
+import { awsJson10, DYNAMODB_JSON } from '../../../server/gateway/protocols/aws-json.ts'
+import { TABLE_PAGES } from '../../../server/gateway/protocols/pages.ts'
+import { api, type Server } from '../../../server/gateway/service.ts'
 import { integer, required, string, structure } from '../../../server/gateway/shape/shape.ts'
+import { admin } from '../../../server/services/admin/service.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 
+const OPEN = { kind: 'control' as const, permissions: () => [] }
+
 const echo = operation({
+  ...OPEN,
   name: 'Echo',
   input: structure({ Text: required(string({ min: 1 })), Times: integer() }),
   handle: input => ({ Text: input.Text.repeat(input.Times ?? 1), Left: undefined }),
 })
-const empty = operation({ name: 'Empty', input: structure({}), handle: () => undefined })
-const text = operation({ name: 'Text', input: structure({}), handle: () => new JsonText('{"a" : 1}') })
+const empty = operation({ ...OPEN, name: 'Empty', input: structure({}), handle: () => undefined })
+const text = operation({ ...OPEN, name: 'Text', input: structure({}), handle: () => new JsonText('{"a" : 1}') })
 const refuse = operation({
+  ...OPEN,
   name: 'Refuse',
   input: structure({}),
   handle: () => {
@@ -28,6 +37,7 @@ const refuse = operation({
   },
 })
 const crash = operation({
+  ...OPEN,
   name: 'Crash',
   input: structure({}),
   handle: () => {
@@ -35,6 +45,7 @@ const crash = operation({
   },
 })
 const slow = operation({
+  ...OPEN,
   name: 'Slow',
   input: structure({}),
   handle: async () => {
@@ -42,7 +53,20 @@ const slow = operation({
     return { done: true }
   },
 })
-const stream = operation({ name: 'Stream', input: structure({}), handle: (_input, call) => ({ id: call.requestId }) })
+const stream = operation({
+  ...OPEN,
+  name: 'Stream',
+  input: structure({}),
+  handle: (_input, call) => ({ id: call.requestId }),
+})
+
+const scan = operation({ ...echo, name: 'Scan', kind: 'stream-read', work: undefined })
+const callOf = (context: RequestContext) => context as Call
+const auth: Server['auth'] = {
+  active: undefined,
+  load: () => Promise.reject(new Error('the harness has no access control')),
+}
+const group = { clusterStatus: async () => '{}', metricsText: async () => 'metrics 1\n' }
 
 export const AUTHORIZATION =
   'AWS4-HMAC-SHA256 Credential=AKID/20000101/eu-west-1/dynamodb/aws4_request, SignedHeaders=host, Signature=00'
@@ -72,18 +96,17 @@ export class Harness {
     const logger: Logger = { ...silent, debug: log('debug'), error: log('error'), isLevelEnabled: () => true }
     this.telemetry = new Telemetry({ find: () => undefined }, logger)
     const app = createApp({
-      operations: [echo, empty, text, refuse, crash, slow, { ...echo, name: 'Scan' }],
-      streamsOperations: [stream],
-      pages: { '/echo': echo },
-      call: (_account, requestId, meter) => ({ requestId, meter }) as Call,
-      lambda: () => ({}) as LambdaWorld,
-      gates: { active: undefined, load: () => Promise.reject(new Error('the harness has no access control')) },
+      apis: [
+        api({ protocol: DYNAMODB_JSON, operations: [echo, empty, text, refuse, crash, slow, scan], callOf }),
+        api({ protocol: awsJson10('DynamoDBStreams_20120810', 'dynamodb'), operations: [stream], callOf }),
+        api({ protocol: TABLE_PAGES, operations: [{ ...echo, http: { path: '/echo' } }], callOf }),
+        ...admin({ auth, group, realm: { region: 'eu-west-1' } } as Server, {}).apis,
+      ],
+      auth,
       region: 'eu-west-1',
       ready: () => this.ready,
       telemetry: this.telemetry,
       memoryLimits: options.memoryLimits,
-      cluster: async () => '{}',
-      metrics: async () => 'metrics 1\n',
       logger,
     })
     this.server = createServer(

@@ -13,7 +13,7 @@ import type { Database } from '../../../server/cluster/state/database.ts'
 import type { LoadRecord } from '../../../server/cluster/state/scaling-records.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import { LOADS } from '../../../server/ports/metadata/keys.ts'
-import { scalingOperations } from '../../../server/services/autoscaling/api/operations.ts'
+import * as scalingOperations from '../../../server/services/autoscaling/api/operations.ts'
 import { TargetStore } from '../../../server/services/autoscaling/store.ts'
 import { problemMetrics } from '../../../server/telemetry/problem-metrics.ts'
 import { OperatorSetup } from './setup.ts'
@@ -150,7 +150,9 @@ test('spec.autoScaling becomes a target whose decisions are events and leave the
     const [service, name = service!] = target.split('.')
     if (name !== 'DescribeTable' && name !== 'CreateTable') setup.calls.push(name)
     const call = { ...REALM, store, database, now: setup.clock.now() }
-    const answer = scalingOperations.find(each => each.name === name)?.handle({ ...input }, call)
+    const answer = Object.values(scalingOperations)
+      .find(each => each.name === name)
+      ?.handle({ ...input } as never, call) as Promise<object> | undefined
     return (await answer?.catch(error => Promise.reject(new ApiError(error.code, error.message)))) ?? {}
   }
   await setup.operate()

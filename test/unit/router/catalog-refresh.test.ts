@@ -1,4 +1,5 @@
 /** A server checks the metadata before it reports a table as missing. */
+
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { SingleFlight } from '../../../server/base/single-flight.ts'
@@ -8,11 +9,12 @@ import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import { tableArn } from '../../../server/data/model/arn.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import type { Call } from '../../../server/gateway/operation.ts'
+import { retryOnStaleCatalog } from '../../../server/gateway/stale-catalog.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
 import { findByArn } from '../../../server/services/backup/api/table-arn.ts'
-import { findForControl, findForData, knowingTables } from '../../../server/services/dynamodb/tables/find.ts'
+import type { BackupCall } from '../../../server/services/backup/services.ts'
+import { findForControl, findForData } from '../../../server/services/dynamodb/tables/find.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock, settled } from '../replica/fakes.ts'
 
@@ -36,7 +38,7 @@ async function deaf() {
   const leaders = { find: () => undefined }
   const tables = new TableCatalog({ metadata, leaders, clock, random: systemRandom }, REALM, onOneNode('n', 1))
   await tables.start()
-  const call = { database: { tables }, ...REALM, meter: { touched() {} } } as unknown as Call
+  const call = { database: { tables }, ...REALM, meter: { touched() {} } } as unknown as BackupCall
   const put = (status: string) => {
     const value = JSON.stringify({ id: 'id', name: 'T_1', status } as TableRecord)
     return shared.commit({ guards: [], puts: [{ key: tableKey(REALM, 'T_1'), value }] })
@@ -73,22 +75,38 @@ const DENIED = { name: 'ResourceNotFoundException' }
 
 test('a table created by another server is found although the watch has stalled', async t => {
   const { call, put } = await deaf()
-  const find = () => knowingTables(call, () => findForData(call, 'T_1'))
+  const find = () =>
+    retryOnStaleCatalog(
+      table => call.database.tables.refresh(table),
+      () => findForData(call, 'T_1'),
+    )
   await t.throwsAsync(find, DENIED)
   await put('CREATING')
   await t.throwsAsync(find, DENIED)
-  t.is((await knowingTables(call, () => findForControl(call, 'T_1'))).status, 'CREATING')
+  t.is(
+    (
+      await retryOnStaleCatalog(
+        table => call.database.tables.refresh(table),
+        () => findForControl(call, 'T_1'),
+      )
+    ).status,
+    'CREATING',
+  )
   const exporting = await deaf()
   await exporting.put('ACTIVE')
   const byArn = () => findByArn(exporting.call, tableArn(exporting.call, 'T_1'))
-  t.is((await knowingTables(exporting.call, byArn)).status, 'ACTIVE')
+  t.is((await retryOnStaleCatalog(table => exporting.call.database.tables.refresh(table), byArn)).status, 'ACTIVE')
   await put('ACTIVE')
   t.is((await find()).status, 'ACTIVE')
 })
 
 test('concurrent misses share metadata reads, and hits need none', async t => {
   const { call, put, asked } = await deaf()
-  const find = () => knowingTables(call, () => findForData(call, 'T_1'))
+  const find = () =>
+    retryOnStaleCatalog(
+      table => call.database.tables.refresh(table),
+      () => findForData(call, 'T_1'),
+    )
   const denied = await Promise.allSettled(Array.from({ length: 50 }, find))
   t.true(denied.every(({ status }) => status === 'rejected'))
   t.true(asked() <= 2, `${asked()}`)
@@ -104,15 +122,21 @@ test('the cache answers while the metadata is unavailable, and other errors caus
   await put('ACTIVE')
   away(true)
   await t.throwsAsync(
-    knowingTables(call, () => findForData(call, 'T_1')),
+    retryOnStaleCatalog(
+      table => call.database.tables.refresh(table),
+      () => findForData(call, 'T_1'),
+    ),
     DENIED,
   )
   away(false)
   const before = asked()
   await t.throwsAsync(
-    knowingTables(call, () => {
-      throw new Error('another')
-    }),
+    retryOnStaleCatalog(
+      table => call.database.tables.refresh(table),
+      () => {
+        throw new Error('another')
+      },
+    ),
     { message: 'another' },
   )
   t.is(asked(), before)

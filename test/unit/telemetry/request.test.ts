@@ -8,6 +8,7 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import type { RequestEnd, RequestSpan, RequestTracer } from '../../../server/telemetry/tracing.ts'
+import { operations } from '../../helpers/operations.ts'
 import { table } from '../api-data/fake-database.ts'
 
 type Line = Record<string, unknown>
@@ -37,7 +38,13 @@ function setUp(options: { debug?: boolean; traced?: boolean } = {}) {
     return record
   }
   const begin = (operation: string | undefined, ...tables: TableRecord[]) => {
-    const meter = telemetry.begin(operation, 'R', {})
+    const kind = operations.find(({ name }) => name === operation)?.kind
+    const meter = telemetry.begin(
+      operation,
+      'R',
+      {},
+      kind === 'item-read' ? 'read' : kind === 'item-write' ? 'write' : undefined,
+    )
     for (const touched of tables) meter.touched(touched)
     return meter
   }

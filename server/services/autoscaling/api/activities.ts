@@ -1,13 +1,18 @@
+import { operation } from '../../../gateway/operation.ts'
+import { anyResource, on } from '../../../gateway/permissions/declare.ts'
 import { boolean, structure } from '../../../gateway/shape/shape.ts'
 import { ACTIVITY_LIFETIME_MS, wireId } from '../records.ts'
 import { listingMembers, pageOf, selection } from './listing.ts'
-import { scalingOperation, text } from './operation.ts'
+import type { ScalingCall } from './operation.ts'
+import { text } from './operation.ts'
 
 /** Lists the newest activities first. */
-export const describeScalingActivities = scalingOperation({
+export const describeScalingActivities = operation({
   name: 'DescribeScalingActivities',
+  kind: 'control',
   input: structure({ ...listingMembers, ResourceId: text, IncludeNotScaledActivities: boolean() }),
-  async handle(input, call) {
+  permissions: on(anyResource),
+  async handle(input, call: ScalingCall) {
     const logs = await call.store.activities(selection(input, call))
     const all = logs.flatMap(log =>
       log.activities

@@ -2,21 +2,12 @@
 
 import type { Database } from '../../../cluster/state/database.ts'
 import { type DynamoError, service, validation } from '../../../data/model/errors.ts'
-import { type Infer, required, type Structure, string } from '../../../gateway/shape/shape.ts'
-import { digestOf, type ScalableTarget, type TargetId, wireId } from '../records.ts'
+import type { Tag } from '../../../data/model/table.ts'
+import { required, string } from '../../../gateway/shape/shape.ts'
+import { digestOf, type ScalableTarget, type TargetId, targetArn, wireId } from '../records.ts'
 import type { TargetStore } from '../store.ts'
 
 export type ScalingCall = { store: TargetStore; database: Database; account: string; region: string; now: number }
-
-export type ScalingOperation<S extends Structure = Structure> = {
-  name: string
-  input: S
-  handle(input: Infer<S>, call: ScalingCall): Promise<object>
-}
-
-export function scalingOperation<S extends Structure>(definition: ScalingOperation<S>): ScalingOperation<S> {
-  return definition
-}
 
 export const text = string({ min: 1, max: 1600 })
 export const idMembers = {
@@ -90,4 +81,14 @@ export function partArn(
   { region }: ScalingCall,
 ): string {
   return `arn:aws:autoscaling:${region}:${target.account}:${kind}:${target.uuid}:resource/dynamodb/${wireId(target).ResourceId}`
+}
+
+/** Finds only targets of the caller's account and region. */
+export async function findByArn(arn: string, call: ScalingCall): Promise<ScalableTarget | undefined> {
+  const prefix = targetArn(call, '')
+  return arn.startsWith(prefix) ? (await call.store.targets([arn.slice(prefix.length)]))[0] : undefined
+}
+
+export function tagList(tags: Record<string, string>): Tag[] {
+  return Object.entries(tags).map(([Key, Value]) => ({ Key, Value }))
 }

@@ -1,6 +1,8 @@
 /** The operations on scaling policies. DynamoDB supports only target tracking of its two utilization metrics. */
 
 import { validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { anyResource, on } from '../../../gateway/permissions/declare.ts'
 import {
   boolean,
   double,
@@ -13,17 +15,9 @@ import {
 } from '../../../gateway/shape/shape.ts'
 import { alarmName, metricOf, type ScalableTarget, type TargetId, wireId } from '../records.ts'
 import { isNamed, listingMembers, names, pageOf, selection, sortKey } from './listing.ts'
-import {
-  changeTarget,
-  describeId,
-  idMembers,
-  notFound,
-  parseId,
-  partArn,
-  type ScalingCall,
-  scalingOperation,
-  text,
-} from './operation.ts'
+import type { ScalingCall } from './operation.ts'
+import { changeTarget, describeId, idMembers, notFound, parseId, partArn, text } from './operation.ts'
+import { onTarget } from './permissions.ts'
 
 const POLICY_TYPE = 'TargetTrackingScaling'
 const ALARMS = ['AlarmHigh', 'AlarmLow', 'ProvisionedCapacityHigh', 'ProvisionedCapacityLow']
@@ -38,15 +32,17 @@ const tracking = structure({
   DisableScaleIn: boolean(),
 })
 
-export const putScalingPolicy = scalingOperation({
+export const putScalingPolicy = operation({
   name: 'PutScalingPolicy',
+  kind: 'control',
   input: structure({
     ...idMembers,
     PolicyName: required(string({ min: 1, max: 256, pattern: '[ -~]+' })),
     PolicyType: enumeration(['StepScaling', POLICY_TYPE, 'PredictiveScaling']),
     TargetTrackingScalingPolicyConfiguration: tracking,
   }),
-  async handle(input, call) {
+  permissions: onTarget,
+  async handle(input, call: ScalingCall) {
     const {
       PolicyName: name,
       PolicyType = POLICY_TYPE,
@@ -80,10 +76,12 @@ function checkConfiguration(configuration: Infer<typeof tracking>, id: TargetId)
   )
 }
 
-export const deleteScalingPolicy = scalingOperation({
+export const deleteScalingPolicy = operation({
   name: 'DeleteScalingPolicy',
+  kind: 'control',
   input: structure({ ...idMembers, PolicyName: required(text) }),
-  async handle(input, call) {
+  permissions: onTarget,
+  async handle(input, call: ScalingCall) {
     const id = parseId(input, call)
     await call.store.change(id, target => {
       if (target?.policy?.name !== input.PolicyName)
@@ -94,10 +92,12 @@ export const deleteScalingPolicy = scalingOperation({
   },
 })
 
-export const describeScalingPolicies = scalingOperation({
+export const describeScalingPolicies = operation({
   name: 'DescribeScalingPolicies',
+  kind: 'control',
   input: structure({ ...listingMembers, ResourceId: text, PolicyNames: names }),
-  async handle(input, call) {
+  permissions: on(anyResource),
+  async handle(input, call: ScalingCall) {
     const targets = await call.store.targets(selection(input, call))
     const matching = targets.filter(({ policy }) => policy && isNamed(policy.name, input.PolicyNames))
     const { page, NextToken } = pageOf(matching, sortKey, input, PAGE_SIZE)

@@ -1,20 +1,15 @@
 /** The operations on scheduled actions. */
 
 import { service, validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { anyResource, on } from '../../../gateway/permissions/declare.ts'
 import { type Infer, integer, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { type ScheduledAction, wireId } from '../records.ts'
 import { nextRun } from '../schedule.ts'
 import { isNamed, listingMembers, names, pageOf, selection, sortKey } from './listing.ts'
-import {
-  changeTarget,
-  checkBounds,
-  idMembers,
-  notFound,
-  parseId,
-  partArn,
-  scalingOperation,
-  text,
-} from './operation.ts'
+import type { ScalingCall } from './operation.ts'
+import { changeTarget, checkBounds, idMembers, notFound, parseId, partArn, text } from './operation.ts'
+import { onTarget } from './permissions.ts'
 
 const MAX_ACTIONS = 200
 const LATEST_TIME = Date.UTC(10_000, 0)
@@ -33,10 +28,12 @@ const putInput = structure({
   ScalableTargetAction: structure({ MinCapacity: integer(), MaxCapacity: integer() }),
 })
 
-export const putScheduledAction = scalingOperation({
+export const putScheduledAction = operation({
   name: 'PutScheduledAction',
+  kind: 'control',
   input: putInput,
-  async handle(input, call) {
+  permissions: onTarget,
+  async handle(input, call: ScalingCall) {
     await changeTarget(parseId(input, call), call, target => {
       const previous = target.actions.find(({ name }) => name === input.ScheduledActionName)
       const others = target.actions.filter(action => action !== previous)
@@ -74,10 +71,12 @@ function millisecondsOf(seconds: number | undefined): number | undefined {
   throw validation('StartTime and EndTime must be in the years 1970 to 9999')
 }
 
-export const deleteScheduledAction = scalingOperation({
+export const deleteScheduledAction = operation({
   name: 'DeleteScheduledAction',
+  kind: 'control',
   input: structure({ ...idMembers, ScheduledActionName: required(text) }),
-  async handle(input, call) {
+  permissions: onTarget,
+  async handle(input, call: ScalingCall) {
     await changeTarget(parseId(input, call), call, target => {
       const actions = target.actions.filter(({ name }) => name !== input.ScheduledActionName)
       if (actions.length < target.actions.length) return { ...target, actions }
@@ -89,10 +88,12 @@ export const deleteScheduledAction = scalingOperation({
   },
 })
 
-export const describeScheduledActions = scalingOperation({
+export const describeScheduledActions = operation({
   name: 'DescribeScheduledActions',
+  kind: 'control',
   input: structure({ ...listingMembers, ResourceId: text, ScheduledActionNames: names }),
-  async handle(input, call) {
+  permissions: on(anyResource),
+  async handle(input, call: ScalingCall) {
     const targets = await call.store.targets(selection(input, call))
     const all = targets.flatMap(target =>
       target.actions

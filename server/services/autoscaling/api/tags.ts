@@ -2,9 +2,12 @@
 
 import { validation } from '../../../data/model/errors.ts'
 import type { Tag } from '../../../data/model/table.ts'
+import { operation } from '../../../gateway/operation.ts'
 import { list, map, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { type ScalableTarget, targetArn } from '../records.ts'
-import { changeTarget, type ScalingCall, scalingOperation } from './operation.ts'
+import type { ScalableTarget } from '../records.ts'
+import type { ScalingCall } from './operation.ts'
+import { changeTarget, findByArn, tagList } from './operation.ts'
+import { onTarget } from './permissions.ts'
 
 const MAX_TAGS = 50
 
@@ -12,10 +15,12 @@ const ResourceARN = required(string({ min: 1, max: 1011 }))
 const tagKey = string({ min: 1, max: 128 })
 export const tagMap = map(string({ max: 256 }), { keys: tagKey, max: 200 })
 
-export const tagResource = scalingOperation({
+export const tagResource = operation({
   name: 'TagResource',
+  kind: 'control',
   input: structure({ ResourceARN, Tags: required(tagMap) }),
-  async handle({ ResourceARN, Tags }, call) {
+  permissions: onTarget,
+  async handle({ ResourceARN, Tags }, call: ScalingCall) {
     await changeTarget(await tagged(ResourceARN, call), call, target => ({
       ...target,
       tags: withTags(target.tags, Tags),
@@ -24,10 +29,12 @@ export const tagResource = scalingOperation({
   },
 })
 
-export const untagResource = scalingOperation({
+export const untagResource = operation({
   name: 'UntagResource',
+  kind: 'control',
   input: structure({ ResourceARN, TagKeys: required(list(tagKey, { max: 200 })) }),
-  async handle({ ResourceARN, TagKeys }, call) {
+  permissions: onTarget,
+  async handle({ ResourceARN, TagKeys }, call: ScalingCall) {
     checkKeys(TagKeys)
     await changeTarget(await tagged(ResourceARN, call), call, target => ({
       ...target,
@@ -37,20 +44,16 @@ export const untagResource = scalingOperation({
   },
 })
 
-export const listTagsForResource = scalingOperation({
+export const listTagsForResource = operation({
   name: 'ListTagsForResource',
+  kind: 'control',
   input: structure({ ResourceARN }),
-  async handle({ ResourceARN }, call) {
+  permissions: onTarget,
+  async handle({ ResourceARN }, call: ScalingCall) {
     const { tags } = await tagged(ResourceARN, call)
     return { Tags: Object.fromEntries(tags.map(({ Key, Value }) => [Key, Value])) }
   },
 })
-
-/** Finds only targets of the caller's account and region. */
-export async function findByArn(arn: string, call: ScalingCall): Promise<ScalableTarget | undefined> {
-  const prefix = targetArn(call, '')
-  return arn.startsWith(prefix) ? (await call.store.targets([arn.slice(prefix.length)]))[0] : undefined
-}
 
 async function tagged(arn: string, call: ScalingCall): Promise<ScalableTarget> {
   const target = await findByArn(arn, call)
@@ -64,10 +67,6 @@ export function withTags(tags: Tag[], added: Record<string, string>): Tag[] {
   const merged = [...tags.filter(({ Key }) => !Object.hasOwn(added, Key)), ...tagList(added)]
   if (merged.length > MAX_TAGS) throw validation(`The resultant tag set must not have more than ${MAX_TAGS} user tags.`)
   return merged
-}
-
-export function tagList(tags: Record<string, string>): Tag[] {
-  return Object.entries(tags).map(([Key, Value]) => ({ Key, Value }))
 }
 
 function checkKeys(keys: string[]): void {

@@ -1,28 +1,23 @@
 /** The operations on scalable targets. */
 
 import { service, validation } from '../../../data/model/errors.ts'
+import { operation } from '../../../gateway/operation.ts'
+import { anyResource, on } from '../../../gateway/permissions/declare.ts'
 import { boolean, integer, structure } from '../../../gateway/shape/shape.ts'
 import { digestOf, type ScalableTarget, type TargetId, targetArn, wireId } from '../records.ts'
 import { listingMembers, names, pageOf, selection, sortKey } from './listing.ts'
-import {
-  checkBounds,
-  describeId,
-  findTarget,
-  idMembers,
-  notFound,
-  parseId,
-  type ScalingCall,
-  scalingOperation,
-  text,
-} from './operation.ts'
+import type { ScalingCall } from './operation.ts'
+import { checkBounds, describeId, findTarget, idMembers, notFound, parseId, text } from './operation.ts'
+import { onTarget, toRegister } from './permissions.ts'
 import { tagMap, withTags } from './tags.ts'
 
 const MAX_TARGETS = 5000
 const ROLE =
   'role/aws-service-role/dynamodb.application-autoscaling.amazonaws.com/AWSServiceRoleForApplicationAutoScaling_DynamoDBTable'
 
-export const registerScalableTarget = scalingOperation({
+export const registerScalableTarget = operation({
   name: 'RegisterScalableTarget',
+  kind: 'control',
   input: structure({
     ...idMembers,
     MinCapacity: integer(),
@@ -35,7 +30,8 @@ export const registerScalableTarget = scalingOperation({
     }),
     Tags: tagMap,
   }),
-  async handle(input, call) {
+  permissions: toRegister,
+  async handle(input, call: ScalingCall) {
     const id = parseId(input, call)
     await checkScalable(id, call)
     if (!(await findTarget(id, call)) && (await call.store.count()) >= MAX_TARGETS)
@@ -78,10 +74,12 @@ async function checkScalable(id: TargetId, { database }: ScalingCall): Promise<v
     throw validation('Validation failed for scalable target. Reason: PAY_PER_REQUEST table mode is not scalable.')
 }
 
-export const deregisterScalableTarget = scalingOperation({
+export const deregisterScalableTarget = operation({
   name: 'DeregisterScalableTarget',
+  kind: 'control',
   input: structure(idMembers),
-  async handle(input, call) {
+  permissions: onTarget,
+  async handle(input, call: ScalingCall) {
     const id = parseId(input, call)
     await call.store.change(id, current => {
       if (!current) throw notFound(`No scalable target found for ${describeId(id)}`)
@@ -91,10 +89,12 @@ export const deregisterScalableTarget = scalingOperation({
   },
 })
 
-export const describeScalableTargets = scalingOperation({
+export const describeScalableTargets = operation({
   name: 'DescribeScalableTargets',
+  kind: 'control',
   input: structure({ ...listingMembers, ResourceIds: names }),
-  async handle(input, call) {
+  permissions: on(anyResource),
+  async handle(input, call: ScalingCall) {
     const { page, NextToken } = pageOf(await call.store.targets(selection(input, call)), sortKey, input)
     const ScalableTargets = page.map(target => ({
       ...wireId(target),

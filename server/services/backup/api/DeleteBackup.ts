@@ -1,12 +1,16 @@
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { arnIn, on } from '../../../gateway/permissions/declare.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
+import type { BackupCall } from '../services.ts'
 import { backupArn, describeBackup, findBackup } from './backup.ts'
 
 export const deleteBackup = operation({
   name: 'DeleteBackup',
+  kind: 'table',
   input: structure({ BackupArn: required(backupArn) }),
-  async handle({ BackupArn }, call) {
+  permissions: on(arnIn('BackupArn')),
+  async handle({ BackupArn }, call: BackupCall) {
     const { backups } = call.backup
     const record = await findBackup(call, BackupArn)
     if (record.type === 'SYSTEM') throw validation('System backups cannot be deleted')

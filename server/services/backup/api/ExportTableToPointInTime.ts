@@ -5,15 +5,19 @@ import { operation } from '../../../gateway/operation.ts'
 import { enumeration, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { checkKeyOwner } from '../../dynamodb/tables/encryption.ts'
 import type { ExportRequest } from '../exports/exports.ts'
+import { exportsFolder } from '../exports/exports.ts'
+import type { BackupCall } from '../services.ts'
 import { jobArn } from './arn.ts'
 import { checkRecovery } from './continuous.ts'
 import { checkExport, describeExport, exportTimes, exportType, incrementalExportSpecification } from './export.ts'
 import { bindFilter, checkFilter, filterSpecification } from './export-filter.ts'
+import { writeObjects } from './permissions.ts'
 import { findByArn } from './table-arn.ts'
 import { bucketName, clientToken } from './transfer.ts'
 
 export const exportTableToPointInTime = operation({
   name: 'ExportTableToPointInTime',
+  kind: 'table',
   input: structure({
     TableArn: required(string({ min: 1, max: 1024 })),
     ExportTime: timestamp(),
@@ -28,7 +32,11 @@ export const exportTableToPointInTime = operation({
     IncrementalExportSpecification: incrementalExportSpecification,
     FilterSpecification: filterSpecification,
   }),
-  async handle({ TableArn, ExportFormat, FilterSpecification, ...given }, call) {
+  permissions: (input, resources, action) => [
+    { action, resource: resources.table(input.TableArn) },
+    writeObjects(input, exportsFolder(input.S3Prefix), resources),
+  ],
+  async handle({ TableArn, ExportFormat, FilterSpecification, ...given }, call: BackupCall) {
     if (given.S3SseKmsKeyId !== undefined && given.S3SseAlgorithm !== 'KMS') {
       throw validation('Invalid Request: KMS Key Id is not supported for this encryption type')
     }

@@ -15,8 +15,10 @@ import { enumeration, list, required, string, structure } from '../../../gateway
 import { defineTable } from '../../dynamodb/tables/define.ts'
 import { refuse, vectorIndexes } from '../../dynamodb/tables/unsupported.ts'
 import type { ImportRequest } from '../imports/imports.ts'
+import type { BackupCall } from '../services.ts'
 import { jobArn } from './arn.ts'
 import { describeImport } from './import.ts'
+import { readObjects } from './permissions.ts'
 import { bucketName, clientToken } from './transfer.ts'
 
 const tableCreationParameters = structure(
@@ -48,6 +50,7 @@ const csv = structure(
 /** The response is sent before the table exists. */
 export const importTable = operation({
   name: 'ImportTable',
+  kind: 'table',
   input: structure({
     ClientToken: clientToken,
     S3BucketSource: required(
@@ -65,7 +68,14 @@ export const importTable = operation({
     InputCompressionType: enumeration(['ZSTD', 'GZIP', 'NONE']),
     TableCreationParameters: required(tableCreationParameters),
   }),
-  async handle({ S3BucketSource, InputFormat, InputFormatOptions, TableCreationParameters, ...given }, call) {
+  permissions: (input, resources, action) => [
+    { action, resource: resources.plain(input.TableCreationParameters.TableName) },
+    ...readObjects(input.S3BucketSource, resources),
+  ],
+  async handle(
+    { S3BucketSource, InputFormat, InputFormatOptions, TableCreationParameters, ...given },
+    call: BackupCall,
+  ) {
     const { TableName, VectorIndexes, ...definition } = TableCreationParameters
     refuse({ VectorIndexes })
     if (InputFormatOptions?.Csv && InputFormat !== 'CSV') {

@@ -4,6 +4,7 @@ import { operation } from '../../../gateway/operation.ts'
 import { tableName } from '../../../gateway/shape/common.ts'
 import { enumeration, integer, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import type { BackupCall } from '../services.ts'
 import { parseJobArn } from './arn.ts'
 import { arnOf, backupArn, backupSummary } from './backup.ts'
 
@@ -11,6 +12,7 @@ const MAX_PAGE = 100
 
 export const listBackups = operation({
   name: 'ListBackups',
+  kind: 'table',
   input: structure({
     TableName: tableName,
     Limit: integer({ min: 1, max: MAX_PAGE }),
@@ -19,7 +21,10 @@ export const listBackups = operation({
     ExclusiveStartBackupArn: backupArn,
     BackupType: enumeration(['USER', 'SYSTEM', 'AWS_BACKUP', 'ALL']),
   }),
-  async handle({ TableName, Limit = MAX_PAGE, BackupType = 'USER', ...range }, call) {
+  permissions: ({ TableName = '*' }, resources, action) => [
+    { action, resource: resources.plain(`${TableName}/backup/*`) },
+  ],
+  async handle({ TableName, Limit = MAX_PAGE, BackupType = 'USER', ...range }, call: BackupCall) {
     const from = (range.TimeRangeLowerBound ?? 0) * SECOND
     const to = (range.TimeRangeUpperBound ?? Number.POSITIVE_INFINITY) * SECOND
     if (range.TimeRangeLowerBound !== undefined && from > to) {

@@ -1,6 +1,8 @@
 import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { arnIn, on } from '../../../gateway/permissions/declare.ts'
 import { integer, string, structure } from '../../../gateway/shape/shape.ts'
+import type { BackupCall } from '../services.ts'
 import { nameOfArn } from './table-arn.ts'
 import { pageAfter } from './transfer.ts'
 
@@ -9,12 +11,14 @@ const PAGE = 10
 
 export const listExports = operation({
   name: 'ListExports',
+  kind: 'table',
   input: structure({
     TableArn: string({ min: 1, max: 1024 }),
     MaxResults: integer({ min: 1, max: MAX_PAGE }),
     NextToken: string(),
   }),
-  async handle({ TableArn, MaxResults = PAGE, NextToken }, call) {
+  permissions: on(arnIn('TableArn')),
+  async handle({ TableArn, MaxResults = PAGE, NextToken }, call: BackupCall) {
     if (NextToken !== undefined && !/^\d{14}-[0-9a-f]{8}$/.test(NextToken)) {
       throw validation(`Invalid Request: Provided nextToken is invalid: ${NextToken}`)
     }

@@ -1,19 +1,24 @@
 import { tableArn } from '../../../data/model/arn.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { arnIn } from '../../../gateway/permissions/declare.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
 import { refuse } from '../../dynamodb/tables/unsupported.ts'
+import type { BackupCall } from '../services.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { backupArn, findBackup } from './backup.ts'
+import { restoreFrom } from './permissions.ts'
 import { defineRestored, overrides } from './restored.ts'
 import { checkTarget, restoreInto } from './target.ts'
 
 /** The response shows the table in status CREATING. */
 export const restoreTableFromBackup = operation({
   name: 'RestoreTableFromBackup',
+  kind: 'table',
   input: structure({ TargetTableName: required(bareTableName), BackupArn: required(backupArn), ...overrides }),
-  async handle({ TargetTableName, BackupArn, VectorIndexOverride, ...request }, call) {
+  permissions: restoreFrom(arnIn('BackupArn')),
+  async handle({ TargetTableName, BackupArn, VectorIndexOverride, ...request }, call: BackupCall) {
     refuse({ VectorIndexOverride })
     const { backups } = call.backup
     const record = await findBackup(call, BackupArn)

@@ -1,13 +1,15 @@
 import { tableArn } from '../../../data/model/arn.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { type Call, operation } from '../../../gateway/operation.ts'
+import { operation } from '../../../gateway/operation.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { findForBackup } from '../../dynamodb/tables/find.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import { refuse } from '../../dynamodb/tables/unsupported.ts'
+import type { BackupCall } from '../services.ts'
 import { checkRecovery } from './continuous.ts'
+import { restoreFrom } from './permissions.ts'
 import { defineRestored, overrides } from './restored.ts'
 import { checkTarget, restoreInto } from './target.ts'
 
@@ -16,6 +18,7 @@ type RequestedTime = { RestoreDateTime?: number; UseLatestRestorableTime?: boole
 /** The response shows the table in status CREATING. */
 export const restoreTableToPointInTime = operation({
   name: 'RestoreTableToPointInTime',
+  kind: 'table',
   input: structure({
     SourceTableArn: string({ min: 1, max: 1024 }),
     SourceTableName: bareTableName,
@@ -24,7 +27,13 @@ export const restoreTableToPointInTime = operation({
     RestoreDateTime: timestamp(),
     ...overrides,
   }),
-  async handle({ SourceTableArn, SourceTableName, TargetTableName, VectorIndexOverride, ...request }, call) {
+  permissions: restoreFrom((input: { SourceTableArn?: string; SourceTableName?: string }, resources) =>
+    resources.table(input.SourceTableArn ?? input.SourceTableName ?? '*'),
+  ),
+  async handle(
+    { SourceTableArn, SourceTableName, TargetTableName, VectorIndexOverride, ...request },
+    call: BackupCall,
+  ) {
     refuse({ VectorIndexOverride })
     if ((SourceTableArn === undefined) === (SourceTableName === undefined)) {
       throw validation('Must provide exactly one of: sourceTableArn, sourceTableName')
@@ -61,7 +70,7 @@ function checkRequestedTime({ RestoreDateTime, UseLatestRestorableTime }: Reques
 }
 
 /** Returns the time to restore in epoch milliseconds. @throws InvalidRestoreTimeException */
-async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTime, call: Call): Promise<number> {
+async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTime, call: BackupCall): Promise<number> {
   const now = call.database.now()
   const time = RestoreDateTime === undefined ? now : Math.round(RestoreDateTime * SECOND)
   const window = await call.backup.archives.windowUpTo(source, time)

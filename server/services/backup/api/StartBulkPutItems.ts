@@ -1,11 +1,15 @@
 import { resourceNotFound, validation } from '../../../data/model/errors.ts'
-import { type Call, operation } from '../../../gateway/operation.ts'
+import { operation } from '../../../gateway/operation.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { enumeration, type Infer, list, long, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import { checkKeyAccess, checkKeyOwner } from '../../dynamodb/tables/encryption.ts'
-import { denied, findForControl } from '../../dynamodb/tables/find.ts'
+import { findForControl } from '../../dynamodb/tables/find.ts'
 import type { BulkParameters } from '../bulk/records.ts'
-import { describeBulk } from './bulk.ts'
+import { bulkOutputFolder } from '../bulk/records.ts'
+import type { BackupCall } from '../services.ts'
+import { bulkArn, describeBulk } from './bulk.ts'
+import { readObjects, writeObjects } from './permissions.ts'
 import { bucketName, clientToken } from './transfer.ts'
 
 const bucketOwner = string({ pattern: '[0-9]{12}' })
@@ -37,6 +41,7 @@ const destination = structure(
 /** The response is sent before the input is read, so faults of the buckets fail the operation and not the request. */
 export const startBulkPutItems = operation({
   name: 'StartBulkPutItems',
+  kind: 'table',
   input: structure({
     // The token is stored in the metadata.
     ClientToken: required({ ...clientToken, max: 1024 }),
@@ -46,12 +51,22 @@ export const startBulkPutItems = operation({
     MaxWriteRequestUnits: long({ min: 1024 }),
     PerformanceTier: enumeration(['STANDARD', 'ACCELERATED']),
   }),
-  async handle({ InputS3Configuration: input, OutputS3Configuration, ...given }, call) {
+  permissions: (input, resources) => {
+    // A request without an output bucket is refused by the handler.
+    const output = input.OutputS3Configuration
+    return [
+      { action: 'dynamodb:StartBulkOperation', resource: resources.plain(bulkArn(resources, '*')) },
+      { action: 'dynamodb:BulkPutItems', resource: resources.table(input.TableName) },
+      ...readObjects(input.InputS3Configuration, resources),
+      ...(output.S3Bucket === undefined ? [] : [writeObjects(output, bulkOutputFolder(output.S3KeyPrefix), resources)]),
+    ]
+  },
+  async handle({ InputS3Configuration: input, OutputS3Configuration, ...given }, call: BackupCall) {
     checkPrefix('InputS3Configuration', input.S3KeyPrefix, 948)
     const output = outputOf(OutputS3Configuration, call)
     const table = findForControl(call, given.TableName)
     if (table.status === 'CREATING' || table.status === 'DELETING')
-      throw denied(table.name, resourceNotFound(`Requested resource not found: Table: ${table.name} not found`))
+      throw maybeStale(table.name, resourceNotFound(`Requested resource not found: Table: ${table.name} not found`))
     checkKeyAccess(table, call)
     const record = await call.backup.bulk.start(table, {
       tableName: table.name,
@@ -66,7 +81,7 @@ export const startBulkPutItems = operation({
 })
 
 /** @throws ValidationException */
-function outputOf(output: Infer<typeof destination>, call: Call): BulkParameters['output'] {
+function outputOf(output: Infer<typeof destination>, call: BackupCall): BulkParameters['output'] {
   const { S3Bucket, S3SseAlgorithm: algorithm, S3SseKmsKeyId: key } = output
   if (output.OutputType.length === 0) throw invalid('OutputS3Configuration.OutputType cannot be empty')
   if (S3Bucket === undefined) throw invalid('OutputS3Configuration.S3Bucket is invalid')

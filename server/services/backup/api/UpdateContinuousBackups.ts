@@ -1,14 +1,17 @@
 import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { boolean, integer, required, structure } from '../../../gateway/shape/shape.ts'
 import { findForBackup } from '../../dynamodb/tables/find.ts'
+import type { BackupCall } from '../services.ts'
 import { checkBackable, describeContinuous } from './continuous.ts'
 
 const MAX_DAYS = 35
 
 export const updateContinuousBackups = operation({
   name: 'UpdateContinuousBackups',
+  kind: 'table',
   input: structure({
     TableName: required(tableName, MISSING_TABLE_NAME),
     PointInTimeRecoverySpecification: required(
@@ -21,7 +24,8 @@ export const updateContinuousBackups = operation({
       ),
     ),
   }),
-  async handle({ TableName, PointInTimeRecoverySpecification }, call) {
+  permissions: on(namedTable),
+  async handle({ TableName, PointInTimeRecoverySpecification }, call: BackupCall) {
     const { PointInTimeRecoveryEnabled: enabled, RecoveryPeriodInDays: days } = PointInTimeRecoverySpecification
     if (!enabled && days !== undefined) {
       throw validation('Invalid Request: Cannot specify RecoveryPeriodInDays when disabling point-in-time recovery.')

@@ -2,10 +2,10 @@
 
 import { checkAccount, parseArn, tableArn } from '../../../data/model/arn.ts'
 import { validation } from '../../../data/model/errors.ts'
-import type { Call } from '../../../gateway/operation.ts'
+import type { BackupCall } from '../services.ts'
 
 export type JobKind = 'backup' | 'export' | 'import'
-type Place = Pick<Call, 'region' | 'account'>
+type Place = Pick<BackupCall, 'region' | 'account'>
 
 const LABELS = { backup: 'Backup', export: 'Export', import: 'Import' }
 

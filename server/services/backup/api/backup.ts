@@ -8,27 +8,27 @@ import type {
   ProvisionedThroughput,
   TableRecord,
 } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { string } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import type { BackupRecord } from '../records.ts'
+import type { BackupCall } from '../services.ts'
 import { jobArn, parseJobArn } from './arn.ts'
 
 export const backupArn = string({ min: 37, max: 1024 })
 
 /** @throws ValidationException for a malformed ARN, BackupNotFoundException */
-export async function findBackup(call: Call, arn: string): Promise<BackupRecord> {
+export async function findBackup(call: BackupCall, arn: string): Promise<BackupRecord> {
   const { table, id } = parseJobArn(call, 'backup', arn)
   const record = await call.backup.backups.find(table, id)
   if (!record) throw dynamo('BackupNotFoundException', `Backup not found: ${arn}`)
   return record
 }
 
-export function arnOf(call: Call, { table, id }: BackupRecord): string {
+export function arnOf(call: BackupCall, { table, id }: BackupRecord): string {
   return jobArn(call, table.name, 'backup', id)
 }
 
-export function backupDetails(record: BackupRecord, call: Call, status: string = record.status): object {
+export function backupDetails(record: BackupRecord, call: BackupCall, status: string = record.status): object {
   return {
     BackupArn: arnOf(call, record),
     BackupName: record.name,
@@ -40,7 +40,7 @@ export function backupDetails(record: BackupRecord, call: Call, status: string =
   }
 }
 
-export function backupSummary(record: BackupRecord, call: Call): object {
+export function backupSummary(record: BackupRecord, call: BackupCall): object {
   const { table } = record
   return {
     TableName: table.name,
@@ -50,7 +50,7 @@ export function backupSummary(record: BackupRecord, call: Call): object {
   }
 }
 
-export function describeBackup(record: BackupRecord, call: Call, status?: string): object {
+export function describeBackup(record: BackupRecord, call: BackupCall, status?: string): object {
   return {
     BackupDetails: backupDetails(record, call, status),
     SourceTableDetails: sourceDetails(record, call),
@@ -58,7 +58,7 @@ export function describeBackup(record: BackupRecord, call: Call, status?: string
   }
 }
 
-function sourceDetails({ table, statistics }: BackupRecord, call: Call): object {
+function sourceDetails({ table, statistics }: BackupRecord, call: BackupCall): object {
   return {
     TableName: table.name,
     TableId: table.id,

@@ -3,12 +3,12 @@
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { checkAccount, parseArn } from '../../../data/model/arn.ts'
 import { type DynamoError, resourceNotFound, validation } from '../../../data/model/errors.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { required, string, structure } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import { type BulkRecord, isRunning } from '../bulk/records.ts'
+import type { BackupCall } from '../services.ts'
 
-type Place = Pick<Call, 'region' | 'account'>
+type Place = Pick<BackupCall, 'region' | 'account'>
 
 const KIND = 'bulk-operation/'
 const CANCELLED: JobFailure = { code: 'RequestCancelled', message: 'The request was cancelled' }

@@ -1,10 +1,11 @@
 /** Describes and checks a table's point-in-time recovery. */
+
 import { dynamo } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import type { BackupCall } from '../services.ts'
 
-export async function describeContinuous(table: TableRecord, call: Call): Promise<object> {
+export async function describeContinuous(table: TableRecord, call: BackupCall): Promise<object> {
   return {
     ContinuousBackupsStatus: table.status === 'CREATING' ? 'DISABLED' : 'ENABLED',
     PointInTimeRecoveryDescription: await describeRecovery(table, call),
@@ -12,7 +13,7 @@ export async function describeContinuous(table: TableRecord, call: Call): Promis
 }
 
 /** The restorable times appear as soon as the archive has a restorable state. */
-async function describeRecovery(table: TableRecord, call: Call): Promise<object> {
+async function describeRecovery(table: TableRecord, call: BackupCall): Promise<object> {
   if (!table.pointInTimeRecovery) return { PointInTimeRecoveryStatus: 'DISABLED' }
   const window = await call.backup.archives.window(table)
   // Both times are rounded inward to whole seconds. A shorter window is shown as the next second.

@@ -2,10 +2,10 @@
 
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { enumeration, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import type { ExportRecord, ExportRequest } from '../exports/exports.ts'
+import type { BackupCall } from '../services.ts'
 import { parseJobArn } from './arn.ts'
 
 export const exportType = enumeration(['INCREMENTAL_EXPORT', 'FULL_EXPORT'])
@@ -58,7 +58,7 @@ export function checkExport({ ExportType, IncrementalExportSpecification: increm
 export async function exportTimes(
   table: TableRecord,
   { ExportTime, IncrementalExportSpecification: incremental }: Times,
-  call: Call,
+  call: BackupCall,
 ): Promise<Pick<ExportRequest, 'time' | 'from' | 'view'>> {
   const now = call.database.now()
   if (!incremental) {
@@ -131,7 +131,7 @@ function iso(time: number): string {
 }
 
 /** Errors: ValidationException, ExportNotFoundException. */
-export async function findExport(call: Call, arn: string): Promise<ExportRecord> {
+export async function findExport(call: BackupCall, arn: string): Promise<ExportRecord> {
   const { table, id } = parseJobArn(call, 'export', arn)
   const record = await call.backup.exports.find(table, id)
   if (!record) throw dynamo('ExportNotFoundException', `Export not found: Export not found: ${arn}`)

@@ -1,11 +1,11 @@
 /** Converts import records to API responses. */
 
 import { tableArn } from '../../../data/model/arn.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import type { ImportRecord } from '../imports/imports.ts'
+import type { BackupCall } from '../services.ts'
 
-export function importSummary({ request, ...record }: ImportRecord, call: Call): object {
+export function importSummary({ request, ...record }: ImportRecord, call: BackupCall): object {
   return {
     ImportArn: record.importArn,
     ImportStatus: record.status,
@@ -22,7 +22,7 @@ export function importSummary({ request, ...record }: ImportRecord, call: Call):
   }
 }
 
-export function describeImport(record: ImportRecord, call: Call): object {
+export function describeImport(record: ImportRecord, call: BackupCall): object {
   const { request, counts, table } = record
   const failure = record.status === 'FAILED' ? record.failure : undefined
   return {

@@ -1,4 +1,5 @@
 /** Builds the record of a restored table from its source and the request's overrides. */
+
 import { isDeepStrictEqual } from 'node:util'
 import { validation } from '../../../data/model/errors.ts'
 import type {
@@ -9,7 +10,6 @@ import type {
   ProvisionedThroughput,
   TableRecord,
 } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import {
   billingMode,
   globalSecondaryIndexes,
@@ -31,6 +31,7 @@ import type {
 } from '../../dynamodb/tables/request.ts'
 import { checkBounds, checkMaximum, NO_THROUGHPUT, provisioned } from '../../dynamodb/tables/throughput.ts'
 import { vectorIndexes } from '../../dynamodb/tables/unsupported.ts'
+import type { BackupCall } from '../services.ts'
 
 /** Members that both kinds of restore have. */
 export const overrides = {
@@ -58,7 +59,7 @@ export function defineRestored(
   source: TableRecord,
   request: Overrides,
   filling: Filling,
-  call: Call,
+  call: BackupCall,
 ): TableRecord {
   checkKeyAccess(source, call)
   const now = call.database.now()
@@ -98,7 +99,7 @@ function restoredThroughput(
   source: TableRecord,
   mode: BillingMode,
   { BillingModeOverride, ProvisionedThroughputOverride: requested }: Overrides,
-  call: Call,
+  call: BackupCall,
 ): ProvisionedThroughput {
   if (requested && mode !== 'PROVISIONED') {
     throw validation('Cannot override ProvisionedThroughput unless BillingMode is PROVISIONED')
@@ -114,7 +115,11 @@ function restoredThroughput(
   return mode === 'PROVISIONED' ? unitsOf(source.throughput) : NO_THROUGHPUT
 }
 
-function restoredLocals(source: TableRecord, wanted: LocalIndexRequest[] | undefined, call: Call): LocalIndexRecord[] {
+function restoredLocals(
+  source: TableRecord,
+  wanted: LocalIndexRequest[] | undefined,
+  call: BackupCall,
+): LocalIndexRecord[] {
   const kept = wanted ? wanted.map(request => matching(source.localIndexes, request)) : source.localIndexes
   return kept.map(index => ({ ...index, id: call.database.uuid() }))
 }
@@ -125,7 +130,7 @@ function restoredGlobals(
   wanted: GlobalIndexRequest[] | undefined,
   mode: BillingMode,
   table: ProvisionedThroughput,
-  call: Call,
+  call: BackupCall,
 ): GlobalIndexRecord[] {
   const live = source.globalIndexes.filter(index => index.status !== 'DELETING')
   const requests = wanted ?? live.map(() => undefined)

@@ -3,11 +3,11 @@
 import { checkAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
 import { dynamo, invalidParameter, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
-import { denied } from '../../dynamodb/tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
+import type { BackupCall } from '../services.ts'
 
 /** @throws ValidationException for a malformed ARN, AccessDeniedException for another account's */
-export function nameOfArn(call: Call, tableArn: string): string {
+export function nameOfArn(call: BackupCall, tableArn: string): string {
   const arn = parseArn(tableArn)
   if (!arn) throw invalidParameter('tableArn is not a valid ARN')
   const name = tableOfResource(arn.resource)
@@ -17,10 +17,10 @@ export function nameOfArn(call: Call, tableArn: string): string {
 }
 
 /** @throws TableNotFoundException and the errors of `nameOfArn` */
-export function findByArn(call: Call, tableArn: string): TableRecord {
+export function findByArn(call: BackupCall, tableArn: string): TableRecord {
   const name = nameOfArn(call, tableArn)
   const table = call.database.tables.find(name)
-  if (!table) throw denied(name, dynamo('TableNotFoundException', `Table not found: ${tableArn}`))
+  if (!table) throw maybeStale(name, dynamo('TableNotFoundException', `Table not found: ${tableArn}`))
   call.meter.touched(table)
   return table
 }

@@ -1,14 +1,15 @@
 /** Checks and creates the target table of a restore. */
+
 import { DynamoError, dynamo } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { describe } from '../../dynamodb/tables/describe.ts'
 import { subscriberLimit } from '../../dynamodb/tables/limits.ts'
+import type { BackupCall } from '../services.ts'
 
 const MAX_RESTORES = 50
 
 /** @throws TableAlreadyExistsException, TableInUseException, LimitExceededException */
-export function checkTarget(call: Call, name: string): void {
+export function checkTarget(call: BackupCall, name: string): void {
   const { tables } = call.database
   const present = tables.find(name)
   if (present?.filling?.kind === 'backup') {
@@ -25,7 +26,7 @@ export function checkTarget(call: Call, name: string): void {
 }
 
 /** Creates the table and waits briefly for it to be filled. @throws TableAlreadyExistsException */
-export async function restoreInto(call: Call, record: TableRecord): Promise<object> {
+export async function restoreInto(call: BackupCall, record: TableRecord): Promise<object> {
   const created = await call.database.tables.create(record).catch(error => {
     throw error instanceof DynamoError && error.code === 'ResourceInUseException' ? alreadyExists(record.name) : error
   })

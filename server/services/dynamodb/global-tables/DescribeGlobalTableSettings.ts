@@ -1,11 +1,15 @@
 /** Tavola has no global tables, so none is ever found. */
+
 import { operation } from '../../../gateway/operation.ts'
+import { on } from '../../../gateway/permissions/declare.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
-import { globalSettingsNotFound, globalTableName } from './global-table.ts'
+import { globalSettingsNotFound, globalTableName, namedGlobalTable } from './global-table.ts'
 
 export const describeGlobalTableSettings = operation({
   name: 'DescribeGlobalTableSettings',
+  kind: 'table',
   input: structure({ GlobalTableName: required(globalTableName) }),
+  permissions: on(namedGlobalTable),
   handle({ GlobalTableName }) {
     throw globalSettingsNotFound(GlobalTableName)
   },

@@ -1,8 +1,16 @@
 /** Tavola has no global tables, so none is ever found. */
+
 import { operation } from '../../../gateway/operation.ts'
+import { on } from '../../../gateway/permissions/declare.ts'
 import { billingMode, indexName } from '../../../gateway/shape/common.ts'
 import { list, long, required, structure } from '../../../gateway/shape/shape.ts'
-import { autoScaling, globalSettingsNotFound, globalTableName, replicaSettings } from './global-table.ts'
+import {
+  autoScaling,
+  globalSettingsNotFound,
+  globalTableName,
+  namedGlobalTable,
+  replicaSettings,
+} from './global-table.ts'
 
 const indexSettings = list(
   structure(
@@ -18,6 +26,7 @@ const indexSettings = list(
 
 export const updateGlobalTableSettings = operation({
   name: 'UpdateGlobalTableSettings',
+  kind: 'table',
   input: structure({
     GlobalTableName: required(globalTableName),
     GlobalTableBillingMode: billingMode,
@@ -26,6 +35,7 @@ export const updateGlobalTableSettings = operation({
     GlobalTableGlobalSecondaryIndexSettingsUpdate: indexSettings,
     ReplicaSettingsUpdate: replicaSettings,
   }),
+  permissions: on(namedGlobalTable),
   handle({ GlobalTableName }) {
     throw globalSettingsNotFound(GlobalTableName)
   },

@@ -1,5 +1,7 @@
 /** UpdateTableReplicaAutoScaling: no table has replicas to scale. */
+
 import { operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { indexName, MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { list, required, structure } from '../../../gateway/shape/shape.ts'
 import { autoScaling, regionName, replicasNotFound } from './global-table.ts'
@@ -31,12 +33,14 @@ const replicaUpdates = list(
 
 export const updateTableReplicaAutoScaling = operation({
   name: 'UpdateTableReplicaAutoScaling',
+  kind: 'table',
   input: structure({
     GlobalSecondaryIndexUpdates: indexUpdates,
     TableName: required(tableName, MISSING_TABLE_NAME),
     ProvisionedWriteCapacityAutoScalingUpdate: autoScaling,
     ReplicaUpdates: replicaUpdates,
   }),
+  permissions: on(namedTable),
   handle({ TableName }, call) {
     throw replicasNotFound(call, TableName)
   },

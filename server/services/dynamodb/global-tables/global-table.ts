@@ -3,6 +3,7 @@
 import { tableName } from '../../../data/model/arn.ts'
 import { type DynamoError, dynamo, invalidParameter, resourceNotFound } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'
+import type { Locate } from '../../../gateway/permissions/declare.ts'
 import { indexName, tableClass } from '../../../gateway/shape/common.ts'
 import {
   boolean,
@@ -98,3 +99,7 @@ export function replicasNotFound(call: Call, given: string): DynamoError {
 function noGlobalTable(name: string): string {
   return `Global table with name: '${name}' does not exist.`
 }
+
+export const namedGlobalTable: Locate<{ GlobalTableName: string }> = ({ GlobalTableName }, { account }) => ({
+  arn: `arn:aws:dynamodb::${account}:global-table/${GlobalTableName}`,
+})

@@ -18,7 +18,15 @@ type Summary = {
 /** Entries are sorted by table, each table before its indexes. A token names the last entry of its page. */
 export const listContributorInsights = operation({
   name: 'ListContributorInsights',
+  kind: 'table',
   input: structure({ TableName: tableName, NextToken: string(), MaxResults: integer({ min: 1, max: PAGE }) }),
+  permissions: ({ TableName = '*' }, resources, action) => {
+    // The action has no table as its resource, but a filter by another account's table is refused.
+    const named = resources.plain(TableName)
+    return [
+      { action, resource: (named.account ?? resources.account) === resources.account ? resources.plain('*') : named },
+    ]
+  },
   handle({ TableName, NextToken, MaxResults = PAGE }, call) {
     const after = NextToken === undefined ? '' : placeOf(NextToken)
     const rest = tables(call, TableName)

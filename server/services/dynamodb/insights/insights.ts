@@ -1,7 +1,8 @@
 /** Manages the Contributor Insights settings of a table or global index. */
+
 import { resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { ContributorInsights, GlobalIndexRecord, TableRecord } from '../../../data/model/table.ts'
-import { denied } from '../tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 
 export type InsightsMode = ContributorInsights['mode']
 
@@ -15,7 +16,7 @@ export function insightsSubject(table: TableRecord, indexName: string | undefine
   const index = table.globalIndexes.find(({ name }) => name === indexName)
   if (index) return index
   const text = `Requested resource not found: Index: ${indexName} not found for table: ${table.name}`
-  throw denied(table.name, resourceNotFound(text))
+  throw maybeStale(table.name, resourceNotFound(text))
 }
 
 /** Returns the new settings, or undefined if insights were never enabled. An omitted mode resets it to the default. */

@@ -13,7 +13,12 @@ export function contributorInsightsReport(insights: {
 }) {
   return operation({
     name: 'ContributorInsights',
+    kind: 'control',
+    http: { path: '/contributor-insights' },
     input: structure({ table: required(tableName), index: indexName }),
+    permissions: ({ table, index }, resources) => [
+      { action: 'dynamodb:DescribeContributorInsights', resource: resources.table(table, index) },
+    ],
     async handle({ table: given, index }, call) {
       const table = findForControl(call, given)
       const subject = insightsSubject(table, index)

@@ -33,8 +33,10 @@ import {
   type TableShare,
 } from './batch.ts'
 import { noUnits } from './consumed.ts'
+import { batchGet } from './permissions.ts'
 import { bindProjection, checkProjectionUse, projectedText } from './projection.ts'
 import { spliceList, spliceMap, spliceObject } from './splice.ts'
+import { batchWork } from './work.ts'
 
 const MAX_KEYS = 100
 /** The maximum total size of the items in a response. */
@@ -72,7 +74,10 @@ type Answer = { bytes: number; full: boolean; items: Map<string, string[]>; unpr
 
 export const batchGetItem = operation({
   name: 'BatchGetItem',
+  kind: 'batch-read',
   input: shape,
+  work: batchWork('read'),
+  permissions: batchGet,
   async handle({ RequestItems, ReturnConsumedCapacity }, call) {
     const projections = validate(RequestItems)
     const parts = Object.entries(RequestItems).map(([given, request], i) =>

@@ -31,8 +31,10 @@ import {
 } from './batch.ts'
 import { metricsByTable } from './collection.ts'
 import { addUnits, noUnits } from './consumed.ts'
+import { batchWrite } from './permissions.ts'
 import { Slices } from './slices.ts'
 import { spliceMap, spliceObject } from './splice.ts'
+import { batchWork } from './work.ts'
 
 const MAX_REQUESTS = 25
 const NOTHING_REQUESTED = 'The requestItems parameter is required for BatchWriteItem'
@@ -61,7 +63,10 @@ type Part = TableShare & { requests: WriteRequest[]; commands: WriteCommand[] }
 
 export const batchWriteItem = operation({
   name: 'BatchWriteItem',
+  kind: 'batch-write',
   input: shape,
+  work: batchWork('write'),
+  permissions: batchWrite,
   async handle({ RequestItems, ReturnConsumedCapacity, ReturnItemCollectionMetrics }, call) {
     const slices = new Slices(call.database)
     const sizes = await validate(slices, RequestItems)

@@ -23,6 +23,8 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
+import { singleRequest } from './permissions.ts'
+import { singleWork } from './work.ts'
 import { bindWrite, checkReturnValues, isUnconditional, writeAnswer } from './write.ts'
 
 const shape = structure({
@@ -41,7 +43,10 @@ const shape = structure({
 
 export const deleteItem = operation({
   name: 'DeleteItem',
+  kind: 'item-write',
   input: shape,
+  work: singleWork('write'),
+  permissions: singleRequest('DeleteItem', 'write'),
   async handle(input, call) {
     const condition = reworded('DeleteItem', () => validate(input))
     const table = findForData(call, input.TableName)

@@ -19,11 +19,14 @@ import {
 import { boolean, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
 import { consumedCapacity } from './consumed.ts'
+import { singleRequest } from './permissions.ts'
 import { bindProjection, checkProjectionUse, projectedText } from './projection.ts'
 import { spliceObject } from './splice.ts'
+import { singleWork } from './work.ts'
 
 export const getItem = operation({
   name: 'GetItem',
+  kind: 'item-read',
   input: structure({
     ReturnConsumedCapacity: returnConsumedCapacity,
     AttributesToGet: { ...attributesToGet, terse: true },
@@ -33,6 +36,8 @@ export const getItem = operation({
     ProjectionExpression: string(),
     ExpressionAttributeNames: expressionNames,
   }),
+  work: singleWork('read'),
+  permissions: singleRequest('GetItem', 'read'),
   async handle(input, call) {
     const projection = reworded('GetItem', () => {
       checkProjectionUse(input, EXPRESSION_USE.GetItem)

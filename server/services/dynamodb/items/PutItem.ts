@@ -23,6 +23,8 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { enumeration, type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
+import { singleRequest } from './permissions.ts'
+import { singleWork } from './work.ts'
 import { bindWrite, checkReturnValues, isUnconditional, writeAnswer } from './write.ts'
 
 /** `UPDATE_NEW` is DynamoDB's own misspelling. */
@@ -49,7 +51,10 @@ const shape = structure(
 
 export const putItem = operation({
   name: 'PutItem',
+  kind: 'item-write',
   input: shape,
+  work: singleWork('write'),
+  permissions: singleRequest('PutItem', 'write'),
   async handle(input, call) {
     const { size, condition } = reworded('PutItem', () => validate(input))
     const table = findForData(call, input.TableName)

@@ -32,10 +32,12 @@ import {
 import { boolean, type Infer, integer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
 import { answerPage } from './page.ts'
+import { singleRequest } from './permissions.ts'
 import { finalKey, namesItem, restart } from './query-start.ts'
 import { checkFilterCarried, checkSelect, needsItems } from './select.ts'
 import { type Source, sourceOf } from './source.ts'
 import { validateStartValues } from './start.ts'
+import { singleWork } from './work.ts'
 
 const shape = structure({
   Select: select,
@@ -60,7 +62,10 @@ type Input = Infer<typeof shape>
 
 export const query = operation({
   name: 'Query',
+  kind: 'item-read',
   input: shape,
+  work: singleWork('query'),
+  permissions: singleRequest('Query', 'read'),
   async handle(input, call) {
     const { terms, filter, projection } = reworded('Query', () => validate(input))
     const table = findForData(call, input.TableName)

@@ -30,9 +30,11 @@ import {
 import { boolean, type Infer, integer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
 import { answerPage } from './page.ts'
+import { singleRequest } from './permissions.ts'
 import { checkSelect, needsItems } from './select.ts'
 import { type Source, sourceOf } from './source.ts'
 import { isInside, startKey, validateStartValues } from './start.ts'
+import { singleWork } from './work.ts'
 
 const shape = structure({
   Select: select,
@@ -56,7 +58,10 @@ type Input = Infer<typeof shape>
 
 export const scan = operation({
   name: 'Scan',
+  kind: 'item-read',
   input: shape,
+  work: singleWork('scan'),
+  permissions: singleRequest('Scan', 'read'),
   async handle(input, call) {
     const { filter, projection } = reworded('Scan', () => validate(input))
     const table = findForData(call, input.TableName)

@@ -1,6 +1,7 @@
 /** SearchVectors: no table has a vector index to search. */
 
 import { operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import {
   expressionNames,
   expressionValues,
@@ -14,6 +15,7 @@ import { noSuchIndex } from './source.ts'
 
 export const searchVectors = operation({
   name: 'SearchVectors',
+  kind: 'table',
   input: structure({
     TableName: required(tableName),
     IndexName: required(indexName),
@@ -25,6 +27,7 @@ export const searchVectors = operation({
     SearchConditionExpression: string(),
     TopK: required(integer({ min: 1 })),
   }),
+  permissions: on(namedTable),
   handle({ TableName, IndexName }, call) {
     findForData(call, TableName)
     throw noSuchIndex(IndexName)

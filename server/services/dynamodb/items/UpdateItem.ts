@@ -27,6 +27,8 @@ import {
 import { type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
 import { checkUpdatedIndexKeys } from './index-keys.ts'
+import { singleRequest } from './permissions.ts'
+import { singleWork } from './work.ts'
 import { bindWrite, writeAnswer } from './write.ts'
 
 const shape = structure({
@@ -47,7 +49,10 @@ const shape = structure({
 
 export const updateItem = operation({
   name: 'UpdateItem',
+  kind: 'item-write',
   input: shape,
+  work: singleWork('write'),
+  permissions: singleRequest('UpdateItem', 'write'),
   async handle(input, call) {
     const bound = reworded('UpdateItem', () => validate(input))
     const table = findForData(call, input.TableName)

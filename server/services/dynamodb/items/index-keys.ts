@@ -1,10 +1,11 @@
 /** Checks the index key values that a request states itself. These checks come before the write's condition. */
+
 import type { Update } from '../../../data/expression/bound.ts'
 import { tableSchema } from '../../../data/expression/table-schema.ts'
 import { type Item, setOwn } from '../../../data/model/item.ts'
 import { indexKeyTypeProblem } from '../../../data/model/key.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { denied } from '../tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 
 /** Returns the top-level attributes that an update sets to a literal. */
 export function assignedLiterals(update: Update | undefined): Item {
@@ -30,6 +31,6 @@ export function checkIndexKeyTypes(table: TableRecord, attributes: Item): void {
   for (const index of tableSchema(table).indexes) {
     const problem = indexKeyTypeProblem(index, attributes)
     // The index may have been deleted since the table was cached.
-    if (problem) throw denied(table.name, problem)
+    if (problem) throw maybeStale(table.name, problem)
   }
 }

@@ -49,16 +49,6 @@ export type Evaluated = {
   units: Units
 }
 
-/** The response for a page. With a filter, the bytes that were read say more about its cost than its length does. */
-export class PageText extends JsonText {
-  readonly bytesRead: number
-
-  constructor(text: string, bytesRead: number) {
-    super(text)
-    this.bytesRead = bytesRead
-  }
-}
-
 export async function answerPage({ database, meter }: Call, request: PageRequest): Promise<JsonText> {
   const { source, consistent } = request
   const rows = { ...request.rows, maxBytes: PAGE_SIZE, splice: isPlain(request) }
@@ -74,7 +64,7 @@ export async function answerPage({ database, meter }: Call, request: PageRequest
     LastEvaluatedKey: last && !isFinal(request, last) ? keyText(source, last) : undefined,
     ConsumedCapacity: consumedCapacity(request.report, request.given, request.source.table, units),
   })
-  return new PageText(answer.text, bytes)
+  return new JsonText(answer.text, bytes)
 }
 
 function isFinal({ source, finalKey }: PageRequest, row: Image): boolean {

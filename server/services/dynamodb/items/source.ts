@@ -7,7 +7,7 @@ import { validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { type IndexSchema, type KeySchema, projectedNames } from '../../../data/model/schema.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { denied } from '../tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 
 export type Source = {
   table: TableRecord
@@ -27,7 +27,7 @@ export function sourceOf(table: TableRecord, indexName: string | undefined, cons
     return { table, schema, index: undefined, key: schema.key, carried: undefined, target: undefined }
   }
   const index = schema.indexes.find(({ name }) => name === indexName)
-  if (index === undefined) throw denied(table.name, noSuchIndex(indexName))
+  if (index === undefined) throw maybeStale(table.name, noSuchIndex(indexName))
   const target = index.kind === 'LOCAL' ? { localIndex: index.id } : globalTarget(table, indexName, consistent)
   return { table, schema, index, key: index.key, carried: projectedNames(schema.key, index), target }
 }
@@ -40,7 +40,7 @@ function globalTarget(table: TableRecord, indexName: string, consistent: boolean
   if (consistent) throw validation('Consistent reads are not supported on global secondary indexes')
   const globalIndex = table.globalIndexes.find(({ name }) => name === indexName)!
   if (globalIndex.status === 'CREATING') {
-    throw denied(table.name, validation(`Cannot read from backfilling global secondary index: ${indexName}`))
+    throw maybeStale(table.name, validation(`Cannot read from backfilling global secondary index: ${indexName}`))
   }
   return { globalIndex }
 }

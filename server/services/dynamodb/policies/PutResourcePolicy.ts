@@ -10,12 +10,17 @@ import { checkRevision, findHolder, nextRevision, policyOf, withPolicy } from '.
 /** An equivalent policy changes nothing and keeps its revision. */
 export const putResourcePolicy = operation({
   name: 'PutResourcePolicy',
+  kind: 'table',
   input: structure({
     ResourceArn: required(resourceArn),
     Policy: required(string()),
     ExpectedRevisionId: revisionId,
     ConfirmRemoveSelfResourceAccess: boolean(),
   }),
+  permissions: (input, resources, action) => {
+    const newPolicy = { document: input.Policy, mayLockOut: input.ConfirmRemoveSelfResourceAccess === true }
+    return [{ action, resource: resources.stream(input.ResourceArn), newPolicy }]
+  },
   async handle({ ResourceArn, Policy, ExpectedRevisionId }, call) {
     const document = canonicalPolicy(Policy)
     const { table, label } = findHolder(call, ResourceArn)

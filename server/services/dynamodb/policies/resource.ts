@@ -1,11 +1,11 @@
 /** Finds and changes the resource-based policy of a table or stream. */
 
-import { parseArn, tableOfResource } from '../../../data/model/arn.ts'
-import { type DynamoError, dynamo, invalidParameter, resourceNotFound, validation } from '../../../data/model/errors.ts'
+import { otherAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
+import { dynamo, invalidParameter, resourceNotFound } from '../../../data/model/errors.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import type { ResourcePolicy, TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
-import { denied } from '../tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 
 /** `label` identifies a stream and is undefined for the table itself. */
 export type PolicyHolder = { arn: string; table: TableRecord; label: string | undefined }
@@ -20,10 +20,11 @@ const INDEX = /^table\/[^/]+\/index\/[^/]+$/
 export function findHolder(call: Call, resourceArn: string): PolicyHolder {
   const { tableName, label } = parseHolder(call, resourceArn)
   const table = call.database.tables.find(tableName)
-  if (!table) throw denied(tableName, resourceNotFound(`Requested resource not found: Table: ${tableName} not found`))
+  if (!table)
+    throw maybeStale(tableName, resourceNotFound(`Requested resource not found: Table: ${tableName} not found`))
   if (label !== undefined && label !== table.latestStreamLabel) {
     const text = `Requested resource not found: Stream: ${label} not found for Table: ${tableName}`
-    throw denied(tableName, resourceNotFound(text))
+    throw maybeStale(tableName, resourceNotFound(text))
   }
   return { arn: resourceArn, table, label }
 }
@@ -44,11 +45,6 @@ function parseHolder(call: Call, resourceArn: string): { tableName: string; labe
   if (tableName === undefined) throw invalidParameter(`Provided Arn is not a DynamoDB resource arn: ${resourceArn}`)
   if (arn.account !== call.account) throw otherAccount()
   return { tableName, label }
-}
-
-/** Refuses an action that no resource policy can share with another account. */
-export function otherAccount(): DynamoError {
-  return validation('This action is only supported by accounts that match the resource owner’s account.')
 }
 
 /** Returns the policy, which has no document if it was removed. */

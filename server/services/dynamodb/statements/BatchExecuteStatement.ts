@@ -1,4 +1,5 @@
 /** Runs up to 25 single-item statements, either all reads or all writes. Each succeeds or fails independently. */
+
 import { readUnits } from '../../../data/capacity/units.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -7,13 +8,15 @@ import type { BoundStatement, Select, Write } from '../../../data/partiql/bind.t
 import { type Call, operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../../../gateway/shape/common.ts'
 import { boolean, type Infer, list, required, structure } from '../../../gateway/shape/shape.ts'
+import { retryOnStaleCatalog } from '../../../gateway/stale-catalog.ts'
 import type { Access } from '../../../telemetry/errors.ts'
 import { batchCapacity, DUPLICATE_KEYS, refusalOf } from '../items/batch.ts'
 import { noUnits } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
-import { knowingTables } from '../tables/find.ts'
+import { statementWork } from '../items/work.ts'
 import { bindEntry } from './batch-entry.ts'
 import { type Consumption, parameters, sharesOf, statement } from './common.ts'
+import { batchStatements } from './permissions.ts'
 import { type PointRead, pointReadOf, viewedItem } from './point.ts'
 import { performWrite, type TableWrite, writeOf } from './write.ts'
 
@@ -38,10 +41,13 @@ type Answered = { text: string; consumption?: Consumption }
 
 export const batchExecuteStatement = operation({
   name: 'BatchExecuteStatement',
+  kind: 'batch-write',
   input: structure({
     ReturnConsumedCapacity: returnConsumedCapacity,
     Statements: required(list(entryShape, { min: 1, max: 25 })),
   }),
+  work: input => statementWork(input.Statements, 'read'),
+  permissions: batchStatements,
   async handle(input, call) {
     const bounds = input.Statements.map(bindEntry)
     checkMixing(bounds)
@@ -66,7 +72,7 @@ function asAnswer(error: unknown): DynamoError {
 
 function foundTask(call: Call, bound: BoundStatement | DynamoError, entry: Entry): Promise<Task | DynamoError> {
   const work = () => (bound instanceof DynamoError ? bound : taskOf(call, bound, entry))
-  return knowingTables(call, work).catch(asAnswer)
+  return retryOnStaleCatalog(table => call.database.tables.refresh(table), work).catch(asAnswer)
 }
 
 function checkMixing(bounds: (BoundStatement | DynamoError)[]): void {

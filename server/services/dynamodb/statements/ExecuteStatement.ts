@@ -1,4 +1,5 @@
 /** Runs one PartiQL statement. */
+
 import { validation } from '../../../data/model/errors.ts'
 import { bindStatement } from '../../../data/partiql/bind.ts'
 import { operation } from '../../../gateway/operation.ts'
@@ -6,12 +7,15 @@ import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../
 import { boolean, integer, string, structure } from '../../../gateway/shape/shape.ts'
 import { consumedCapacity } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
+import { statementWork } from '../items/work.ts'
 import { parameters, statement } from './common.ts'
+import { singleStatement } from './permissions.ts'
 import { answerSelect } from './select.ts'
 import { performWrite, writeOf } from './write.ts'
 
 export const executeStatement = operation({
   name: 'ExecuteStatement',
+  kind: 'batch-write',
   input: structure({
     ReturnConsumedCapacity: returnConsumedCapacity,
     Statement: statement,
@@ -21,6 +25,8 @@ export const executeStatement = operation({
     Limit: integer({ min: 1 }),
     ReturnValuesOnConditionCheckFailure: returnValuesOnConditionCheckFailure,
   }),
+  work: input => statementWork([input], 'select'),
+  permissions: singleStatement,
   async handle(input, call) {
     const bound = bindStatement(input.Statement, input.Parameters)
     if (bound.kind === 'select') return answerSelect(call, bound, input)

@@ -17,6 +17,7 @@ import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { noUnits } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
+import { statementWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
 import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS } from '../transactions/check.ts'
 import { fingerprint } from '../transactions/fingerprint.ts'
@@ -24,6 +25,7 @@ import { readAll, writeAll } from '../transactions/perform.ts'
 import { transactCapacity } from '../transactions/report.ts'
 import { checkTables, withDuplicateItems } from './cancellation.ts'
 import { parameters, statement } from './common.ts'
+import { transactStatements } from './permissions.ts'
 import { pointReadOf, viewedItem } from './point.ts'
 import { existingItem, writeOf } from './write.ts'
 
@@ -48,7 +50,10 @@ type Input = Infer<typeof shape>
 
 export const executeTransaction = operation({
   name: 'ExecuteTransaction',
+  kind: 'batch-write',
   input: shape,
+  work: input => statementWork(input.TransactStatements, 'read'),
+  permissions: transactStatements,
   async handle(input, call) {
     const bounds = input.TransactStatements.map(entry => bindStatement(entry.Statement, entry.Parameters))
     for (const [i, bound] of bounds.entries()) checkStatement(bound, i)

@@ -5,7 +5,8 @@ import { canceledFor, reasonsOf, transactionCanceled } from '../../../data/model
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { BoundStatement } from '../../../data/partiql/bind.ts'
 import type { Call } from '../../../gateway/operation.ts'
-import { denied, findForData } from '../tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
+import { findForData } from '../tables/find.ts'
 import { DUPLICATE_ITEM } from './write.ts'
 
 /** Reports the failed condition of an INSERT as DuplicateItem. Other errors pass unchanged. */
@@ -29,7 +30,7 @@ export function checkTables(call: Call, statements: BoundStatement[]): void {
     } catch (error) {
       if (!(error instanceof DynamoError) || error.code !== 'ResourceNotFoundException') throw error
       const reasons = new Map([[i, { Code: 'ResourceNotFound', Message: error.message }]])
-      throw denied(tableName(call, target.table), canceledFor(statements.length, reasons))
+      throw maybeStale(tableName(call, target.table), canceledFor(statements.length, reasons))
     }
   }
 }

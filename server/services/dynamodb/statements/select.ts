@@ -9,9 +9,10 @@ import { keyAttributes } from '../../../data/model/schema.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
 import { checkOrder, type ItemPlan, type Plan, planItem, planSelect } from '../../../data/partiql/plan.ts'
 import type { Image } from '../../../engine/partition/command.ts'
-import type { Call, JsonText } from '../../../gateway/operation.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { JsonText } from '../../../gateway/operation.ts'
 import { type CapacityReport, consumedCapacity, noUnits } from '../items/consumed.ts'
-import { keyText, PageText, type RowView, viewedTexts } from '../items/page.ts'
+import { keyText, type RowView, viewedTexts } from '../items/page.ts'
 import { type Source, sourceKey } from '../items/source.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { isInside } from '../items/start.ts'
@@ -46,7 +47,7 @@ export async function answerSelect(call: Call, select: Select, input: SelectInpu
     LastEvaluatedKey: last && keyText(source, last),
     ConsumedCapacity: consumedCapacity(input.ReturnConsumedCapacity, select.target.table, table, units),
   })
-  return new PageText(answer.text, bytes)
+  return new JsonText(answer.text, bytes)
 }
 
 /** Returns the plan for a GetItem if the statement names a whole key. The query planner reports invalid keys. */

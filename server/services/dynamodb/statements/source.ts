@@ -1,4 +1,5 @@
 /** Resolves the table or index of a SELECT. PartiQL's error texts differ from those of Query and Scan. */
+
 import type { Condition, Path } from '../../../data/expression/bound.ts'
 import { compileCondition } from '../../../data/expression/condition.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
@@ -7,16 +8,16 @@ import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
 import { compileSelection } from '../../../data/partiql/selection.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import type { RowView } from '../items/page.ts'
 import { namesBeyond } from '../items/select.ts'
 import { type Source, sourceOf } from '../items/source.ts'
-import { denied } from '../tables/find.ts'
 
 /** @throws ValidationException if the index is missing or cannot serve this read */
 export function selectedSource(table: TableRecord, indexName: string | undefined, consistent: boolean): Source {
   if (indexName !== undefined) {
     const index = tableSchema(table).indexes.find(({ name }) => name === indexName)
-    if (index === undefined) throw denied(table.name, validation('The table does not have the specified index'))
+    if (index === undefined) throw maybeStale(table.name, validation('The table does not have the specified index'))
     if (index.key.hash.length > 1 || index.key.range.length > 1) {
       throw validation(
         'PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.',

@@ -1,5 +1,6 @@
 import { tableName } from '../../../data/model/arn.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { requestTags } from '../../../gateway/permissions/declare.ts'
 import {
   attributeDefinitions,
   billingMode,
@@ -49,7 +50,16 @@ const input = structure(
 /** The response shows the table in status CREATING. */
 export const createTable = operation({
   name: 'CreateTable',
+  kind: 'table',
   input,
+  permissions: (input, resources) => {
+    const common = { resource: resources.plain(input.TableName), keys: requestTags(input.Tags) }
+    const permissions = [{ ...common, action: 'dynamodb:CreateTable' }]
+    if (input.Tags?.length) permissions.push({ ...common, action: 'dynamodb:TagResource' })
+    if (input.ResourcePolicy === undefined) return permissions
+    const newPolicy = { document: input.ResourcePolicy, mayLockOut: true }
+    return [...permissions, { ...common, action: 'dynamodb:PutResourcePolicy', newPolicy }]
+  },
   async handle({ TableName, GlobalTableSourceArn, VectorIndexes, ...request }, call) {
     refuse({ GlobalTableSourceArn, VectorIndexes })
     const record = defineTable(tableName(call, TableName), request, call)

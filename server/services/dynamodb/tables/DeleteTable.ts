@@ -1,5 +1,6 @@
 import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { tableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
 import { describeDeleted } from './describe.ts'
@@ -8,7 +9,9 @@ import { checkDeletable, checkExists } from './in-use.ts'
 
 export const deleteTable = operation({
   name: 'DeleteTable',
+  kind: 'table',
   input: structure({ TableName: required(tableName) }),
+  permissions: on(namedTable, 'shared'),
   async handle({ TableName }, call) {
     const { name } = findForControl(call, TableName)
     const deleted = await call.database.tables.delete(name, current => {

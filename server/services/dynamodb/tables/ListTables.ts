@@ -6,10 +6,12 @@ const MAX_PAGE = 100
 
 export const listTables = operation({
   name: 'ListTables',
+  kind: 'table',
   input: structure({
     Limit: integer({ min: 1, max: MAX_PAGE }),
     ExclusiveStartTableName: bareTableName,
   }),
+  permissions: (_, resources, action) => [{ action, resource: resources.plain('*') }],
   handle({ ExclusiveStartTableName: start, Limit = MAX_PAGE }, { database }) {
     const names = database.tables.list()
     // Names are ASCII: text order is byte order. The start need not exist.

@@ -1,12 +1,15 @@
 import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { on } from '../../../gateway/permissions/declare.ts'
 import { string, structure } from '../../../gateway/shape/shape.ts'
-import { findTagged, taggedArn } from './tags.ts'
+import { findTagged, taggedArn, taggedResource } from './tags.ts'
 
 /** Returns all tags at once, in key order. It accepts the NextToken of an older server, which returned pages. */
 export const listTagsOfResource = operation({
   name: 'ListTagsOfResource',
+  kind: 'table',
   input: structure({ ResourceArn: taggedArn, NextToken: string() }),
+  permissions: on(taggedResource, 'shared'),
   handle({ ResourceArn, NextToken }, call) {
     const { tags } = findTagged(call, ResourceArn)
     const after = NextToken === undefined ? undefined : keyOf(NextToken)

@@ -2,15 +2,17 @@ import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { checkExists } from './in-use.ts'
-import { findTagged, taggedArn } from './tags.ts'
+import { findTagged, taggedArn, tagPermissions } from './tags.ts'
 
 /** Unknown keys are ignored. */
 export const untagResource = operation({
   name: 'UntagResource',
+  kind: 'table',
   input: structure({
     ResourceArn: taggedArn,
     TagKeys: required(list(string({ min: 1, max: 128 }))),
   }),
+  permissions: tagPermissions,
   async handle({ ResourceArn, TagKeys }, call) {
     if (TagKeys.length === 0) throw validation('Atleast one Tag Key needs to be provided as Input.')
     const gone = new Set(TagKeys)

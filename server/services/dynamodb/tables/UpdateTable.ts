@@ -1,5 +1,6 @@
 import type { TableRecord } from '../../../data/model/table.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import {
   attributeDefinitions,
   billingMode,
@@ -46,7 +47,9 @@ const input = structure({
 /** Applies one kind of change at a time. The response mostly shows the old values, with status UPDATING. */
 export const updateTable = operation({
   name: 'UpdateTable',
+  kind: 'table',
   input,
+  permissions: on(namedTable, 'shared'),
   async handle(given, call) {
     const { VectorIndexUpdates, DisassociationProtectionEnabled, ...supported } = given
     refuse({ VectorIndexUpdates, DisassociationProtectionEnabled })

@@ -1,6 +1,7 @@
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { type Call, operation } from '../../../gateway/operation.ts'
+import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForControl } from './find.ts'
@@ -20,7 +21,9 @@ const input = structure({
 
 export const updateTimeToLive = operation({
   name: 'UpdateTimeToLive',
+  kind: 'table',
   input,
+  permissions: on(namedTable),
   async handle({ TableName, TimeToLiveSpecification }, call: Call) {
     const { name } = findForControl(call, TableName)
     await call.database.tables.change(name, (current, now) => {

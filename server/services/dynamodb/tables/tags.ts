@@ -3,10 +3,13 @@
 import { checkAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
 import { invalidParameter, resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { TableRecord, Tag } from '../../../data/model/table.ts'
+import type { Permission, Resource } from '../../../gateway/access/permission.ts'
 import type { Call } from '../../../gateway/operation.ts'
+import { requestTags } from '../../../gateway/permissions/declare.ts'
+import type { Resources } from '../../../gateway/permissions/resources.ts'
 import { resourceArn } from '../../../gateway/shape/common.ts'
 import { required } from '../../../gateway/shape/shape.ts'
-import { denied } from './find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import { duplicate } from './keys.ts'
 
 export const taggedArn = required(resourceArn, 'Invalid TableArn')
@@ -34,7 +37,7 @@ export function findTagged(call: Call, resourceArn: string): TableRecord {
   checkAccount(call, arn)
   const table = call.database.tables.find(name)
   if (!table)
-    throw denied(name, resourceNotFound(`Requested resource not found: ResourceArn: ${resourceArn} not found`))
+    throw maybeStale(name, resourceNotFound(`Requested resource not found: ResourceArn: ${resourceArn} not found`))
   return table
 }
 
@@ -60,4 +63,19 @@ export function mergeTags(tags: Tag[], added: Tag[]): Tag[] {
   const values = new Map([...tags, ...added].map(tag => [tag.Key, tag.Value]))
   if (values.size > MAX_TAGS) throw validation('Number of Tags exceed the current limit for the provided ResourceArn')
   return [...values].map(([Key, Value]) => ({ Key, Value }))
+}
+
+/** Tag operations on a stream act on the tags of its table. DynamoDB checks the kind of ARN before the permission. */
+export function taggedResource({ ResourceArn }: { ResourceArn: string }, resources: Resources): Resource {
+  checkTaggedKind(ResourceArn)
+  return resources.table(ResourceArn.split('/', 2).join('/'))
+}
+
+export function tagPermissions(
+  input: { ResourceArn: string; Tags?: Tag[]; TagKeys?: string[] },
+  resources: Resources,
+  action: string,
+): Permission[] {
+  const keys = requestTags(input.Tags, input.TagKeys)
+  return [{ action, resource: taggedResource(input, resources), keys, rule: 'shared' }]
 }

@@ -11,8 +11,10 @@ import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { batchTableName, expressionNames, key, returnConsumedCapacity } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { transaction } from '../items/permissions.ts'
 import { bindProjection, projectedText } from '../items/projection.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
+import { transactionWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
 import { checkAction, checkDistinct, MAX_ACTIONS } from './check.ts'
 import { readAll } from './perform.ts'
@@ -37,7 +39,10 @@ const shape = structure({
 
 export const transactGetItems = operation({
   name: 'TransactGetItems',
+  kind: 'batch-read',
   input: shape,
+  work: transactionWork('read'),
+  permissions: transaction('TransactGetItems', 'read'),
   async handle({ TransactItems, ReturnConsumedCapacity }, call) {
     const gets = TransactItems.map(({ Get }) => Get)
     const projections = reworded('TransactGetItems', () => gets.map(bindGet))

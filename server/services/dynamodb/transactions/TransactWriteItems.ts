@@ -6,8 +6,10 @@ import { operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnItemCollectionMetrics } from '../../../gateway/shape/common.ts'
 import { list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { metricsByTable } from '../items/collection.ts'
+import { transaction } from '../items/permissions.ts'
 import { Slices } from '../items/slices.ts'
 import { spliceObject } from '../items/splice.ts'
+import { transactionWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
 import { bindAction, commandOf, emptyIndexKey, transactWriteItem } from './actions.ts'
 import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS } from './check.ts'
@@ -29,7 +31,10 @@ type Action = TransactAction & { item: Item }
 
 export const transactWriteItems = operation({
   name: 'TransactWriteItems',
+  kind: 'batch-write',
   input: shape,
+  work: transactionWork('write'),
+  permissions: transaction('TransactWriteItems', 'write'),
   async handle({ TransactItems, ClientRequestToken, ReturnConsumedCapacity, ReturnItemCollectionMetrics }, call) {
     const slices = new Slices(call.database)
     const bound = await slices.map(TransactItems, bindAction, ({ bytes }) => bytes)

@@ -1,10 +1,11 @@
 /** Checks shared by read and write transactions. */
+
 import { type CancellationReason, canceledFor } from '../../../data/model/cancellation.ts'
 import { transactionTooLargeText } from '../../../data/model/error-texts.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
-import { deniedLike } from '../tables/find.ts'
+import { staleLike } from '../../../gateway/stale-catalog.ts'
 
 export const MAX_ACTIONS = 100
 
@@ -36,6 +37,6 @@ export function checkAction<T>(place: number, count: number, check: () => T): T 
   } catch (error) {
     if (!(error instanceof DynamoError) || error.code !== 'ValidationException' || BARE.test(error.message)) throw error
     const reason: CancellationReason = { Code: 'ValidationError', Message: error.message }
-    throw deniedLike(error, canceledFor(count, new Map([[place, reason]])))
+    throw staleLike(error, canceledFor(count, new Map([[place, reason]])))
   }
 }

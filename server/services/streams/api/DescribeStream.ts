@@ -1,6 +1,7 @@
 import { createdAt, type StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { invalidParameter } from '../../../data/model/errors.ts'
 import { type Call, operation } from '../../../gateway/operation.ts'
+import { on, streamIn } from '../../../gateway/permissions/declare.ts'
 import { enumeration, integer, required, structure, unquoted } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import { canBeClosed, type Shard, sequenceText, shardsAfter, shardsOf } from '../shards.ts'
@@ -16,12 +17,14 @@ type ShardDescription = {
 
 export const describeStream = operation({
   name: 'DescribeStream',
+  kind: 'control',
   input: structure({
     StreamArn: required(streamArn),
     Limit: unquoted(integer({ min: 1, max: PAGE })),
     ExclusiveStartShardId: shardId,
     ShardFilter: structure({ Type: enumeration(['CHILD_SHARDS']), ShardId: shardId }, { name: 'ShardFilter' }),
   }),
+  permissions: on(streamIn('StreamArn'), 'shared'),
   async handle({ StreamArn, Limit = PAGE, ExclusiveStartShardId = '', ShardFilter }, call) {
     if (ShardFilter && !(ShardFilter.Type && ShardFilter.ShardId)) {
       throw invalidParameter('ShardFilter must specify both Type and ShardId')

@@ -14,10 +14,16 @@ const MAX_BYTES = 1024 * 1024
 
 export const getRecords = operation({
   name: 'GetRecords',
+  kind: 'stream-read',
   input: structure({
     ShardIterator: required(unquoted(string({ min: 1, max: 2048 }))),
     Limit: unquoted(integer({ min: 1, max: MAX_RECORDS })),
   }),
+  permissions: ({ ShardIterator }, resources, action) => {
+    // An iterator proves nothing, so every call is authorized for the stream that it names.
+    const iterator = parseIterator(ShardIterator)
+    return iterator ? [{ action, resource: resources.stream(iterator.arn), rule: 'shared' }] : []
+  },
   async handle({ ShardIterator: text, Limit: limit = MAX_RECORDS }, call) {
     const iterator = parseIterator(text)
     if (!iterator) throw validation('Invalid ShardIterator')

@@ -1,6 +1,7 @@
 import { dynamo, invalidParameter, validation } from '../../../data/model/errors.ts'
 import type { ShardState } from '../../../engine/partition/command.ts'
 import { operation } from '../../../gateway/operation.ts'
+import { on, streamIn } from '../../../gateway/permissions/declare.ts'
 import {
   enumeration,
   type Infer,
@@ -37,7 +38,9 @@ type Kind = Input['ShardIteratorType']
 
 export const getShardIterator = operation({
   name: 'GetShardIterator',
+  kind: 'control',
   input,
+  permissions: on(streamIn('StreamArn'), 'shared'),
   async handle(request, call) {
     const { StreamArn: arn, ShardId, ShardIteratorType: kind, SequenceNumber } = request
     if (arn === '') throw validation(INVALID_ARN)

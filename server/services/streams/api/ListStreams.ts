@@ -7,11 +7,15 @@ const PAGE = 100
 /** The list includes streams of tables that were deleted in the last 24 hours. */
 export const listStreams = operation({
   name: 'ListStreams',
+  kind: 'control',
   input: structure({
     TableName: unquoted(string({ min: 3, max: 255, pattern: '[a-zA-Z0-9_.-]+' })),
     Limit: unquoted(integer({ min: 1, max: PAGE })),
     ExclusiveStartStreamArn: streamArn,
   }),
+  permissions: ({ TableName = '*' }, resources, action) => [
+    { action, resource: resources.plain(`${TableName}/stream/*`) },
+  ],
   handle({ TableName, Limit = PAGE, ExclusiveStartStreamArn = '' }, call) {
     if (ExclusiveStartStreamArn !== '') parseStreamArn(ExclusiveStartStreamArn)
     const streams = call.streams.list(TableName).map(stream => ({

@@ -1,10 +1,11 @@
 /** Validates and resolves stream ARNs and shard ids. */
+
 import { type StreamRecord, streamsOf } from '../../../cluster/state/table-streams.ts'
 import { streamArn as formatStreamArn, parseArn } from '../../../data/model/arn.ts'
 import { type DynamoError, resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { string, unquoted } from '../../../gateway/shape/shape.ts'
-import { denied } from '../../dynamodb/tables/find.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import { partitionOf } from '../shards.ts'
 
 export const streamArn = unquoted(string({ min: 37, max: 1024 }))
@@ -27,7 +28,7 @@ export function findStream(call: Call, arn: string): StreamRecord {
   const { region, account, table, label } = parseStreamArn(arn)
   if (region !== call.region || account !== call.account) throw notFound(arn)
   const stream = call.streams.find(table, label)
-  if (!stream) throw denied(table, notFound(arn))
+  if (!stream) throw maybeStale(table, notFound(arn))
   touch(call, stream)
   return stream
 }

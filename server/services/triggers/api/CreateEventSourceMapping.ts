@@ -1,7 +1,9 @@
 import { parseArn } from '../../../data/model/arn.ts'
+import { operation } from '../../../gateway/operation.ts'
 import { enumeration, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { invalidValue, mappingExists } from './errors.ts'
-import { type TriggerCall, triggerOperation } from './operation.ts'
+import { MAPPINGS_PATH, type TriggerCall } from './operation.ts'
+import { toCreate } from './permissions.ts'
 import { changedSettings, checkTargets, DEFAULTS } from './settings.ts'
 import { functionName, settings } from './shape.ts'
 import { showTrigger } from './show.ts'
@@ -9,9 +11,10 @@ import { tagMap, withTags } from './tags.ts'
 
 const STREAM = /^table\/([a-zA-Z0-9_.-]{3,255})\/stream\/([^/]+)$/
 
-export const createEventSourceMapping = triggerOperation({
+export const createEventSourceMapping = operation({
   name: 'CreateEventSourceMapping',
-  status: 202,
+  kind: 'control',
+  http: { method: 'POST', path: MAPPINGS_PATH, status: 202 },
   input: structure({
     ...settings,
     EventSourceArn: string({ max: 1024 }),
@@ -19,7 +22,8 @@ export const createEventSourceMapping = triggerOperation({
     StartingPosition: enumeration(['TRIM_HORIZON', 'LATEST', 'AT_TIMESTAMP']),
     Tags: tagMap,
   }),
-  async handle(input, call) {
+  permissions: toCreate,
+  async handle(input, call: TriggerCall) {
     const { EventSourceArn = '', FunctionName, StartingPosition, Enabled = true } = input
     if (StartingPosition === undefined)
       throw invalidValue(

@@ -1,14 +1,18 @@
+import { operation } from '../../../gateway/operation.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
 import { mappingNotFound } from './errors.ts'
-import { triggerOperation } from './operation.ts'
+import { MAPPING_PATH, type TriggerCall } from './operation.ts'
+import { onTrigger } from './permissions.ts'
 import { uuid } from './shape.ts'
 import { showTrigger } from './show.ts'
 
-export const getEventSourceMapping = triggerOperation({
+export const getEventSourceMapping = operation({
   name: 'GetEventSourceMapping',
-  status: 200,
+  kind: 'control',
+  http: { method: 'GET', path: MAPPING_PATH },
   input: structure({ UUID: required(uuid) }),
-  async handle({ UUID }, call) {
+  permissions: onTrigger,
+  async handle({ UUID }, call: TriggerCall) {
     const trigger = call.triggers.find(UUID)
     if (!trigger) throw mappingNotFound()
     return showTrigger(trigger, call)

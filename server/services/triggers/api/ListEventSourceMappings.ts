@@ -1,22 +1,26 @@
+import { operation } from '../../../gateway/operation.ts'
 import { integer, string, structure } from '../../../gateway/shape/shape.ts'
 import { functionArnOf, streamArnOf } from '../names.ts'
-import { triggerOperation } from './operation.ts'
+import { MAPPINGS_PATH, type TriggerCall } from './operation.ts'
+import { onTrigger } from './permissions.ts'
 import { functionName } from './shape.ts'
 import { showTrigger } from './show.ts'
 
 const PAGE = 100
 
 /** The marker is the last id of the page before. */
-export const listEventSourceMappings = triggerOperation({
+export const listEventSourceMappings = operation({
   name: 'ListEventSourceMappings',
-  status: 200,
+  kind: 'control',
+  http: { method: 'GET', path: MAPPINGS_PATH },
   input: structure({
     EventSourceArn: string({ max: 1024 }),
     FunctionName: functionName,
     Marker: string({ max: 1024 }),
     MaxItems: integer({ min: 1, max: 10_000 }),
   }),
-  async handle({ EventSourceArn, FunctionName, Marker = '', MaxItems = PAGE }, call) {
+  permissions: onTrigger,
+  async handle({ EventSourceArn, FunctionName, Marker = '', MaxItems = PAGE }, call: TriggerCall) {
     const functionArn = FunctionName && functionArnOf(call, FunctionName)
     const found = call.triggers
       .list()

@@ -1,10 +1,14 @@
+import { operation } from '../../../gateway/operation.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
-import { triggerOperation } from './operation.ts'
+import { TAGS_PATH, type TriggerCall } from './operation.ts'
+import { onTrigger } from './permissions.ts'
 import { changeTags, taggedResource, tagMap, withTags } from './tags.ts'
 
-export const tagMapping = triggerOperation({
+export const tagMapping = operation({
   name: 'TagResource',
-  status: 204,
+  kind: 'control',
+  http: { method: 'POST', path: TAGS_PATH, status: 204 },
   input: structure({ Resource: taggedResource, Tags: required(tagMap) }),
-  handle: ({ Resource, Tags }, call) => changeTags(Resource, call, tags => withTags(tags, Tags)),
+  permissions: onTrigger,
+  handle: ({ Resource, Tags }, call: TriggerCall) => changeTags(Resource, call, tags => withTags(tags, Tags)),
 })

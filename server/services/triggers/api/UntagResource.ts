@@ -1,11 +1,15 @@
+import { operation } from '../../../gateway/operation.ts'
 import { list, required, structure } from '../../../gateway/shape/shape.ts'
-import { triggerOperation } from './operation.ts'
+import { TAGS_PATH, type TriggerCall } from './operation.ts'
+import { onTrigger } from './permissions.ts'
 import { changeTags, taggedResource, tagKey } from './tags.ts'
 
-export const untagMapping = triggerOperation({
+export const untagMapping = operation({
   name: 'UntagResource',
-  status: 204,
+  kind: 'control',
+  http: { method: 'DELETE', path: TAGS_PATH, status: 204 },
   input: structure({ Resource: taggedResource, TagKeys: required(list(tagKey)) }),
-  handle: ({ Resource, TagKeys }, call) =>
+  permissions: onTrigger,
+  handle: ({ Resource, TagKeys }, call: TriggerCall) =>
     changeTags(Resource, call, tags => tags.filter(({ Key }) => !TagKeys.includes(Key))),
 })

@@ -1,16 +1,20 @@
+import { operation } from '../../../gateway/operation.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
 import type { TriggerRecord, TriggerState } from '../records.ts'
 import { mappingExists, mappingInUse, mappingNotFound } from './errors.ts'
-import { triggerOperation } from './operation.ts'
+import { MAPPING_PATH, type TriggerCall } from './operation.ts'
+import { toUpdate } from './permissions.ts'
 import { changedSettings, checkTargets } from './settings.ts'
 import { functionName, settings, uuid } from './shape.ts'
 import { showTrigger } from './show.ts'
 
-export const updateEventSourceMapping = triggerOperation({
+export const updateEventSourceMapping = operation({
   name: 'UpdateEventSourceMapping',
-  status: 202,
+  kind: 'control',
+  http: { method: 'PUT', path: MAPPING_PATH, status: 202 },
   input: structure({ ...settings, UUID: required(uuid), FunctionName: functionName }),
-  async handle(input, call) {
+  permissions: toUpdate,
+  async handle(input, call: TriggerCall) {
     const { UUID, FunctionName } = input
     await checkTargets(input, call)
     const changed = await call.triggers.change(UUID, current => {

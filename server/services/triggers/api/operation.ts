@@ -1,8 +1,7 @@
-/** Operations of the Lambda API resemble DynamoDB's, but have their own context and success status. */
+/** What the operations of the Lambda API share. */
 
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import type { Infer, Structure } from '../../../gateway/shape/shape.ts'
 import type { TriggerTarget } from '../targets.ts'
 import type { Triggers } from '../triggers.ts'
 
@@ -17,16 +16,6 @@ export type TriggerCall = {
   meter: { touched(table: TableRecord): void }
 }
 
-export type TriggerOperation<S extends Structure = Structure> = {
-  name: string
-  /** The HTTP status of a successful response. */
-  status: number
-  input: S
-  /** Returns the body of the response, if it has one. */
-  handle(input: Infer<S>, call: TriggerCall): Promise<object | undefined>
-}
-
-/** Infers the handler's input type from the shape. */
-export function triggerOperation<S extends Structure>(definition: TriggerOperation<S>): TriggerOperation<S> {
-  return definition
-}
+export const MAPPINGS_PATH = /^\/2015-03-31\/event-source-mappings\/{0,2}(?:\?|$)/
+export const MAPPING_PATH = /^\/2015-03-31\/event-source-mappings\/(?<UUID>[^/?]+)\/?(?:\?|$)/
+export const TAGS_PATH = /^\/2017-03-31\/tags\/(?<Resource>[^?]+)/

@@ -1,13 +1,15 @@
 /** The permissions of the Lambda API. */
-import { accessDenied } from '../../../gateway/access/caller.ts'
+
 import type { Permission, Resource } from '../../../gateway/access/permission.ts'
+import type { Permissions } from '../../../gateway/operation.ts'
+import { requestTags } from '../../../gateway/permissions/declare.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
-import { requestTags } from '../../dynamodb/permissions/operations.ts'
 import { functionArnOf, mappingArnOf, parseMappingArn, streamArnOf } from '../names.ts'
 import type { TriggerRecord } from '../records.ts'
+import type { TriggerCall } from './operation.ts'
 import { tagsOf } from './tags.ts'
 
-export type TriggerInput = {
+type TriggerInput = {
   UUID?: string
   Resource?: string
   EventSourceArn?: string
@@ -19,50 +21,41 @@ export type TriggerInput = {
 const STREAM_ACTIONS = ['dynamodb:DescribeStream', 'dynamodb:GetShardIterator', 'dynamodb:GetRecords']
 const ANY_STREAM = { table: '*', label: '*' }
 
-/** Returns the id of the trigger that a request addresses, if it does. */
-export function triggerIdOf({ UUID, Resource = '' }: TriggerInput): string | undefined {
-  return UUID ?? parseMappingArn(Resource)?.id
-}
+type Further = (own: Permission, input: TriggerInput, resources: Resources, trigger?: TriggerRecord) => Permission[]
 
-/**
- * Functions have no execution role, so whoever directs a stream to a function must be allowed to read that stream.
- * `trigger` is the one that the input names, if the caller's account has it.
- */
-export function triggerPermissions(
-  operation: string,
-  input: TriggerInput,
-  resources: Resources,
-  trigger: TriggerRecord | undefined,
-): Permission[] {
-  const functionName = input.FunctionName ?? trigger?.functionName
-  const tagKeys = input.Tags || input.TagKeys ? requestTags(tagsOf(input.Tags), input.TagKeys) : undefined
-  const own: Permission = {
-    action: `lambda:${operation}`,
-    resource: resourceOf(input, resources, trigger),
-    keys: {
-      get: key =>
-        key === 'lambda:functionarn' ? functionName && functionArnOf(resources, functionName) : tagKeys?.get(key),
+export const onTrigger = permissionsWith(() => [])
+
+/** The new mapping has no id yet, so the policy must allow tagging any mapping. */
+export const toCreate = permissionsWith((own, { Tags, EventSourceArn = '*' }, resources) => {
+  const tagging = { ...own, action: 'lambda:TagResource', resource: { arn: mappingArnOf(resources, '*') } }
+  return [...(tagsOf(Tags).length > 0 ? [tagging] : []), ...reading(EventSourceArn, resources)]
+})
+
+export const toUpdate = permissionsWith((_own, _input, resources, trigger) =>
+  reading(streamArnOf(resources, trigger ?? ANY_STREAM), resources),
+)
+
+function permissionsWith(further: Further) {
+  return {
+    async lookUp(input: TriggerInput, call: TriggerCall): Promise<Permissions<unknown>> {
+      // A policy can depend on the trigger's tags, so a cache that lags must not decide.
+      const id = input.UUID ?? parseMappingArn(input.Resource ?? '')?.id
+      const trigger = id === undefined ? undefined : await call.triggers.read(id)
+      const functionName = input.FunctionName ?? trigger?.functionName
+      const tagKeys = input.Tags || input.TagKeys ? requestTags(tagsOf(input.Tags), input.TagKeys) : undefined
+      const get = (key: string) =>
+        key === 'lambda:functionarn' ? functionName && functionArnOf(call, functionName) : tagKeys?.get(key)
+      return (_, resources, action) => {
+        const own = { action, resource: resourceOf(input, resources, trigger), keys: { get } }
+        return [own, ...further(own, input, resources, trigger)]
+      }
     },
   }
-  const reading = (arn: string) => STREAM_ACTIONS.map(action => ({ action, resource: resources.stream(arn) }))
-  switch (operation) {
-    case 'CreateEventSourceMapping': {
-      // The new mapping has no id yet, so the policy must allow tagging any mapping.
-      const tagging = { ...own, action: 'lambda:TagResource', resource: { arn: mappingArnOf(resources, '*') } }
-      return [own, ...(tagsOf(input.Tags).length > 0 ? [tagging] : []), ...reading(input.EventSourceArn ?? '*')]
-    }
-    case 'UpdateEventSourceMapping':
-      return [own, ...reading(streamArnOf(resources, trigger ?? ANY_STREAM))]
-    case 'GetEventSourceMapping':
-    case 'DeleteEventSourceMapping':
-    case 'ListEventSourceMappings':
-    case 'ListTags':
-    case 'TagResource':
-    case 'UntagResource':
-      return [own]
-    default:
-      throw accessDenied(`No policy can allow the operation ${operation}`)
-  }
+}
+
+/** Functions have no execution role, so whoever directs a stream to a function must be allowed to read that stream. */
+function reading(arn: string, resources: Resources): Permission[] {
+  return STREAM_ACTIONS.map(action => ({ action, resource: resources.stream(arn) }))
 }
 
 function resourceOf({ UUID, Resource }: TriggerInput, resources: Resources, trigger?: TriggerRecord): Resource {

@@ -4,8 +4,8 @@
  */
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { ObjectOptions } from '../../main/adapters/objects.ts'
 import { BucketDenied, type Buckets, type ObjectStore } from '../../ports/objects/objects.ts'
+import type { ObjectOptions } from './objects.ts'
 
 /** Matches the objects of a table ID, so that users' own folders named `backups` stay usable. */
 const BACKUP_OBJECT = /^(backups|archives)\/[0-9a-f-]{36}\//

@@ -1,0 +1,24 @@
+/** Tables and items, and the pages from which the console reads their activity. */
+import { DYNAMODB_JSON } from '../../gateway/protocols/aws-json.ts'
+import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
+import { api, type Server, type StartedService } from '../../gateway/service.ts'
+import { readActivity } from '../../telemetry/activity.ts'
+import { tableActivityReport } from './insights/activity.ts'
+import { tableHistoryReport } from './insights/history.ts'
+import { contributorInsightsReport } from './insights/report.ts'
+import * as operations from './operations.ts'
+
+export function dynamodb(server: Server): StartedService {
+  const { callOf, group } = server
+  const pages = [
+    tableActivityReport(() => readActivity(server)),
+    tableHistoryReport(group.readHistory),
+    contributorInsightsReport({ windows: group.insightsWindows }),
+  ]
+  return {
+    apis: [
+      api({ protocol: DYNAMODB_JSON, operations: Object.values(operations), callOf }),
+      api({ protocol: TABLE_PAGES, operations: pages, callOf }),
+    ],
+  }
+}

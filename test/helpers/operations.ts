@@ -1,0 +1,8 @@
+/** The operations of DynamoDB's two targets, from all services that have some. */
+import type { Operation } from '../../server/gateway/operation.ts'
+import * as backup from '../../server/services/backup/api/operations.ts'
+import * as dynamodb from '../../server/services/dynamodb/operations.ts'
+import * as streams from '../../server/services/streams/api/operations.ts'
+
+export const operations = [...Object.values(dynamodb), ...Object.values(backup)] as Operation[]
+export const streamsOperations = Object.values(streams) as Operation[]
