@@ -1,9 +1,9 @@
+import { isInNetworks, type Network, parseNetwork } from '../data/policy/network.ts'
 import type { AccessControl } from './access/access-control.ts'
 import type { RecentEntries } from './access/audit/recent-entries.ts'
 import { type AccessRequest, accessDenied } from './access/caller.ts'
 import type { HttpRequest } from './http/message.ts'
 import type { PermissionChecker } from './permissions/checker.ts'
-import { isInNetworks, type Network, parseNetwork } from './policy/network.ts'
 
 export type RequestAuthDeps = {
   access: AccessControl

@@ -2,7 +2,7 @@
 
 import { qualifiedName } from '../../data/model/account.ts'
 import type { ResourcePolicy, TableRecord } from '../../data/model/table.ts'
-import { isPublicPolicy } from '../../gateway/policy/public-access.ts'
+import { isPublicPolicy } from '../../data/policy/public-access.ts'
 import type { Problem } from './cluster-status.ts'
 
 export function publicPolicyProblems(tables: Iterable<TableRecord | undefined>): Problem[] {

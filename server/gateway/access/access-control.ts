@@ -1,5 +1,5 @@
 import { DynamoError } from '../../data/model/errors.ts'
-import { Budget } from '../policy/context.ts'
+import { Budget } from '../../data/policy/context.ts'
 import { checkHostIsSigned, readSignature, type Signature } from '../signing/signature.ts'
 import type { AuditLog } from './audit/audit-log.ts'
 import { Authenticator } from './authenticator.ts'

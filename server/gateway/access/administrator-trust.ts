@@ -2,7 +2,7 @@
  * Tenants write their own policies, and some share the account of the administrators. An administrator role therefore
  * admits other callers only if its trust policy names their ARN.
  */
-import { documentOf, type PolicyDocument, type StatementDocument, testsOf } from '../policy/outline.ts'
+import { documentOf, type PolicyDocument, type StatementDocument, testsOf } from '../../data/policy/outline.ts'
 
 const PERSONAL_ARN = /^arn:[^:*?$]+:(iam|sts)::\d{12}:(?!root$)[^*?$]+$/
 const EQUALITY = /^(ForAnyValue:)?(String|Arn)(Equals|Like)$/

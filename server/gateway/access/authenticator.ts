@@ -1,6 +1,6 @@
 import { BoundedCache } from '../../base/bounded-cache.ts'
 import { type DynamoError, service } from '../../data/model/errors.ts'
-import { isInNetworks } from '../policy/network.ts'
+import { isInNetworks } from '../../data/policy/network.ts'
 import { SecretKey } from '../signing/secret-key.ts'
 import type { Signature } from '../signing/signature.ts'
 import { checkScope, checkSignature } from '../signing/verify.ts'

@@ -1,9 +1,9 @@
 /** Decides whether a caller has a permission. */
 import { BoundedCache } from '../../base/bounded-cache.ts'
-import { type Budget, BudgetExceeded } from '../policy/context.ts'
-import { type Decision, decide, denialReason } from '../policy/decide.ts'
-import { parsePolicy } from '../policy/parse.ts'
-import type { Policy } from '../policy/policy.ts'
+import { type Budget, BudgetExceeded } from '../../data/policy/context.ts'
+import { type Decision, decide, denialReason } from '../../data/policy/decide.ts'
+import { parsePolicy } from '../../data/policy/parse.ts'
+import type { Policy } from '../../data/policy/policy.ts'
 import type { Caller } from './caller.ts'
 import type { Credential } from './credential.ts'
 import { type Permission, PermissionRequest } from './permission.ts'

@@ -1,7 +1,7 @@
 /** A credential is a long-term key or a session, with everything that requests need to know about it. */
-import type { Network } from '../policy/network.ts'
-import { parsePolicy } from '../policy/parse.ts'
-import type { Policy, Principal } from '../policy/policy.ts'
+import type { Network } from '../../data/policy/network.ts'
+import { parsePolicy } from '../../data/policy/parse.ts'
+import type { Policy, Principal } from '../../data/policy/policy.ts'
 import type { SecretKey } from '../signing/secret-key.ts'
 import type { OwnedKey } from './directory.ts'
 import type { Identity, Role } from './identities.ts'

@@ -1,9 +1,9 @@
 /** Validates and compiles the records of users and roles. Error messages never quote a secret. */
 import { hash } from 'node:crypto'
-import { type Network, parseNetwork } from '../policy/network.ts'
-import { parsePolicy } from '../policy/parse.ts'
-import { Pattern } from '../policy/pattern.ts'
-import type { Policy, PolicyKind } from '../policy/policy.ts'
+import { type Network, parseNetwork } from '../../data/policy/network.ts'
+import { parsePolicy } from '../../data/policy/parse.ts'
+import { Pattern } from '../../data/policy/pattern.ts'
+import type { Policy, PolicyKind } from '../../data/policy/policy.ts'
 import { SecretKey } from '../signing/secret-key.ts'
 import { personalTrust } from './administrator-trust.ts'
 import {

@@ -1,6 +1,6 @@
 import type { Tag } from '../../data/model/table.ts'
-import type { Budget, ContextValue } from '../policy/context.ts'
-import type { Policy, PolicyRequest, Principal } from '../policy/policy.ts'
+import type { Budget, ContextValue } from '../../data/policy/context.ts'
+import type { Policy, PolicyRequest, Principal } from '../../data/policy/policy.ts'
 import { firstValue } from '../signing/signature.ts'
 import type { Caller } from './caller.ts'
 

@@ -1,7 +1,7 @@
 /** Checks the valid records of users and roles for mistakes of their authors. */
-import { checkExactValues } from '../policy/exactness.ts'
-import { documentOf, type StatementDocument, testsOf } from '../policy/outline.ts'
-import { policyWarnings } from '../policy/warnings.ts'
+import { checkExactValues } from '../../data/policy/exactness.ts'
+import { documentOf, type StatementDocument, testsOf } from '../../data/policy/outline.ts'
+import { policyWarnings } from '../../data/policy/warnings.ts'
 import { hasImpersonalTrust } from './administrator-trust.ts'
 import type { IdentityRecord, RoleRecord } from './records.ts'
 

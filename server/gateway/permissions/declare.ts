@@ -1,10 +1,10 @@
 /** The parts from which operations declare their permissions. */
 
 import type { Tag } from '../../data/model/table.ts'
+import type { ContextValue } from '../../data/policy/context.ts'
 import type { Permission, Resource } from '../access/permission.ts'
 import { adminPermission } from '../access/permission.ts'
 import { type Answer, operation, type Permissions, type RequestContext } from '../operation.ts'
-import type { ContextValue } from '../policy/context.ts'
 import type { Resources } from './resources.ts'
 
 /** Finds the resource that an input names. */

@@ -1,8 +1,8 @@
 /** Checks what a new resource policy grants. Policies that are already stored are not held to these rules. */
 
 import { invalidParameter, validation } from '../../data/model/errors.ts'
-import { documentOf } from '../policy/outline.ts'
-import { isPublicPolicy } from '../policy/public-access.ts'
+import { documentOf } from '../../data/policy/outline.ts'
+import { isPublicPolicy } from '../../data/policy/public-access.ts'
 
 const COMMON_ACTIONS = `GetResourcePolicy PutResourcePolicy DeleteResourcePolicy
   TagResource UntagResource ListTagsOfResource`

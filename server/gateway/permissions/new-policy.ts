@@ -1,13 +1,13 @@
 /** Checks a resource policy that is about to be enforced. A server without authentication only checks its form. */
 
 import { invalidParameter } from '../../data/model/errors.ts'
+import { Budget } from '../../data/policy/context.ts'
+import { checkExactValues } from '../../data/policy/exactness.ts'
+import { parsePolicy } from '../../data/policy/parse.ts'
+import type { Policy } from '../../data/policy/policy.ts'
 import { checkPermission } from '../access/authorizer.ts'
 import type { Caller } from '../access/caller.ts'
 import type { Permission } from '../access/permission.ts'
-import { Budget } from '../policy/context.ts'
-import { checkExactValues } from '../policy/exactness.ts'
-import { parsePolicy } from '../policy/parse.ts'
-import type { Policy } from '../policy/policy.ts'
 import { canonicalPolicy } from './policy-document.ts'
 
 export const LOCK_OUT = 'The new resource policy will not allow you to update the resource policy in the future.'

@@ -2,7 +2,7 @@
 
 import { type DynamoError, invalidParameter } from '../../data/model/errors.ts'
 import { getOwn } from '../../data/model/item.ts'
-import { parsePolicyJson } from '../policy/numbers.ts'
+import { parsePolicyJson } from '../../data/policy/numbers.ts'
 
 const MAX_BYTES = 20_480
 const VERSIONS = ['2008-10-17', '2012-10-17']

@@ -1,9 +1,9 @@
 /** Reads the parameters of AssumeRole and AssumeRoleWithWebIdentity. */
 
 import { service } from '../../data/model/errors.ts'
+import { checkExactValues } from '../../data/policy/exactness.ts'
+import { parsePolicy } from '../../data/policy/parse.ts'
 import { MAX_TAGS } from '../../gateway/access/identities.ts'
-import { checkExactValues } from '../../gateway/policy/exactness.ts'
-import { parsePolicy } from '../../gateway/policy/parse.ts'
 import { type Parameters, type TextRule, validationError } from './parameters.ts'
 
 export type RoleRequest = {

@@ -1,6 +1,8 @@
 /** The four operations of STS. Unverified callers get random credentials, which are as good as any others to them. */
 
 import { DynamoError, service } from '../../data/model/errors.ts'
+import { Budget, BudgetExceeded, type ContextValue } from '../../data/policy/context.ts'
+import { type Decision, decide, denialReason } from '../../data/policy/decide.ts'
 import type { AccessControl } from '../../gateway/access/access-control.ts'
 import { accessDenied, type Caller, callerArn } from '../../gateway/access/caller.ts'
 import { sessionArn, tagKeys } from '../../gateway/access/credential.ts'
@@ -8,8 +10,6 @@ import { type Role, uniqueId } from '../../gateway/access/identities.ts'
 import { type Permission, PermissionRequest, type Resource } from '../../gateway/access/permission.ts'
 import { newAccessKey } from '../../gateway/access/records.ts'
 import { MAX_TOKEN_LENGTH, type Session } from '../../gateway/access/session-tokens.ts'
-import { Budget, BudgetExceeded, type ContextValue } from '../../gateway/policy/context.ts'
-import { type Decision, decide, denialReason } from '../../gateway/policy/decide.ts'
 import type { XmlMembers } from '../../gateway/protocols/query.ts'
 import { type Parameters, validationError } from './parameters.ts'
 import { type RoleRequest, readRoleRequest, readTags, SESSION_NAME } from './role-request.ts'

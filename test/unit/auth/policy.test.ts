@@ -1,10 +1,10 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Policy variables look like template placeholders.
 import test from 'ava'
-import { Budget, BudgetExceeded, PolicyError } from '../../../server/gateway/policy/context.ts'
-import { decide } from '../../../server/gateway/policy/decide.ts'
-import { parsePolicy } from '../../../server/gateway/policy/parse.ts'
-import { Pattern } from '../../../server/gateway/policy/pattern.ts'
-import type { PolicyKind } from '../../../server/gateway/policy/policy.ts'
+import { Budget, BudgetExceeded, PolicyError } from '../../../server/data/policy/context.ts'
+import { decide } from '../../../server/data/policy/decide.ts'
+import { parsePolicy } from '../../../server/data/policy/parse.ts'
+import { Pattern } from '../../../server/data/policy/pattern.ts'
+import type { PolicyKind } from '../../../server/data/policy/policy.ts'
 import fc from '../../helpers/fast-check.ts'
 import { CALLER, evaluateSimply, type Keys, matchesSimply } from './simple-evaluator.ts'
 

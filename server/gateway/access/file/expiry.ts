@@ -1,7 +1,7 @@
 /** Reads `expiresAt`. `Date.parse` guesses at any text, so it only gets spellings that have one meaning. */
 
 import { Unquoted } from '../../../base/yaml.ts'
-import { isCalendarDay } from '../../policy/calendar.ts'
+import { isCalendarDay } from '../../../data/policy/calendar.ts'
 
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']
 

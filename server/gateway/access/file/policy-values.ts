@@ -1,8 +1,8 @@
 /** Converts the unquoted values in a policy of the credentials file exactly, or refuses them. */
 
 import { isMapping, Unquoted } from '../../../base/yaml.ts'
-import { quote } from '../../policy/context.ts'
-import { exactNumber } from '../../policy/numbers.ts'
+import { quote } from '../../../data/policy/context.ts'
+import { exactNumber } from '../../../data/policy/numbers.ts'
 
 /** A valid policy has seven levels. An alias can make one endless. */
 const MAX_DEPTH = 16

@@ -1,7 +1,7 @@
 /** The parsers of option values. They throw InvalidArgumentError. */
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { parseNetwork } from '../../../gateway/policy/network.ts'
+import { parseNetwork } from '../../../data/policy/network.ts'
 
 const MAX_PROCESSES = 256
 export const NO_ZONE = 'zone'

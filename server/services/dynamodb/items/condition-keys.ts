@@ -2,9 +2,9 @@
 
 import type { AttributeValue } from '../../../data/model/item.ts'
 import { normalizeNumber } from '../../../data/model/number.ts'
+import type { ContextValue } from '../../../data/policy/context.ts'
 import type { ConditionKeys } from '../../../gateway/access/permission.ts'
 import type { TableResource } from '../../../gateway/permissions/resources.ts'
-import type { ContextValue } from '../../../gateway/policy/context.ts'
 
 /** Describes how one request, or one entry of a batch or transaction, uses a table. */
 export type ItemUse = {

@@ -1,5 +1,5 @@
 /** Parses IAM policy documents. Anything unknown is an error, because ignoring it could widen access. */
-import { parseJson } from '../../data/model/json.ts'
+import { parseJson } from '../model/json.ts'
 import { type Condition, compileCondition } from './conditions.ts'
 import { PolicyError, quote } from './context.ts'
 import { parsePolicyJson } from './numbers.ts'

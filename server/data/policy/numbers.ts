@@ -1,6 +1,6 @@
 /** Keeps the unquoted numbers of policies exact. A double has 15 reliable digits, and a partition key has up to 38. */
-import { parseJson } from '../../data/model/json.ts'
-import { normalizeNumber } from '../../data/model/number.ts'
+import { parseJson } from '../model/json.ts'
+import { normalizeNumber } from '../model/number.ts'
 
 const RELIABLE_DIGITS = 15
 

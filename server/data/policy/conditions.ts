@@ -1,5 +1,5 @@
 /** The condition operators of IAM. */
-import { compareNumbers, normalizeNumber } from '../../data/model/number.ts'
+import { compareNumbers, normalizeNumber } from '../model/number.ts'
 import { type Context, PolicyError, quote } from './context.ts'
 import { isInNetworks, parseNetwork } from './network.ts'
 import { arnLikeAny, equalsAny, likeAny, type Matcher } from './values.ts'
