@@ -1,19 +1,30 @@
 /** Measures one request: its tables, its consumed capacity, its duration and its outcome. */
 
+import type { Logger } from '../base/logger.ts'
 import { qualifiedName } from '../data/model/account.ts'
 import type { DynamoError } from '../data/model/errors.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import { Throttled } from '../data/model/throttling.ts'
 import type { WriteUnits } from '../engine/partition/command.ts'
 import { type Access, countError, countRefusedPart } from './errors.ts'
-import type { Telemetry } from './telemetry.ts'
+import type { TableSeries } from './series.ts'
 import type { RequestSpan } from './tracing.ts'
+
+/** The parts of `Telemetry` that a meter uses. */
+type Counters = {
+  inFlight: number
+  served: number
+  logger: Logger
+  logsRequests: boolean
+  arnOf(table: TableRecord): string
+  series(table: TableRecord | undefined): TableSeries
+}
 
 /** Most requests touch one table and share this empty list. */
 const NO_OTHERS: readonly TableRecord[] = []
 
 export class RequestMeter {
-  readonly #telemetry: Telemetry
+  readonly #telemetry: Counters
   readonly #operation: string | undefined
   readonly #id: string
   readonly #access: Access | undefined
@@ -28,7 +39,7 @@ export class RequestMeter {
   #throttles: Map<string, Throttled> | undefined
 
   /** `operation` is undefined if the request names no known operation. `access` is given for a single read or write. */
-  constructor(telemetry: Telemetry, operation: string | undefined, id: string, span?: RequestSpan, access?: Access) {
+  constructor(telemetry: Counters, operation: string | undefined, id: string, span?: RequestSpan, access?: Access) {
     this.#access = access
     this.#telemetry = telemetry
     this.#operation = operation

@@ -4,5 +4,7 @@ import * as backup from '../../server/services/backup/api/operations.ts'
 import * as dynamodb from '../../server/services/dynamodb/operations.ts'
 import * as streams from '../../server/services/streams/api/operations.ts'
 
-export const operations = [...Object.values(dynamodb), ...Object.values(backup)] as Operation[]
+export const operations = Object.values({ ...dynamodb, ...backup }).sort((a, b) =>
+  a.name < b.name ? -1 : 1,
+) as Operation[]
 export const streamsOperations = Object.values(streams) as Operation[]

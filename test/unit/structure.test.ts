@@ -13,7 +13,7 @@ const operator = fileURLToPath(new URL('../../operator', import.meta.url))
  */
 const LAYERS = [
   ['base'],
-  ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity'].map(name => [`data/${name}`]),
+  ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity', 'policy'].map(name => [`data/${name}`]),
   ...['etcd', 'nats', 'log', 'metadata', 'objects', 'encryption'].map(name => [`ports/${name}`]),
   ...['store', 'partition', 'replica'].map(name => [`engine/${name}`]),
   ['cluster/state'],
@@ -29,7 +29,7 @@ const LAYERS = [
 ]
 
 /** These folders use no I/O, clock or randomness. */
-const PURE = ['data', 'gateway/signing', 'gateway/policy', 'gateway/shape', 'engine/partition']
+const PURE = ['data', 'gateway/signing', 'gateway/shape', 'engine/partition']
 const IMPURE_IMPORTS = /^node:(fs|net|http|https|child_process|worker_threads|timers|dns|os|sqlite)/
 const IMPURE_CALLS =
   /\b(Date\.now|new Date\(\)|performance\.now|Math\.random|randomUUID|randomBytes|setTimeout|setInterval|setImmediate|process\.)/

@@ -1,19 +1,8 @@
 /** Loads the NATS client only if changes are published. */
+
 import type { Common } from '../../gateway/service.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
-import type { PreparePublishing } from './publishers.ts'
-
-export type PublishOptions = NatsPlace & {
-  /** The prefix of streams and subjects. */
-  prefix: string
-  /** The number of replicas of each JetStream stream. */
-  replicas: number
-  /** NATS keeps changes this long. Partitions keep unpublished changes for `limitHours`. */
-  retentionHours: number
-  /** The size limit for the published changes of all tables together. */
-  retentionMb?: number
-  limitHours: number
-}
+import type { PreparePublishing, PublishOptions } from './publishers.ts'
 
 export async function toNats(
   base: Common,

@@ -2,13 +2,25 @@
 
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { Common } from '../../gateway/service.ts'
+import type { NatsPlace } from '../../ports/nats/link.ts'
 import { NatsLink } from '../../ports/nats/link.ts'
 import { ChannelCleanup } from '../../services/streams/publish/channel-cleanup.ts'
 import { NatsBus } from '../../services/streams/publish/nats/bus.ts'
 import type { PublishedLeader } from '../../services/streams/publish/publisher.ts'
 import { Publishers } from '../../services/streams/publish/publishers.ts'
 import { StreamCache } from '../../services/streams/publish/stream-cache.ts'
-import type { PublishOptions } from './nats.ts'
+
+export type PublishOptions = NatsPlace & {
+  /** The prefix of streams and subjects. */
+  prefix: string
+  /** The number of replicas of each JetStream stream. */
+  replicas: number
+  /** NATS keeps changes this long. Partitions keep unpublished changes for `limitHours`. */
+  retentionHours: number
+  /** The size limit for the published changes of all tables together. */
+  retentionMb?: number
+  limitHours: number
+}
 
 export type StartedPublishing = { publishing: Publishers; limitMs: number; start(): Promise<void> }
 

@@ -4,6 +4,7 @@ import type { Shutdown } from '../../base/shutdown.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import type { RpcClient } from '../../cluster/rpc/client.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
+import type { WholeLeader } from '../../cluster/state/leaders.ts'
 import { type Leaders, peers } from '../../cluster/state/leaders.ts'
 import { onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
 import { partitionKey } from '../../cluster/state/records.ts'
@@ -11,11 +12,13 @@ import type { Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Common } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { rpcClientMetrics } from '../../telemetry/node-metrics.ts'
-import type { FindLeader } from '../storage/storage-host.ts'
 
 /** The name and zone of the storage node in embedded mode. */
 export const LOCAL_NODE = 'local'
 const EMBEDDED_INDEX_WAIT_MS = 1000
+
+/** Finds a partition's leader in this process or another one. */
+export type FindLeader = (partition: string) => WholeLeader | undefined
 
 /** How a process reaches the partitions. */
 export type Routing = {

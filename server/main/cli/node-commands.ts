@@ -2,9 +2,11 @@
  * Defines the commands that run a process. Each function returns the reader of its command's settings. The types of the
  * settings follow from the options, and command.ts passes them to the functions that start the processes.
  */
+
 import type { Command } from 'commander'
 import type { ClusterOptions } from '../adapters/cluster-adapters.ts'
-import { natsTls, type PublishOptions } from '../adapters/nats.ts'
+import { natsTls } from '../adapters/nats.ts'
+import type { PublishOptions } from '../adapters/publishers.ts'
 import type { startNode } from '../embedded.ts'
 import type { startServer } from '../server.ts'
 import type { startStorageNode } from '../storage/storage-process.ts'

@@ -4,7 +4,7 @@ import { type Clock, sleep } from '../../base/clock.ts'
 import type { FileSystem } from '../../base/filesystem.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
-import { indexPartitions, type WholeLeader } from '../../cluster/state/leaders.ts'
+import { indexPartitions } from '../../cluster/state/leaders.ts'
 import type { NodeRecord } from '../../cluster/state/records.ts'
 import { CheckpointScheduler } from '../../cluster/storage-node/checkpoint-scheduler.ts'
 import type { Grace } from '../../cluster/storage-node/follower-progress.ts'
@@ -23,6 +23,7 @@ import type { LogStore } from '../../ports/log/log.ts'
 import { Retention } from '../../services/streams/retention.ts'
 import type { PartitionSources } from '../../telemetry/node-metrics.ts'
 import type { PreparePublishing } from '../adapters/publishers.ts'
+import type { FindLeader } from '../api/routing.ts'
 import { peersOf } from '../api/routing.ts'
 
 /** The logs and files in which partitions are stored. */
@@ -38,9 +39,6 @@ export type StorageBackend = {
   /** The sources of disk metrics. */
   diskMetrics: PartitionSources['disk']
 }
-
-/** Finds a partition's leader in this process or another one. */
-export type FindLeader = (partition: string) => WholeLeader | undefined
 
 export type StorageHost = {
   host: PartitionHost

@@ -1,5 +1,6 @@
 /** A simulated API server. It has the real assembly and pipeline, and requests reach it without sockets. */
 
+import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import { Shutdown } from '../../../server/base/shutdown.ts'
 import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
@@ -102,7 +103,7 @@ export function startServer(process: Process, world: World): ServerRole {
     const id = String(requests++)
     const headers = { ...UNVERIFIED, 'x-amz-target': `DynamoDB${STREAMS.has(name) ? 'Streams' : ''}_20120810.${name}` }
     const body = Buffer.from(JSON.stringify(input))
-    const socket = { once() {}, off() {} } as unknown as Socket
+    const socket = new EventEmitter() as Socket
     const reply = await api.app.api({ method: 'POST', url: '/', headers, rawHeaders: [], body, socket }, id)
     reply.onSent?.()
     if (reply.status !== 200) throw causes.get(id)

@@ -1,4 +1,4 @@
-/** A simulated storage node, assembled like process/storage-node.ts. */
+/** A simulated storage node, assembled like server/main/storage-node.ts. */
 
 import { Shutdown } from '../../../server/base/shutdown.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'

@@ -5,10 +5,14 @@
  */
 
 import { hash } from 'node:crypto'
+import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { CREDENTIALS_FILE } from '../../../ports/metadata/keys.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import type { AccessDeps } from '../directory.ts'
+
+type RemovalDeps = { metadata: Metadata; clock: Clock; logger: Logger }
 
 /** Names are stored as short digests, so that those of the largest file fit into one record. */
 type FileRecord = { present: string[]; removedAt: Record<string, number> }
@@ -20,7 +24,7 @@ const KEEP_MS = 48 * 3_600_000
 const RETRY_MS = 1000
 
 export class Removals {
-  readonly #deps: AccessDeps
+  readonly #deps: RemovalDeps
   readonly #stored = new WatchedMap<FileRecord>(CREDENTIALS_FILE)
   readonly #saving: Periodic
   /** The removals that this process saw. They apply at once, even while the metadata is unavailable. */
@@ -30,7 +34,7 @@ export class Removals {
   #unsavedSince: number | undefined
   #hasFailed = false
 
-  constructor(deps: AccessDeps) {
+  constructor(deps: RemovalDeps) {
     this.#deps = deps
     this.#saving = new Periodic(deps.clock, RETRY_MS, () => this.save())
   }
