@@ -15,6 +15,10 @@ export const bytes: Codec<Buffer> = {
 /** The text must be well-formed, as JSON is. A lone surrogate would be replaced. */
 export const text: Codec<string> = { write: (out, value) => out.text(value), read: fields => fields.text() }
 
+export const number: Codec<number> = { write: (out, value) => out.number(value), read: fields => fields.number() }
+
+export const bigint: Codec<bigint> = { write: (out, value) => out.bigint(value), read: fields => fields.bigint() }
+
 /** Encodes plain data without buffers. Undefined members are dropped. */
 export function json<T>(): Codec<T> {
   return { write: (out, value) => out.json(value), read: fields => fields.json<T>() }
@@ -37,6 +41,32 @@ export function list<T>(inner: Codec<T>): Codec<T[]> {
       for (const value of values) inner.write(out, value)
     },
     read: fields => Array.from({ length: fields.count() }, () => inner.read(fields)),
+  }
+}
+
+/** Encodes the members one after the other. Their order here is the order on the wire, and must not change. */
+export function struct<T>(members: { [N in keyof T]: Codec<T[N]> }): Codec<T> {
+  const names = Object.keys(members) as (keyof T)[]
+  return {
+    write(out, value) {
+      for (const name of names) members[name].write(out, value[name])
+    },
+    read(fields) {
+      const value = {} as T
+      for (const name of names) value[name] = members[name].read(fields)
+      return value
+    },
+  }
+}
+
+/** Encodes an object as JSON, followed by the one member that contains buffers. */
+export function jsonWith<T, N extends keyof T>(name: N, member: Codec<T[N]>): Codec<T> {
+  return {
+    write(out, value) {
+      out.json({ ...value, [name]: undefined })
+      member.write(out, value[name])
+    },
+    read: fields => Object.assign(fields.json<T & object>(), { [name]: member.read(fields) }),
   }
 }
 

@@ -48,22 +48,22 @@ export interface StorageNode {
 /** What a method can use on the server. */
 export type Answering = { node: StorageNode; sendings: ChunkedResponses }
 
+type OfNode<A, R> = Method<A, R>['call']
 type OfLeader<A, R> = (leader: WholeLeader, request: A) => R | Promise<R>
+
+/** Defines a method that any node answers, and that is safe to repeat. */
+export function nodeMethod<A, R>(name: string, ask: Codec<A>, answer: Codec<R>, call: OfNode<A, R>): Method<A, R> {
+  return { name, repeatable: true, ask, answer, call }
+}
 
 /** Defines a method of a partition's leader that is safe to repeat. */
 export function method<A, R>(name: string, ask: Codec<A>, answer: Codec<R>, call: OfLeader<A, R>): Method<A, R> {
-  return {
-    name,
-    repeatable: true,
-    isLeaders: true,
-    ask,
-    answer,
-    call({ node }, partition, request) {
-      const leader = node.leader(partition)
-      if (!leader) throw new NotLeading(`partition ${partition} is not led here`)
-      return call(leader, request)
-    },
+  const callLeader: OfNode<A, R> = ({ node }, partition, request) => {
+    const leader = node.leader(partition)
+    if (!leader) throw new NotLeading(`partition ${partition} is not led here`)
+    return call(leader, request)
   }
+  return { ...nodeMethod(name, ask, answer, callLeader), isLeaders: true }
 }
 
 /** Defines a method of a partition's leader that must not be repeated. */

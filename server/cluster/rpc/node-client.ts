@@ -4,6 +4,7 @@ import { NotLeading } from '../../engine/replica/errors.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
+import type { Method } from './method.ts'
 import {
   chain,
   digest,
@@ -21,31 +22,24 @@ import {
 export type AddressOf = (node: string) => string | undefined
 
 export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeClient {
+  const ask = async <A, R>(node: string, method: Method<A, R>, partition: string, request: A) =>
+    client.ask(known(node, addressOf(node)), method, partition, request)
   return {
-    standings: async (node, partitions) => client.ask(known(addressOf, node), standings, '', partitions),
-    snapshot: (node, partition) => receive(client, known(addressOf, node), partition),
-    chain: async (node, partition, position) => client.ask(known(addressOf, node), chain, partition, position),
-    digest: async (node, partition, request) => client.ask(known(addressOf, node), digest, partition, request),
-    distrust: async (node, partition, finding) => client.ask(known(addressOf, node), distrust, partition, finding),
-    expect: async (node, partition) => client.ask(known(addressOf, node), expect, partition, undefined),
-    succeed: async (node, partition, succession) => client.ask(known(addressOf, node), succeed, partition, succession),
+    standings: (node, partitions) => ask(node, standings, '', partitions),
+    snapshot: (node, partition) => receive(client, known(node, addressOf(node)), partition),
+    chain: (node, partition, position) => ask(node, chain, partition, position),
+    digest: (node, partition, request) => ask(node, digest, partition, request),
+    distrust: (node, partition, finding) => ask(node, distrust, partition, finding),
+    expect: (node, partition) => ask(node, expect, partition, undefined),
+    succeed: (node, partition, succession) => ask(node, succeed, partition, succession),
   }
 }
 
 export function remoteReporters(client: RpcCaller): Reporters {
-  return {
-    report: async ({ node, address }) =>
-      client.ask(
-        known(() => address, node),
-        report,
-        '',
-        undefined,
-      ),
-  }
+  return { report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined) }
 }
 
-function known(addressOf: AddressOf, node: string): string {
-  const address = addressOf(node)
+function known(node: string, address: string | undefined): string {
   if (address === undefined) throw new NotLeading(`node ${node} is not there`)
   return address
 }

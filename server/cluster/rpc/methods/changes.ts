@@ -1,26 +1,14 @@
 /** The methods that read a partition's stream records. */
 import type { ChangeRow, ChangesPage, ChangesRequest, ShardState } from '../../../engine/partition/command.ts'
-import { bytes, json, list, optional, text } from '../codecs.ts'
+import { bigint, bytes, json, list, optional, struct, text } from '../codecs.ts'
 import { FrameReader } from '../frames.ts'
 import { type Codec, method } from '../method.ts'
 
-const sequence: Codec<bigint> = { write: (out, value) => out.bigint(value), read: fields => fields.bigint() }
-const optionalSequence = optional(sequence)
+const optionalSequence = optional(bigint)
 const optionalText = optional(text)
 
-const shardState: Codec<ShardState> = {
-  write(out, { since, until, trimmed, next }) {
-    out.bigint(since)
-    optionalSequence.write(out, until)
-    out.bigint(trimmed)
-    out.bigint(next)
-  },
-  read(fields) {
-    const since = fields.bigint()
-    const until = optionalSequence.read(fields)
-    return { since, until, trimmed: fields.bigint(), next: fields.bigint() }
-  },
-}
+const shardMembers = { since: bigint, until: optionalSequence, trimmed: bigint, next: bigint }
+const shardState = struct<ShardState>(shardMembers)
 
 /** `last` ends the frame, so that earlier versions can ignore or omit it. */
 const shardStateWithLast: Codec<ShardState> = {
@@ -67,20 +55,7 @@ const row: Codec<ChangeRow> = {
   },
 }
 
-const rows = list(row)
-
-const changesPage: Codec<ChangesPage> = {
-  write(out, page) {
-    shardState.write(out, page)
-    optionalSequence.write(out, page.resume)
-    rows.write(out, page.rows)
-  },
-  read(fields) {
-    const state = shardState.read(fields)
-    const resume = optionalSequence.read(fields)
-    return { ...state, rows: rows.read(fields), resume }
-  },
-}
+const changesPage = struct<ChangesPage>({ ...shardMembers, resume: optionalSequence, rows: list(row) })
 
 export const shard = method('changes.shard', json<string>(), optional(shardStateWithLast), ({ changes }, label) =>
   changes.shard(label),

@@ -1,6 +1,6 @@
 /** The methods with which index senders call index receivers. */
 import type { FeedRow } from '../../../engine/replica/indexes/rows.ts'
-import { image, json, list, nothing, optional } from '../codecs.ts'
+import { image, json, list, nothing, number, optional, struct, text } from '../codecs.ts'
 import { type Codec, method } from '../method.ts'
 
 const optionalImage = optional(image)
@@ -13,18 +13,7 @@ const row: Codec<FeedRow> = {
   read: fields => ({ key: fields.bytes(), image: optionalImage.read(fields) }),
 }
 
-const rows = list(row)
-
-type Feed = { source: string; position: number; rows: FeedRow[] }
-
-const feedOf: Codec<Feed> = {
-  write(out, feed) {
-    out.text(feed.source)
-    out.number(feed.position)
-    rows.write(out, feed.rows)
-  },
-  read: fields => ({ source: fields.text(), position: fields.number(), rows: rows.read(fields) }),
-}
+const feedOf = struct({ source: text, position: number, rows: list(row) })
 
 export const feed = method('feed', feedOf, nothing, (leader, { source, position, rows }) =>
   leader.feed(source, position, rows),

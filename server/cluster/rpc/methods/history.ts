@@ -2,32 +2,12 @@
 
 import type { HistoryPage } from '../../../engine/replica/history.ts'
 import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
-import { bytes, image, json, list, nothing, optional } from '../codecs.ts'
-import { type Codec, method } from '../method.ts'
+import { bytes, image, json, list, nothing, number, optional, struct } from '../codecs.ts'
+import { method } from '../method.ts'
 
-const images = list(image)
 const optionalBytes = optional(bytes)
-
-const historyPage: Codec<HistoryPage> = {
-  write(out, { rows, next, position }) {
-    out.number(position)
-    optionalBytes.write(out, next)
-    images.write(out, rows)
-  },
-  read(fields) {
-    const position = fields.number()
-    const next = optionalBytes.read(fields)
-    return { rows: images.read(fields), next, position }
-  },
-}
-
-const entry: Codec<LoggedEntry> = {
-  write(out, { position, bytes }) {
-    out.number(position)
-    out.bytes(bytes)
-  },
-  read: fields => ({ position: fields.number(), bytes: fields.bytes() }),
-}
+const historyPage = struct<HistoryPage>({ position: number, next: optionalBytes, rows: list(image) })
+const entry = struct<LoggedEntry>({ position: number, bytes })
 
 type EntriesRequest = { after: Position; maxBytes: number }
 type RetainRequest = { holder: string; after?: Position }

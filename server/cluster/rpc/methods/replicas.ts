@@ -1,6 +1,5 @@
 /** The methods of any replica: eventually consistent reads, and the calls between storage nodes. */
 
-import type { Image, Page, RangeRequest } from '../../../engine/partition/command.ts'
 import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/digest.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../../engine/replica/replica-progress.ts'
@@ -9,97 +8,56 @@ import type { PartitionReader } from '../../state/leaders.ts'
 import type { ReplicaReport } from '../../state/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
 import { bytes, image, json, nothing, optional, page, rangeRequest, text } from '../codecs.ts'
-import type { Answering, Codec, Method } from '../method.ts'
+import { type Answering, type Codec, nodeMethod } from '../method.ts'
 
-export const replicaGet: Method<Buffer, Image | undefined> = {
-  name: 'replica.get',
-  repeatable: true,
-  ask: bytes,
-  answer: optional(image),
-  call: (there, partition, key) => readerOf(there, partition).get(key),
-}
+export const replicaGet = nodeMethod('replica.get', bytes, optional(image), (there, partition, key) =>
+  readerOf(there, partition).get(key),
+)
 
-export const replicaRange: Method<RangeRequest, Page> = {
-  name: 'replica.range',
-  repeatable: true,
-  ask: rangeRequest,
-  answer: page,
-  call: (there, partition, request) => readerOf(there, partition).range(request),
-}
+export const replicaRange = nodeMethod('replica.range', rangeRequest, page, (there, partition, request) =>
+  readerOf(there, partition).range(request),
+)
 
 const standingsByPartition: Codec<Map<string, ReplicaProgress>> = {
   write: (out, standings) => out.json([...standings]),
   read: fields => new Map(fields.json<[string, ReplicaProgress][]>()),
 }
 
-export const standings: Method<string[], Map<string, ReplicaProgress>> = {
-  name: 'standings',
-  repeatable: true,
-  ask: json(),
-  answer: standingsByPartition,
-  call: ({ node }, _, partitions) => node.standings(partitions),
-}
+export const standings = nodeMethod('standings', json<string[]>(), standingsByPartition, ({ node }, _, partitions) =>
+  node.standings(partitions),
+)
 
-export const chain: Method<Position, string | undefined> = {
-  name: 'chain',
-  repeatable: true,
-  ask: json(),
-  answer: optional(text),
-  call: ({ node }, partition, position) => node.chain(partition, position),
-}
+export const chain = nodeMethod('chain', json<Position>(), optional(text), ({ node }, partition, position) =>
+  node.chain(partition, position),
+)
 
 /** Returns a digest of some rows, for the comparison of replicas. */
-export const digest: Method<DigestQuestion, DigestAnswer> = {
-  name: 'digest',
-  repeatable: true,
-  ask: json(),
-  answer: json(),
-  call: ({ node }, partition, request) => node.digest(partition, request),
-}
+export const digest = nodeMethod(
+  'digest',
+  json<DigestQuestion>(),
+  json<DigestAnswer>(),
+  ({ node }, partition, request) => node.digest(partition, request),
+)
 
 /** Reports that the node's replica differs from the majority. */
-export const distrust: Method<Finding, void> = {
-  name: 'distrust',
-  repeatable: true,
-  ask: json(),
-  answer: nothing,
-  call: ({ node }, partition, finding) => node.distrust(partition, finding),
-}
+export const distrust = nodeMethod('distrust', json<Finding>(), nothing, ({ node }, partition, finding) =>
+  node.distrust(partition, finding),
+)
 
 /** Announces a leadership transfer to the node. */
-export const expect: Method<void, void> = {
-  name: 'expect',
-  repeatable: true,
-  ask: nothing,
-  answer: nothing,
-  call: ({ node }, partition) => node.expect(partition),
-}
+export const expect = nodeMethod('expect', nothing, nothing, ({ node }, partition) => node.expect(partition))
 
-export const succeed: Method<TransferState, void> = {
-  name: 'succeed',
-  repeatable: true,
-  ask: json(),
-  answer: nothing,
-  call: ({ node }, partition, succession) => node.succeed(partition, succession),
-}
+export const succeed = nodeMethod('succeed', json<TransferState>(), nothing, ({ node }, partition, succession) =>
+  node.succeed(partition, succession),
+)
 
 /** Returns the state of the node's replicas, for the controller and `tavola status`. */
-export const report: Method<void, ReplicaReport[]> = {
-  name: 'report',
-  repeatable: true,
-  ask: nothing,
-  answer: json(),
-  call: ({ node }) => node.report(),
-}
+export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ node }) => node.report())
 
 /** Begins a transfer of the partition's file and returns its number for `snapshotNext`. */
-export const snapshotOpen: Method<void, number> = {
-  name: 'snapshot.open',
-  repeatable: true,
-  ask: nothing,
-  answer: json(),
-  call: ({ node, sendings }, partition) => sendings.open(node.snapshot(partition)),
-}
+export const snapshotOpen = nodeMethod('snapshot.open', nothing, json<number>(), ({ node, sendings }, partition) =>
+  sendings.open(node.snapshot(partition)),
+)
 
 const ENDED = 0
 const SOON = 1
@@ -119,21 +77,14 @@ const chunk: Codec<Chunk> = {
   },
 }
 
-export const snapshotNext: Method<number, Chunk> = {
-  name: 'snapshot.next',
+export const snapshotNext = {
+  ...nodeMethod('snapshot.next', json<number>(), chunk, ({ sendings }, _, sending) => sendings.next(sending)),
   repeatable: false,
-  ask: json(),
-  answer: chunk,
-  call: ({ sendings }, _, sending) => sendings.next(sending),
 }
 
-export const snapshotClose: Method<number, void> = {
-  name: 'snapshot.close',
-  repeatable: true,
-  ask: json(),
-  answer: nothing,
-  call: ({ sendings }, _, sending) => sendings.close(sending),
-}
+export const snapshotClose = nodeMethod('snapshot.close', json<number>(), nothing, ({ sendings }, _, sending) =>
+  sendings.close(sending),
+)
 
 function readerOf({ node }: Answering, partition: string): PartitionReader {
   const replica = node.replica(partition)

@@ -13,21 +13,11 @@ import type {
   Vote,
 } from '../../../engine/partition/transaction.ts'
 import type { Held } from '../../../engine/replica/transactions/peers.ts'
-import { actions, bytes, image, json, list, nothing, optional } from '../codecs.ts'
+import { actions, bytes, image, json, jsonWith, list, nothing, optional, struct, text } from '../codecs.ts'
 import { type Codec, method, onceOnly } from '../method.ts'
 
-/** Encodes a request as JSON, except for its actions, which contain buffers. */
-function withActions<T extends { actions: PrepareRequest['actions'] }>(): Codec<T> {
-  return {
-    write(out, { actions: list, ...rest }) {
-      out.json(rest)
-      actions.write(out, list)
-    },
-    read(fields) {
-      const rest = fields.json<Omit<T, 'actions'>>()
-      return Object.assign(rest, { actions: actions.read(fields) }) as T
-    },
-  }
+function withActions<T extends Pick<PrepareRequest, 'actions'>>(): Codec<T> {
+  return jsonWith<T, 'actions'>('actions', actions)
 }
 
 /** Restores the `token` member, which JSON drops when it is undefined. */
@@ -54,21 +44,9 @@ const readAnswer: Codec<ReadAnswer> = {
   },
 }
 
-const readRequest: Codec<{ keys: Buffer[]; watch: boolean }> = {
-  write(out, request) {
-    out.u8(request.watch ? 1 : 0)
-    keys.write(out, request.keys)
-  },
-  read: fields => ({ watch: fields.u8() === 1, keys: keys.read(fields) }),
-}
-
-const changedRequest: Codec<{ watch: string; keys: Buffer[] }> = {
-  write(out, request) {
-    out.text(request.watch)
-    keys.write(out, request.keys)
-  },
-  read: fields => ({ watch: fields.text(), keys: keys.read(fields) }),
-}
+const flag: Codec<boolean> = { write: (out, value) => out.u8(value ? 1 : 0), read: fields => fields.u8() === 1 }
+const readRequest = struct({ watch: flag, keys })
+const changedRequest = struct({ watch: text, keys })
 
 type Resolution = { held: Held; ending: TransactionResult }
 type Question = { transaction: string; participant: Participant }
