@@ -8,7 +8,7 @@ import {
   type Position,
   PositionConflict,
 } from '../../../server/ports/log/log.ts'
-import { LogExtent } from '../../../server/ports/log/log-extent.ts'
+import { BareLog } from '../../helpers/bare-log.ts'
 import { asked, type Line } from './link.ts'
 
 /** The timeout of a call. */
@@ -140,7 +140,7 @@ type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reje
 /** Like the etcd adapter, this sends all waiting entries in one append, guarded by the previous append's mark. */
 export class SimLog implements PartitionLog {
   readonly depth: number
-  readonly known: LogExtent
+  readonly known: BareLog
   readonly #partition: string
   readonly #log: TrueLog
   readonly #ground: LogGround
@@ -156,7 +156,7 @@ export class SimLog implements PartitionLog {
     this.#log = log
     this.#ground = ground
     this.#line = line
-    this.known = new LogExtent(upTo => this.#purge(upTo))
+    this.known = new BareLog(upTo => this.#purge(upTo))
     log.views.add(this)
   }
 
@@ -168,8 +168,8 @@ export class SimLog implements PartitionLog {
     return this.known.isTrimming
   }
 
-  end = () => this.known.end
-  start = () => this.known.first
+  end = () => this.known.end()
+  start = () => this.known.start()
   trim = (upTo: Position) => this.known.trim(upTo)
 
   append(bytes: Uint8Array, expected: Position): Promise<void> {
@@ -183,8 +183,8 @@ export class SimLog implements PartitionLog {
   }
 
   async read(after: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    const first = Math.max(after + 1, this.known.first)
-    if (first > this.known.end) return []
+    const first = Math.max(after + 1, this.known.start())
+    if (first > this.known.end()) return []
     const found = await this.#ask(() => this.#entries(first, maxBytes))
     for (const { position, bytes } of found) this.known.appended(position, bytes.length)
     if (found.length === 0) throw new LogUnavailable(`entry ${first} of partition ${this.#partition} is not there`)
@@ -201,7 +201,7 @@ export class SimLog implements PartitionLog {
   }
 
   resume(end: Position): boolean {
-    if (this.known.over || this.#busy || this.known.end > end) return false
+    if (this.known.over || this.#busy || this.known.end() > end) return false
     this.known.reaches(end)
     // If the log ends elsewhere, the next append is refused.
     this.#mark = this.#log.end === end ? this.#log.mark : NOWHERE_MARK
@@ -211,7 +211,7 @@ export class SimLog implements PartitionLog {
 
   wait(after: Position, signal?: AbortSignal): Promise<void> {
     if (this.isSilent) this.#lookAgain()
-    return this.known.waiters.wait(after, this.known.end, signal)
+    return this.known.waiters.wait(after, this.known.end(), signal)
   }
 
   #lookAgain(): void {

@@ -3,15 +3,14 @@
 import { randomUUID } from 'node:crypto'
 import { systemClock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { Periodic } from '../../../base/periodic.ts'
-import { EtcdClient, type EtcdOptions, EtcdUnavailable } from '../../etcd/client.ts'
+import { EtcdClient, type EtcdOptions } from '../../etcd/client.ts'
 import { listPrefix, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'
 import { PrefixWatch } from '../../etcd/watch.ts'
-import { type LogStore, LogUnavailable, type Position } from '../log.ts'
-import { POLL_MS, pollLogs } from '../poll.ts'
+import type { LogStore, Position } from '../log.ts'
+import { RemoteLogs } from '../remote-logs.ts'
 import { LogKeys } from './keys.ts'
-import { type EtcdGuard, EtcdLog } from './partition.ts'
+import { available, type EtcdGuard, EtcdLog } from './partition.ts'
 
 export type EtcdLogOptions = EtcdOptions & {
   /** The key prefix, which ends with a slash. */
@@ -22,45 +21,37 @@ export type EtcdLogOptions = EtcdOptions & {
   made?: (partition: string) => Promise<boolean>
 }
 
-export class EtcdLogStore implements LogStore {
-  readonly isShared = true
+export class EtcdLogStore extends RemoteLogs<EtcdLog> implements LogStore {
   readonly #client: EtcdClient
   readonly #keys: LogKeys
   readonly #options: EtcdLogOptions
-  readonly #logs = new Map<string, EtcdLog>()
-  readonly #partitions: Set<string>
   readonly #watch: Promise<PrefixWatch>
-  readonly #polling = new Periodic(systemClock, POLL_MS, () => pollLogs(this.#logs.values(), systemClock))
 
   /** Errors: LogUnavailable. */
   static async open(options: EtcdLogOptions): Promise<EtcdLogStore> {
     const client = new EtcdClient(options)
     const keys = new LogKeys(options.prefix)
     try {
-      const { found } = await listPrefix(rangeReader(client), keys.ends, true)
-      const store = new EtcdLogStore(
-        client,
-        keys,
-        options,
-        found.map(({ key }) => keys.partitionOf(key.toString())),
-      )
-      await store.#watch
-      store.#polling.start()
+      const { found } = await available(listPrefix(rangeReader(client), keys.ends, true))
+      const partitions = found.map(({ key }) => keys.partitionOf(key.toString()))
+      const store = new EtcdLogStore(client, keys, options, partitions)
+      await available(store.#watch)
+      store.polling.start()
       return store
     } catch (error) {
       client.close()
-      throw unavailable(error)
+      throw error
     }
   }
 
   private constructor(client: EtcdClient, keys: LogKeys, options: EtcdLogOptions, partitions: string[]) {
+    super(systemClock, partitions)
     this.#client = client
     this.#keys = keys
     this.#options = options
-    this.#partitions = new Set(partitions)
     this.#watch = PrefixWatch.begin(client, keys.ends, changes => {
       for (const { key, entry } of changes) {
-        const log = this.#logs.get(keys.partitionOf(key))
+        const log = this.logs.get(keys.partitionOf(key))
         if (entry) log?.onEndChanged(entry.value.toString())
       }
     })
@@ -68,40 +59,25 @@ export class EtcdLogStore implements LogStore {
 
   /** Errors: FatalError if the log was there before, and is gone; LogUnavailable. */
   async open(partition: string, base: Position): Promise<EtcdLog> {
-    let log = this.#logs.get(partition)
+    let log = this.logs.get(partition)
     if (!log) {
-      await this.#ensureExists(partition, base).catch(error => Promise.reject(unavailable(error)))
+      await available(this.#ensureExists(partition, base))
       const guard = () => this.#options.guard?.(partition)
-      log = this.#logs.get(partition) ?? new EtcdLog(this.#client, this.#keys, partition, guard)
-      this.#logs.set(partition, log)
-      this.#partitions.add(partition)
+      log = this.add(partition, () => new EtcdLog(this.#client, this.#keys, partition, guard))
     }
     await log.refresh()
     return log
   }
 
   async drop(partition: string): Promise<void> {
-    const log = this.#logs.get(partition)
-    this.#logs.delete(partition)
-    this.#partitions.delete(partition)
-    await log?.close('the partition was dropped')
+    await this.forget(partition)
     const ranges = [{ key: this.#keys.end(partition) }, this.#keys.range(partition, 0)]
     const request = {
       compare: [],
       success: ranges.map(range => ({ request_delete_range: range })),
       failure: [],
     }
-    await this.#client.repeat(member => member.kv.txn(request)).catch(error => Promise.reject(unavailable(error)))
-  }
-
-  partitions(): string[] {
-    return [...this.#partitions]
-  }
-
-  size(): number {
-    let sum = 0
-    for (const { known } of this.#logs.values()) sum += known.sizes.total
-    return sum
+    await available(this.#client.repeat(member => member.kv.txn(request)))
   }
 
   space(): Promise<EtcdSpace | undefined> {
@@ -109,9 +85,9 @@ export class EtcdLogStore implements LogStore {
   }
 
   async close(): Promise<void> {
-    this.#polling.stop()
+    this.polling.stop()
     ;(await this.#watch).stop()
-    await Promise.all([...this.#logs.values()].map(log => log.close('the log is closed')))
+    await this.closeLogs()
     this.#client.close()
   }
 
@@ -131,8 +107,4 @@ export class EtcdLogStore implements LogStore {
     // It does not matter if another process creates the log first.
     await this.#client.repeat(member => member.kv.txn(request))
   }
-}
-
-function unavailable(error: unknown): unknown {
-  return error instanceof EtcdUnavailable ? new LogUnavailable(error.message) : error
 }

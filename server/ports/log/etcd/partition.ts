@@ -10,7 +10,7 @@ import { retry } from '../../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable, isTransient } from '../../etcd/client.ts'
 import { pack, unpack } from '../compression.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
-import { type Extent, LogExtent } from '../log-extent.ts'
+import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
 import { type LogKeys, placeOf, positionOf } from './keys.ts'
 
 /** An append succeeds only if this leader key is still at this revision. */
@@ -23,8 +23,6 @@ type Txn = { compare: ICompare[]; success: IRequestOp[]; failure: IRequestOp[] }
 
 type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reject: (error: Error) => void }
 
-/** No append matches this position. */
-const NOWHERE = -1
 /** Entries are grouped up to this size. A larger entry is sent alone. */
 const GROUP_BYTES = 4 * 1024 * 1024
 /** Larger entries are compressed to fit etcd's `--max-request-bytes` of 16 MB. */
@@ -39,9 +37,7 @@ const RESEND_MS = 400
 const FEW_ENTRIES = 4
 const PAGE_ENTRIES = 1000
 
-export class EtcdLog implements PartitionLog {
-  readonly depth = 1
-  readonly known: LogExtent
+export class EtcdLog extends RemoteLog implements PartitionLog {
   readonly #client: EtcdClient
   readonly #keys: LogKeys
   readonly #partition: string
@@ -50,51 +46,31 @@ export class EtcdLog implements PartitionLog {
   #mark = ''
   /** The last watched value of the end key. It may belong to a transaction that is still in flight. */
   #watchedMark = ''
-  /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
-  #tail: Position = NOWHERE
   #queue: Append[] = []
   #busy = false
   #draining: Promise<void> | undefined
 
   constructor(client: EtcdClient, keys: LogKeys, partition: string, guard: () => EtcdGuard | undefined) {
+    super()
     this.#client = client
     this.#keys = keys
     this.#partition = partition
     this.#guard = guard
-    this.known = new LogExtent(async upTo => {
-      await client.repeat(member => member.kv.deleteRange(keys.range(partition, 0, upTo + 1)))
-    })
-  }
-
-  get isSilent(): boolean {
-    return this.known.isSilent
-  }
-
-  get isTrimming(): boolean {
-    return this.known.isTrimming
-  }
-
-  end(): Position {
-    return this.known.end
-  }
-
-  start(): Position {
-    return this.known.first
   }
 
   append(bytes: Uint8Array, expected: Position): Promise<void> {
-    if (this.known.over) return Promise.reject(this.known.over)
-    if (expected !== this.#tail) return Promise.reject(this.#conflict(expected))
-    this.#tail += 1
+    if (this.over) return Promise.reject(this.over)
+    if (expected !== this.tail) return Promise.reject(this.#conflict(expected))
+    this.tail += 1
     return new Promise((resolve, reject) => {
-      this.#queue.push({ position: this.#tail, bytes, resolve, reject })
+      this.#queue.push({ position: this.tail, bytes, resolve, reject })
       if (!this.#busy) this.#draining = this.#drain()
     })
   }
 
   async read(after: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    const first = Math.max(after + 1, this.known.first)
-    if (first > this.known.end) return []
+    const first = Math.max(after + 1, this.start())
+    if (first > this.end()) return []
     const range = await this.#pageOf(first, maxBytes)
     const { kvs } = await available(this.#client.repeat(member => member.kv.range(range)))
     const found: LoggedEntry[] = []
@@ -102,52 +78,46 @@ export class EtcdLog implements PartitionLog {
       const { position, size, isPacked } = placeOf(kvs[i]!.key)
       const { value } = kvs[i]!
       found.push({ position, bytes: isPacked ? await unpack(value) : value })
-      this.known.appended(position, size)
+      this.appended(position, size)
       bytes += size
     }
     if (found.length === 0) throw new LogUnavailable(`entry ${first} of partition ${this.#partition} is not there`)
     return found
   }
 
-  trim(upTo: Position): void {
-    this.known.trim(upTo)
-  }
-
   async refresh(): Promise<void> {
-    if (this.known.over) throw this.known.over
-    const { mark, end } = await this.known.find(() => this.#readExtent())
+    if (this.over) throw this.over
+    const { mark, end } = await this.find(() => this.#readExtent())
     // Pending appends keep their expected positions; etcd refuses them if those are wrong.
     if (this.#busy) return
     this.#mark = mark
-    this.#tail = end
+    this.tail = end
   }
 
-  /** Updates the cached extent. Errors: LogUnavailable. */
   async poll(): Promise<void> {
-    await this.known.find(() => this.#readExtent())
+    await this.find(() => this.#readExtent())
   }
 
   resume(end: Position): boolean {
-    if (this.known.over || this.#busy || this.known.end !== end || positionOf(this.#watchedMark) !== end) return false
+    if (this.over || this.#busy || this.end() !== end || positionOf(this.#watchedMark) !== end) return false
     this.#mark = this.#watchedMark
-    this.#tail = end
+    this.tail = end
     return true
   }
 
-  async wait(after: Position, signal?: AbortSignal): Promise<void> {
-    await this.known.waiters.wait(after, this.known.end, signal)
-  }
-
-  /** Resolves when pending appends have succeeded or failed. */
   async close(reason: string): Promise<void> {
-    this.known.finish(reason)
+    this.finish(reason)
     await this.#draining
   }
 
   /** Records a watched change of the end key. */
   onEndChanged(mark: string): void {
     this.#watchedMark = mark
-    this.known.reaches(positionOf(mark))
+    this.reaches(positionOf(mark))
+  }
+
+  protected async purge(upTo: Position): Promise<void> {
+    await this.#client.repeat(member => member.kv.deleteRange(this.#keys.range(this.#partition, 0, upTo + 1)))
   }
 
   /** Reads both ends of the log in one transaction. Errors: LogUnavailable. */
@@ -170,13 +140,13 @@ export class EtcdLog implements PartitionLog {
       try {
         await this.#commit(group)
         for (const { position, bytes, resolve } of group) {
-          this.known.appended(position, bytes.length)
+          this.appended(position, bytes.length)
           resolve()
         }
       } catch (error) {
         // The queued appends depend on the failed one. New appends need a `refresh`.
-        this.#tail = NOWHERE
-        this.known.isSilent ||= error instanceof LogUnavailable
+        this.tail = NOWHERE
+        this.isSilent ||= error instanceof LogUnavailable
         for (const { reject } of [...group, ...this.#queue.splice(0)]) reject(error as Error)
       }
     }
@@ -195,7 +165,7 @@ export class EtcdLog implements PartitionLog {
   async #commit(group: Append[]): Promise<void> {
     const mark = `${group.at(-1)!.position} ${randomUUID()}`
     const puts = await Promise.all(group.map(append => this.#putOf(append)))
-    const retryIf = (error: Error) => isTransient(error) && !this.known.over
+    const retryIf = (error: Error) => isTransient(error) && !this.over
     const answer = await retry(keepAliveClock, { pauseMs: RETRY_MS, limitMs: RETRY_LIMIT_MS, retryIf }, () =>
       this.#sendUntilAnswered(this.#requestOf(puts, mark)),
     ).catch(error => Promise.reject(new LogUnavailable(`partition ${this.#partition}: ${error.message}`)))
@@ -246,7 +216,7 @@ export class EtcdLog implements PartitionLog {
 
   /** The keys of about `maxBytes` of entries. */
   async #pageOf(first: Position, maxBytes: number): Promise<{ key: Buffer; range_end: Buffer }> {
-    if (this.known.end - first < FEW_ENTRIES) return this.#keys.range(this.#partition, first)
+    if (this.end() - first < FEW_ENTRIES) return this.#keys.range(this.#partition, first)
     const range = { ...this.#keys.range(this.#partition, first), keys_only: true, limit: PAGE_ENTRIES }
     const { kvs } = await available(this.#client.repeat(member => member.kv.range(range)))
     let last = first
@@ -270,10 +240,9 @@ function endOf({ responses }: ITxnResponse): string | undefined {
   return responses[0]?.response_range.kvs[0]?.value.toString()
 }
 
-async function available<T>(answer: Promise<T>): Promise<T> {
-  try {
-    return await answer
-  } catch (error) {
+/** Converts the errors of etcd to those of the log port. */
+export function available<T>(answer: Promise<T>): Promise<T> {
+  return answer.catch(error => {
     throw error instanceof EtcdUnavailable ? new LogUnavailable(error.message) : error
-  }
+  })
 }

@@ -5,10 +5,9 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { poll } from '../../../base/retry.ts'
 import type { LogStore, Position } from '../log.ts'
-import { POLL_MS, pollLogs } from '../poll.ts'
+import { RemoteLogs } from '../remote-logs.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { JetStreamLog } from './partition.ts'
 
@@ -25,24 +24,17 @@ export type JetStreamLogOptions = NatsOptions & {
 const GONE_MS = 5000
 const GONE_CHECK_MS = 200
 
-export class JetStreamLogStore implements LogStore {
-  readonly isShared = true
+export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogStore {
   readonly #jetstream: JetStream
   readonly #options: JetStreamLogOptions
-  readonly #logs = new Map<string, JetStreamLog>()
-  readonly #partitions: Set<string>
-  readonly #polling: Periodic
 
   /** Errors: LogUnavailable. */
   static async open(options: JetStreamLogOptions): Promise<JetStreamLogStore> {
     const jetstream = await JetStream.connect(options)
     try {
       const streams = await jetstream.names(`${options.prefix}.log.*`)
-      return new JetStreamLogStore(
-        jetstream,
-        options,
-        streams.map(stream => stream.slice(options.prefix.length + 1)),
-      )
+      const partitions = streams.map(stream => stream.slice(options.prefix.length + 1))
+      return new JetStreamLogStore(jetstream, options, partitions)
     } catch (error) {
       await jetstream.close()
       throw error
@@ -50,22 +42,19 @@ export class JetStreamLogStore implements LogStore {
   }
 
   private constructor(jetstream: JetStream, options: JetStreamLogOptions, partitions: string[]) {
+    super(options.clock, partitions)
     this.#jetstream = jetstream
     this.#options = options
-    this.#partitions = new Set(partitions)
     void this.#watchConnection()
-    this.#polling = new Periodic(options.clock, POLL_MS, () => this.#poll())
-    this.#polling.start()
+    this.polling.start()
   }
 
   /** Errors: FatalError if the log was there before, and is gone; LogUnavailable. */
   async open(partition: string, base: Position): Promise<JetStreamLog> {
-    let log = this.#logs.get(partition)
+    let log = this.logs.get(partition)
     if (!log) {
       await this.#ensureExists(partition, base)
-      log = this.#logs.get(partition) ?? this.#log(partition)
-      this.#logs.set(partition, log)
-      this.#partitions.add(partition)
+      log = this.add(partition, () => this.#log(partition))
       await log.poll(base)
     }
     await log.refresh()
@@ -73,26 +62,13 @@ export class JetStreamLogStore implements LogStore {
   }
 
   async drop(partition: string): Promise<void> {
-    const log = this.#logs.get(partition)
-    this.#logs.delete(partition)
-    this.#partitions.delete(partition)
-    await log?.close('the partition was dropped')
+    await this.forget(partition)
     await this.#jetstream.delete(this.#stream(partition))
   }
 
-  partitions(): string[] {
-    return [...this.#partitions]
-  }
-
-  size(): number {
-    let sum = 0
-    for (const { known } of this.#logs.values()) sum += known.sizes.total
-    return sum
-  }
-
   async close(): Promise<void> {
-    this.#polling.stop()
-    await Promise.all([...this.#logs.values()].map(log => log.close('the log is closed')))
+    this.polling.stop()
+    await this.closeLogs()
     await this.#jetstream.close()
   }
 
@@ -131,12 +107,8 @@ export class JetStreamLogStore implements LogStore {
     return (await poll(this.#options.clock, schedule, () => this.#jetstream.state(stream))) !== undefined
   }
 
-  #poll(): Promise<void> {
-    return pollLogs(this.#logs.values(), this.#options.clock)
-  }
-
   /** Polls after each reconnection, because notices were missed. */
   async #watchConnection(): Promise<void> {
-    for await (const { type } of this.#jetstream.nats.status()) if (type === 'reconnect') void this.#poll()
+    for await (const { type } of this.#jetstream.nats.status()) if (type === 'reconnect') void this.poll()
   }
 }

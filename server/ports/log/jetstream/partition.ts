@@ -2,13 +2,11 @@
 import type { Subscription } from '@nats-io/transport-node'
 import { type Clock, keepAliveClock, sleep } from '../../../base/clock.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
-import { type Extent, LogExtent } from '../log-extent.ts'
+import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
 import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
 import { Appender } from './appender.ts'
 import type { JetStream } from './connection.ts'
 
-/** No append matches this position. */
-const NOWHERE = -1
 /** A stream gets this long to catch up with the applied position. */
 const CATCH_UP_MS = 5000
 const RETRY_MS = 50
@@ -18,9 +16,7 @@ const TRIES = 40
 /** `news` is the subject of append notices. */
 export type LogNames = { stream: string; subject: string; news: string }
 
-export class JetStreamLog implements PartitionLog {
-  readonly depth = 1
-  readonly known: LogExtent
+export class JetStreamLog extends RemoteLog implements PartitionLog {
   readonly #jetstream: JetStream
   readonly #stream: string
   readonly #appender: Appender
@@ -28,15 +24,11 @@ export class JetStreamLog implements PartitionLog {
   readonly #noticeSubject: string
   /** The subscription exists while a follower reads the log. */
   #subscription: Subscription | undefined
-  /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
-  #tail: Position = NOWHERE
 
   constructor(jetstream: JetStream, { stream, subject, news }: LogNames, clock: Clock) {
+    super()
     this.#jetstream = jetstream
     this.#stream = stream
-    // The last entry is never purged, because it is the only durable record of the stream's end. An empty stream cannot
-    // elect a leader after all its servers lose power.
-    this.known = new LogExtent(upTo => jetstream.purge(stream, Math.min(upTo + 1, this.known.end)))
     const transport = {
       send: (position: Position, bytes: Uint8Array) => jetstream.send(subject, position, bytes),
       stored: (position: Position) => jetstream.entry(stream, position),
@@ -45,42 +37,26 @@ export class JetStreamLog implements PartitionLog {
     this.#noticeSubject = news
   }
 
-  get isSilent(): boolean {
-    return this.known.isSilent
-  }
-
-  get isTrimming(): boolean {
-    return this.known.isTrimming
-  }
-
-  end(): Position {
-    return this.known.end
-  }
-
-  start(): Position {
-    return this.known.first
-  }
-
   async append(bytes: Uint8Array, expected: Position): Promise<void> {
-    if (this.known.over) throw this.known.over
-    if (expected !== this.#tail)
-      throw new PositionConflict(`${this.#stream}: expected ${expected}, the log ends at ${this.known.end}`)
-    const position = ++this.#tail
+    if (this.over) throw this.over
+    if (expected !== this.tail)
+      throw new PositionConflict(`${this.#stream}: expected ${expected}, the log ends at ${this.end()}`)
+    const position = ++this.tail
     try {
       await this.#appender.append(position, bytes)
     } catch (error) {
       // New appends need a `refresh`.
-      this.#tail = NOWHERE
-      this.known.isSilent ||= error instanceof LogUnavailable
+      this.tail = NOWHERE
+      this.isSilent ||= error instanceof LogUnavailable
       throw error
     }
-    this.known.appended(position, bytes.length)
+    this.appended(position, bytes.length)
     if (!this.#jetstream.nats.isClosed())
       this.#jetstream.nats.publish(this.#noticeSubject, encodeNotice({ position, bytes }))
   }
 
   #listen(): void {
-    if (this.#subscription || this.known.over) return
+    if (this.#subscription || this.over) return
     this.#subscription = this.#jetstream.nats.subscribe(this.#noticeSubject, {
       callback: (error, message) => {
         if (!error) this.#onNotice(message.data)
@@ -93,7 +69,7 @@ export class JetStreamLog implements PartitionLog {
   #onNotice(message: Uint8Array): void {
     const news = decodeNotice(message)
     this.#received.add(news)
-    this.known.reaches(news.position)
+    this.reaches(news.position)
     if (this.#received.isFull) this.#unsubscribe()
   }
 
@@ -106,54 +82,56 @@ export class JetStreamLog implements PartitionLog {
 
   async read(after: Position, maxBytes: number): Promise<LoggedEntry[]> {
     const received = this.#received.after(after, maxBytes)
-    for (const { position, bytes } of received) this.known.appended(position, bytes.length)
+    for (const { position, bytes } of received) this.appended(position, bytes.length)
     if (received.length > 0) return received
     const found: LoggedEntry[] = []
     let bytes = 0
-    let next = Math.max(after + 1, this.known.first)
-    while (bytes < maxBytes && next <= this.known.end) {
+    let next = Math.max(after + 1, this.start())
+    while (bytes < maxBytes && next <= this.end()) {
       for (const entry of await this.#page(next, maxBytes - bytes)) {
         if (bytes >= maxBytes) break
         found.push(entry)
         bytes += entry.bytes.length
         next = entry.position + 1
         // The entry may be beyond the cached end.
-        this.known.appended(entry.position, entry.bytes.length)
+        this.appended(entry.position, entry.bytes.length)
       }
     }
     return found
   }
 
-  trim(upTo: Position): void {
-    this.known.trim(upTo)
-  }
-
   async refresh(): Promise<void> {
-    if (this.known.over) throw this.known.over
+    if (this.over) throw this.over
     // The buffer may contain entries that the stream has since lost.
     this.#received.clear()
     await this.poll()
     // Pending appends keep their expected positions; the stream refuses them if those are wrong.
-    if (!this.#appender.isBusy) this.#tail = this.known.end
+    if (!this.#appender.isBusy) this.tail = this.end()
   }
 
   resume(end: Position): boolean {
-    if (this.known.over || this.#appender.isBusy) return false
-    this.known.reaches(end)
-    if (this.known.end !== end) return false
-    this.#tail = end
+    if (this.over || this.#appender.isBusy) return false
+    this.reaches(end)
+    if (this.end() !== end) return false
+    this.tail = end
     return true
   }
 
-  async wait(after: Position, signal?: AbortSignal): Promise<void> {
+  override async wait(after: Position, signal?: AbortSignal): Promise<void> {
     this.#received.forget(after)
     this.#listen()
-    await this.known.waiters.wait(after, this.known.end, signal)
+    await super.wait(after, signal)
   }
 
   /** Updates the cached extent, waiting briefly for the stream to reach `least`. Errors: LogUnavailable. */
   async poll(least: Position = 0): Promise<void> {
-    await this.known.find(() => this.#extent(least))
+    await this.find(() => this.#extent(least))
+  }
+
+  protected purge(upTo: Position): Promise<void> {
+    // The last entry is never purged, because it is the only durable record of the stream's end. An empty stream cannot
+    // elect a leader after all its servers lose power.
+    return this.#jetstream.purge(this.#stream, Math.min(upTo + 1, this.end()))
   }
 
   async #extent(least: Position): Promise<Extent> {
@@ -168,10 +146,9 @@ export class JetStreamLog implements PartitionLog {
     }
   }
 
-  /** Resolves when pending appends have succeeded or failed. */
   async close(reason: string): Promise<void> {
     this.#unsubscribe()
-    this.known.finish(reason)
+    this.finish(reason)
     await this.#appender.stop(new LogUnavailable(reason))
   }
 

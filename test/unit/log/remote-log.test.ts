@@ -1,9 +1,10 @@
 /** The cached extent of a remote log. */
+
 import { setImmediate } from 'node:timers/promises'
 import test from 'ava'
 import { EntrySizes } from '../../../server/ports/log/entry-sizes.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
-import { LogExtent } from '../../../server/ports/log/log-extent.ts'
+import { BareLog } from '../../helpers/bare-log.ts'
 
 test('sizes are those of the entries known and not trimmed', t => {
   const sizes = new EntrySizes()
@@ -25,7 +26,7 @@ test('sizes are those of the entries known and not trimmed', t => {
 test('trimmed entries stay hidden until the log deletes them', async t => {
   const purged: number[] = []
   let finish = () => {}
-  const known = new LogExtent(upTo => {
+  const known = new BareLog(upTo => {
     purged.push(upTo)
     return new Promise(resolve => (finish = resolve))
   })
@@ -33,7 +34,7 @@ test('trimmed entries stay hidden until the log deletes them', async t => {
   known.trim(3)
   for (const upTo of [4, 6]) known.trim(upTo)
   known.found(1, 12)
-  t.deepEqual([known.first, known.end], [7, 12])
+  t.deepEqual([known.start(), known.end()], [7, 12])
   t.deepEqual(purged, [3])
   finish()
   await setImmediate()
@@ -42,17 +43,17 @@ test('trimmed entries stay hidden until the log deletes them', async t => {
 })
 
 test('notices only raise the end, and queries set it', t => {
-  const known = new LogExtent(async () => {})
+  const known = new BareLog(async () => {})
   known.found(1, 10)
   known.reaches(12)
   known.reaches(11)
-  t.is(known.end, 12)
+  t.is(known.end(), 12)
   known.found(1, 11)
-  t.is(known.end, 11)
+  t.is(known.end(), 11)
 })
 
 test('closing a log ends all waits', async t => {
-  const known = new LogExtent(async () => {})
+  const known = new BareLog(async () => {})
   const wait = known.waiters.wait(0, 0)
   known.finish('closed')
   await t.throwsAsync(wait, { instanceOf: LogUnavailable, message: 'closed' })
@@ -60,23 +61,23 @@ test('closing a log ends all waits', async t => {
 })
 
 test('a notice during a query wins over an older answer', async t => {
-  const known = new LogExtent(async () => {})
+  const known = new BareLog(async () => {})
   let answer = (_: { first: number; end: number }) => {}
   const ask = () => new Promise<{ first: number; end: number }>(resolve => (answer = resolve))
   const asked = known.find(ask)
   known.reaches(7)
   answer({ first: 1, end: 6 })
   await asked
-  t.is(known.end, 7)
+  t.is(known.end(), 7)
   // The log may have lost entries that were announced earlier.
   const again = known.find(ask)
   answer({ first: 1, end: 5 })
   await again
-  t.is(known.end, 5)
+  t.is(known.end(), 5)
 })
 
 test('a log that did not answer is silent until its next message', async t => {
-  const known = new LogExtent(async () => {})
+  const known = new BareLog(async () => {})
   const away = async () => {
     throw new LogUnavailable('away')
   }

@@ -1,4 +1,4 @@
-/** Caches the first and last position of a remote log, and wakes readers when it grows. */
+/** What the logs in etcd and JetStream share. It caches the first and last position, and wakes readers when it grows. */
 
 import { sleep, systemClock } from '../../base/clock.ts'
 import { EntrySizes } from './entry-sizes.ts'
@@ -6,33 +6,39 @@ import { LogUnavailable, type Position } from './log.ts'
 import { Waiters } from './waiters.ts'
 
 const TRIM_RETRY_MS = 1000
+/** No append matches this position. */
+export const NOWHERE = -1
 
 export type Extent = { first: Position; end: Position }
 
-export class LogExtent {
+export abstract class RemoteLog {
+  readonly depth = 1
   readonly sizes = new EntrySizes()
   readonly waiters = new Waiters()
   /** See `PartitionLog`. */
   isSilent = false
-  readonly #purge: (upTo: Position) => Promise<void>
   /** The highest position observed during each pending query. */
   readonly #queries = new Set<{ end: Position }>()
+  /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
+  protected tail: Position = NOWHERE
   #first: Position = 1
   #end: Position = 0
   #trimmed: Position = 0
   #trimming: Promise<void> | undefined
   #over: LogUnavailable | undefined
 
-  /** `purge` deletes the entries up to and including a position. */
-  constructor(purge: (upTo: Position) => Promise<void>) {
-    this.#purge = purge
-  }
+  /** Updates the cached extent. Errors: LogUnavailable. */
+  abstract poll(): Promise<void>
+  /** Resolves when pending appends have succeeded or failed. */
+  abstract close(reason: string): Promise<void>
+  /** Deletes the entries up to and including a position. */
+  protected abstract purge(upTo: Position): Promise<void>
 
-  get first(): Position {
+  start(): Position {
     return this.#first
   }
 
-  get end(): Position {
+  end(): Position {
     return this.#end
   }
 
@@ -43,6 +49,10 @@ export class LogExtent {
   /** The reason why the log was closed, if it was. */
   get over(): LogUnavailable | undefined {
     return this.#over
+  }
+
+  wait(after: Position, signal?: AbortSignal): Promise<void> {
+    return this.waiters.wait(after, this.#end, signal)
   }
 
   /** Queries the log's extent. A position observed meanwhile wins if it is newer than the answer. */
@@ -105,12 +115,10 @@ export class LogExtent {
   async #deleteTrimmed(): Promise<void> {
     for (let done = 0; done < this.#trimmed && !this.#over; ) {
       const upTo = this.#trimmed
-      const isDone = await this.#purge(upTo).then(
-        () => true,
-        () => false,
+      await this.purge(upTo).then(
+        () => (done = upTo),
+        () => sleep(systemClock, TRIM_RETRY_MS),
       )
-      if (isDone) done = upTo
-      else await sleep(systemClock, TRIM_RETRY_MS)
     }
   }
 }
