@@ -2,7 +2,7 @@ import type { Clock } from './clock.ts'
 
 /**
  * Runs work again and again until it is stopped. The interval is counted from the end of a run, so runs never overlap.
- * A run that fails is reported to `onError` and does not end the schedule.
+ * A run that fails is reported to `onError` and does not end the schedule. A background task can extend it.
  */
 export class Periodic {
   readonly #clock: Clock

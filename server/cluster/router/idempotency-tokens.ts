@@ -62,32 +62,23 @@ export function tokenInAccount(token: Token, account = DEFAULT_ACCOUNT): Token {
   return account === DEFAULT_ACCOUNT ? token : { ...token, token: account.padEnd(37, ':') + token.token }
 }
 
-export class IdempotencyTokens {
+/** While it is started, it removes expired claims. */
+export class IdempotencyTokens extends Periodic {
   readonly #deps: TokenDeps
   readonly #recordKey: string
   readonly #placement: Placement
   #opened: Promise<TokenTable> | undefined
-  readonly #sweeper: Periodic
 
   constructor(deps: TokenDeps, realm: Realm, placement: Placement) {
-    this.#deps = deps
-    this.#recordKey = tokensKey(realm)
-    this.#placement = placement
-    this.#sweeper = new Periodic(
+    super(
       deps.clock,
       SWEEP_MS,
       () => this.#sweep(),
       err => deps.logger.debug({ err }, 'cannot remove expired client tokens; retrying'),
     )
-  }
-
-  /** Starts removing expired claims periodically. */
-  start(): void {
-    this.#sweeper.start()
-  }
-
-  stop(): void {
-    this.#sweeper.stop()
+    this.#deps = deps
+    this.#recordKey = tokensKey(realm)
+    this.#placement = placement
   }
 
   /**
@@ -190,7 +181,7 @@ export class IdempotencyTokens {
     if (!this.#opened && !(await this.#find())) return
     const { table, items } = await this.#open()
     const { clock } = this.#deps
-    for (let after: Buffer | undefined; this.#sweeper.isStarted; ) {
+    for (let after: Buffer | undefined; this.isStarted; ) {
       const range = { ...hashRange(0, 2 ** 32), after, limit: SWEEP_ROWS, maxBytes: 1e6 }
       const page = await items.range(table, undefined, range, true)
       const found = page.rows.map(({ json }) => parseJson<Item>(json))

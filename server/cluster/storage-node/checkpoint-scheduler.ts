@@ -17,7 +17,7 @@ const MAX_AGE_MS = 60_000
 /** A partition is also checkpointed when its WAL exceeds this size, because a long WAL slows down reads. */
 const MAX_UNSAVED_BYTES = 64 * 1024 * 1024
 
-export class CheckpointScheduler {
+export class CheckpointScheduler extends Periodic {
   /** The durations of checkpoints, in seconds. */
   readonly checkpoints = new Histogram(DURATIONS)
   failedCheckpoints = 0
@@ -26,23 +26,18 @@ export class CheckpointScheduler {
   readonly #clock: Clock
   readonly #logger: Logger
   #fullRoundAt = 0
-  readonly #periodic: Periodic
   #running: Promise<void> = Promise.resolve()
 
   constructor(replicas: () => Replica[], logs: LogStore, clock: Clock, logger: Logger) {
+    super(clock, FLUSH_MS, () => (this.#running = this.#round()))
     this.#replicas = replicas
     this.#logs = logs
     this.#clock = clock
     this.#logger = logger
-    this.#periodic = new Periodic(clock, FLUSH_MS, () => (this.#running = this.#round()))
   }
 
-  start(): void {
-    this.#periodic.start()
-  }
-
-  async stop(): Promise<void> {
-    this.#periodic.stop()
+  override async stop(): Promise<void> {
+    super.stop()
     await this.#running
   }
 
@@ -52,7 +47,7 @@ export class CheckpointScheduler {
     if (isFullRound) this.#fullRoundAt = now
     const long = this.#logs.size() > MAX_LOG_BYTES
     for (const replica of this.#replicas()) {
-      if (!this.#periodic.isStarted) return
+      if (!this.isStarted) return
       // The replica may have been closed during this round.
       if (replica.closed || replica.damage || !(isFullRound || replica.hasUncommitted)) continue
       await this.#maintain(replica, isFullRound, long)

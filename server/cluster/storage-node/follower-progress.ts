@@ -35,25 +35,16 @@ export type FollowerProgressDeps = {
 
 type Progress = { durable: Position; at: number }
 
-export class FollowerProgress {
+export class FollowerProgress extends Periodic {
   readonly #deps: FollowerProgressDeps
   readonly #grace: Grace
   /** The last answers, by partition and node. */
   readonly #progress = new Map<string, Map<string, Progress>>()
-  readonly #periodic: Periodic
 
   constructor(deps: FollowerProgressDeps, grace: Grace) {
+    super(deps.clock, grace.roundMs, () => this.ask())
     this.#deps = deps
     this.#grace = grace
-    this.#periodic = new Periodic(deps.clock, grace.roundMs, () => this.ask())
-  }
-
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
   }
 
   /** Starts or updates the tracking of a partition that is led here. */

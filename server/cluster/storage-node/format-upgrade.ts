@@ -28,21 +28,12 @@ export function agreedFormat(formats: ReadonlyMap<string, number>, holders: stri
   return holders.every(node => formats.has(node)) ? Math.min(...formats.values()) : undefined
 }
 
-export class FormatUpgrade {
+export class FormatUpgrade extends Periodic {
   readonly #deps: FormatUpgradeDeps
-  readonly #periodic: Periodic
 
   constructor(deps: FormatUpgradeDeps) {
+    super(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
     this.#deps = deps
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
-  }
-
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
   }
 
   async #upgradeAll(): Promise<void> {

@@ -27,23 +27,18 @@ export type ReencryptionDeps = {
   bytesPerSecond: number
 }
 
-export class Reencryption {
+export class Reencryption extends Periodic {
   readonly #deps: ReencryptionDeps
-  readonly #periodic: Periodic
   /** For each compacted file, a function that tells whether the log files from before then are deleted. */
   readonly #erasures = new WeakMap<EncryptionState, () => boolean>()
 
   constructor(deps: ReencryptionDeps) {
+    super(deps.clock, INTERVAL_MS, () => this.#round())
     this.#deps = deps
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#round())
   }
 
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): Promise<void> {
-    this.#periodic.stop()
+  override stop(): Promise<void> {
+    super.stop()
     return this.#deps.compactor.stop()
   }
 
@@ -65,13 +60,13 @@ export class Reencryption {
       await work(replica, hosted).catch(error => {
         if (error instanceof Abandoned) return
         this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
-        this.#periodic.runAfter(RETRY_MS)
+        this.runAfter(RETRY_MS)
       })
     }
   }
 
   #mayWorkOn(replica: Replica): boolean {
-    return this.#periodic.isStarted && !replica.closed && !replica.damage
+    return this.isStarted && !replica.closed && !replica.damage
   }
 
   async #rewriteRows(replica: Replica): Promise<void> {

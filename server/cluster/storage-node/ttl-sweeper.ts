@@ -12,27 +12,18 @@ export type SweptLeader = {
   expiries: { sweep(deleted: (items: number) => void): Promise<void> }
 }
 
-export class TtlSweeper {
+export class TtlSweeper extends Periodic {
   /** Items deleted since the process began, by the table's UUID. */
   readonly deleted = new Map<string, number>()
   readonly #leaders: () => SweptLeader[]
   readonly #logger: Logger
   /** The leaders whose sweep is still running. */
   readonly #swept = new Set<SweptLeader>()
-  readonly #periodic: Periodic
 
   constructor(leaders: () => SweptLeader[], intervalMs: number, clock: Clock, logger: Logger) {
+    super(clock, intervalMs, () => this.#sweep())
     this.#leaders = leaders
     this.#logger = logger
-    this.#periodic = new Periodic(clock, intervalMs, () => this.#sweep())
-  }
-
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
   }
 
   /** Sweeps run independently, because one may have millions of items or wait for an index. */

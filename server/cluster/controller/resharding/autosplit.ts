@@ -37,29 +37,24 @@ const INTERVAL_MS = 5000
 /** The request rate is a moving average over about this time. */
 const RATE_WINDOW_MS = 60_000
 
-export class AutoSplit {
+export class AutoSplit extends Periodic {
   readonly #deps: AutoSplitDeps
   readonly #policy: SplitLimits
   readonly #samples = new Map<string, Sample>()
-  readonly #periodic: Periodic
 
   constructor(deps: AutoSplitDeps, policy: SplitLimits, intervalMs = INTERVAL_MS) {
-    this.#deps = deps
-    this.#policy = policy
-    this.#periodic = new Periodic(
+    super(
       deps.clock,
       intervalMs,
       () => this.check(),
       err => deps.logger.warn({ err }, 'cannot check partitions for splits and merges; retrying'),
     )
+    this.#deps = deps
+    this.#policy = policy
   }
 
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
+  override stop(): void {
+    super.stop()
     this.#samples.clear()
   }
 

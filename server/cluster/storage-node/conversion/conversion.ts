@@ -37,30 +37,25 @@ export type ConversionDeps = HostedDeps & {
 
 type Failure = { reason: string; delayMs: number; retryAt: number }
 
-export class Conversion {
+export class Conversion extends Periodic {
   /** The bytes of rows that were copied or verified. */
   bytes = 0
   failures = 0
   readonly #deps: ConversionDeps
-  readonly #periodic: Periodic
   readonly #turns: Turns
   readonly #failures = new WeakMap<HostedPartition, Failure>()
   #current: { hosted: HostedPartition; share: number } | undefined
   #lastEndedAt = 0
 
   constructor(deps: ConversionDeps) {
+    super(deps.clock, INTERVAL_MS, () => this.#round(), onError)
     this.#deps = deps
     this.#turns = new Turns(deps)
     const onError = (err: Error) => deps.logger.warn({ err }, 'the conversion of files was interrupted; retrying')
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.#round(), onError)
   }
 
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): Promise<void> {
-    this.#periodic.stop()
+  override stop(): Promise<void> {
+    super.stop()
     return this.#deps.compactor.stop()
   }
 
@@ -85,7 +80,7 @@ export class Conversion {
     if (clock.monotonic() > this.#lastEndedAt + IDLE_MS) await converter.close()
     await this.#turns.release()
     for (const hosted of [...all()]) {
-      if (!this.#periodic.isStarted) return
+      if (!this.isStarted) return
       if (this.#isDue(hosted)) await this.#convertInTurn(hosted, hosted.replica!)
     }
   }
@@ -137,7 +132,7 @@ export class Conversion {
       const fields = { partition, format: CLUSTERED_FORMAT, bytes: files.sizes(partition).bytes, ms }
       logger.info({ ...fields, remaining: this.remaining }, 'a partition file was converted')
     } catch (error) {
-      if (!(error instanceof Abandoned) && this.#periodic.isStarted) this.#failed(hosted, replica, error as Error)
+      if (!(error instanceof Abandoned) && this.isStarted) this.#failed(hosted, replica, error as Error)
     } finally {
       this.#current = undefined
       this.#lastEndedAt = clock.monotonic()

@@ -51,13 +51,12 @@ type Progress = {
   disagreement?: string
 }
 
-export class Scrubber {
+export class Scrubber extends Periodic {
   readonly #deps: ScrubberDeps
   readonly #settings: ScrubSettings
   readonly #comparison: ReplicaComparison
   /** The progress of each partition led here. */
   readonly #progress = new Map<string, Progress>()
-  readonly #periodic: Periodic
   /** The bytes compared, counted once for all replicas. */
   bytes = 0
   /** The number of complete comparisons of a partition. */
@@ -66,18 +65,14 @@ export class Scrubber {
   differences = 0
 
   constructor(deps: ScrubberDeps, scrubbing: ScrubSettings) {
+    super(deps.clock, IDLE_MS, () => this.#run())
     this.#deps = deps
     this.#settings = scrubbing
     this.#comparison = new ReplicaComparison(deps)
-    this.#periodic = new Periodic(deps.clock, IDLE_MS, () => this.#run())
   }
 
-  start(): void {
-    if (this.#settings.rate > 0) this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
+  override start(): void {
+    if (this.#settings.rate > 0) super.start()
   }
 
   /** Describes a mismatch that cannot be settled while a replica is down. */
@@ -87,7 +82,7 @@ export class Scrubber {
 
   async #run(): Promise<void> {
     const bytes = await this.#step()
-    if (bytes > 0) this.#periodic.runAfter((bytes / this.#settings.rate) * 1000)
+    if (bytes > 0) this.runAfter((bytes / this.#settings.rate) * 1000)
   }
 
   /** Compares one page and returns its size. */
