@@ -76,3 +76,9 @@ async function write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<v
     await file.close()
   }
 }
+
+/** Makes the names in a folder durable. */
+export async function syncFolder(folder: string): Promise<void> {
+  const handle = await open(folder, 'r')
+  await handle.sync().finally(() => handle.close())
+}

@@ -8,7 +8,7 @@ import { LEADERS, TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
-import { type Placement, partitionChanges } from '../state/placement.ts'
+import { type Placement, tableChanges } from '../state/placement.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
 import { deletedTableKey, partitionKey } from '../state/records.ts'
 import { advance } from '../state/table-partitions.ts'
@@ -86,19 +86,13 @@ export class TableLifecycle {
       advanceResharding(record, leaders, now, isUpgrading) ??
       (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs))
     if (!step) return
-    const gone = step.record === 'gone'
-    const puts = gone ? [] : [{ key: entry.key, value: JSON.stringify(step.record) }]
-    const guards = [{ key: entry.key, version: entry.version }]
-    if (step.record !== 'gone' && step.record.schemaVersion !== record.schemaVersion) {
-      const partitions = await partitionChanges(this.#metadata, this.#placement, step.record, record)
-      guards.push(...partitions.guards)
-      puts.push(...partitions.puts)
-    }
+    const at = { key: entry.key, version: entry.version }
+    const { guards, puts } =
+      step.record === 'gone'
+        ? { guards: [at], puts: [] }
+        : await tableChanges(this.#metadata, this.#placement, at, step.record, record)
     if (step.remains) puts.push({ key: deletedTableKey(entry.key, record.id), value: JSON.stringify(step.remains) })
-    await this.#metadata.commit({
-      guards,
-      puts,
-      deletes: [...(gone ? [entry.key] : []), ...step.drop.map(partitionKey)],
-    })
+    const deletes = [...(step.record === 'gone' ? [entry.key] : []), ...step.drop.map(partitionKey)]
+    await this.#metadata.commit({ guards, puts, deletes })
   }
 }

@@ -23,7 +23,7 @@ import type { Token } from '../../engine/partition/transaction.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { Items } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import { type Placement, partitionChanges } from '../state/placement.ts'
+import { type Placement, tableChanges } from '../state/placement.ts'
 import { type LeaderRecord, leaderKey, type Realm, tokensKey } from '../state/records.ts'
 import { slices } from '../state/table-partitions.ts'
 import { ItemRouter } from './item-router.ts'
@@ -166,14 +166,9 @@ export class IdempotencyTokens extends Periodic {
   async #create(): Promise<TableRecord> {
     const { metadata, random, clock } = this.#deps
     const { partitions } = await this.#placement.desired(NAME)
-    const table = directoryTable(random, clock.now(), partitions)
-    const { guards, puts } = await partitionChanges(metadata, this.#placement, table)
-    const key = this.#recordKey
-    const isCreated = await metadata.commit({
-      guards: [{ key, version: 0 }, ...guards],
-      puts: [{ key, value: JSON.stringify(table) }, ...puts],
-    })
-    return isCreated ? table : (await this.#find())!
+    const table = newTokenTable(random, clock.now(), partitions)
+    const commit = await tableChanges(metadata, this.#placement, { key: this.#recordKey, version: 0 }, table)
+    return (await metadata.commit(commit)) ? table : (await this.#find())!
   }
 
   /** Removes expired claims. */
@@ -218,7 +213,7 @@ function expiredBy(now: number): Condition {
   return { kind: 'compare', comparator: '<=', left: { path: ['expires'] }, right: { value: { N: String(now) } } }
 }
 
-function directoryTable(random: Random, now: number, partitions: number): TableRecord {
+function newTokenTable(random: Random, now: number, partitions: number): TableRecord {
   const none = { read: 0, write: 0 }
   return {
     id: random.uuid(),

@@ -14,7 +14,7 @@ import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import { type Placement, partitionChanges } from '../state/placement.ts'
+import { type Placement, tableChanges } from '../state/placement.ts'
 import {
   type PartitionRecord,
   type PlacementRecord,
@@ -69,7 +69,7 @@ export class TableCatalog implements Tables {
   /** Completes the partition records that early versions wrote. */
   async upgradeRecords(): Promise<void> {
     for (const record of this.records())
-      if (await this.#hasOutdatedPartitions(record)) await this.#resendSchema(record.name)
+      if (await this.#hasOutdatedPartitions(record)) await this.#update(record.name, withVersionForAll)
   }
 
   stop(): void {
@@ -122,12 +122,8 @@ export class TableCatalog implements Tables {
     const owned = inAccount({ ...record, schemaVersion: 1 }, this.#realm.account)
     const placed = this.#place(owned, await this.#placement.desired(qualifiedName(owned)))
     const key = tableKey(this.#realm, record.name)
-    const { guards, puts } = await this.#partitionChanges(placed)
-    const isDone = await this.#commit(placed, {
-      guards: [{ key, version: 0 }, ...guards],
-      puts: [{ key, value: JSON.stringify(placed) }, ...puts],
-    })
-    if (!isDone) throw exists()
+    const commit = await tableChanges(metadata, this.#placement, { key, version: 0 }, placed)
+    if (!(await this.#commit(placed, commit))) throw exists()
     // An imported table stays CREATING until it is filled.
     const isImport = record.filling?.kind === 'import'
     await this.#settled(
@@ -202,12 +198,8 @@ export class TableCatalog implements Tables {
       if (!entry) throw resourceNotFound(`Requested resource not found: Table: ${name} not found`)
       const current = JSON.parse(entry.value) as TableRecord
       const next = { ...change(current), changeId: this.#deps.random.uuid() }
-      const commit: Commit = { guards: [{ key, version: entry.version }], puts: [{ key, value: JSON.stringify(next) }] }
-      if (next.schemaVersion !== current.schemaVersion) {
-        const { guards, puts } = await this.#partitionChanges(next, current)
-        commit.guards.push(...guards)
-        commit.puts!.push(...puts)
-      }
+      const at = { key, version: entry.version }
+      const commit: Commit = await tableChanges(this.#deps.metadata, this.#placement, at, next, current)
       if (next.status === 'DELETING') commit.deletes = removedOnDeletion(current).map(partitionKey)
       if (await this.#commit(next, commit)) return next
     }
@@ -239,10 +231,6 @@ export class TableCatalog implements Tables {
     return known !== undefined && (known.stream?.label !== stream?.label || known.timeToLive !== timeToLive)
   }
 
-  async #resendSchema(name: string): Promise<void> {
-    await this.#update(name, current => withVersionForAll(current))
-  }
-
   /**
    * Assigns partitions to the table and to indexes that have none. An index added to a large table starts with several,
    * because it cannot be split during its backfill.
@@ -264,10 +252,6 @@ export class TableCatalog implements Tables {
   #finalBackup(): TableRecord['farewell'] {
     const time = this.#deps.clock.now()
     return { backup: stampedId(time, this.#deps.random.uuid()), time }
-  }
-
-  #partitionChanges(record: TableRecord, before?: TableRecord): ReturnType<typeof partitionChanges> {
-    return partitionChanges(this.#deps.metadata, this.#placement, record, before)
   }
 
   /** Updates the cache with changes of this account's table keys. */

@@ -246,13 +246,10 @@ export class TransactionCoordinator implements Transactions {
   ): Promise<void> {
     const held = votes.flatMap((vote, i) => (vote?.ticket ? { part: parts[i + 1]!, ticket: vote.ticket } : []))
     if (held.length === 0) return
-    let cancel = () => {}
-    const bound = new Promise<void>(resolve => (cancel = this.#deps.clock.after(RESOLVE_MS, resolve)))
     const notified = held.map(({ part, ticket }) =>
       this.#notify(part, leader => leader.resolve({ transaction, ticket }, result)),
     )
-    await Promise.race([Promise.all(notified), bound])
-    cancel()
+    await withTimeout(this.#deps.clock, RESOLVE_MS, Promise.all(notified)).catch(() => {})
   }
 
   /** Retries a notification for up to RESOLVE_MS. */

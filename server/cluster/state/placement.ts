@@ -123,16 +123,21 @@ function leastLoaded(nodes: NodeRecord[], loads: Map<string, number>[]): NodeRec
   return [...nodes].sort(compare)[0]!
 }
 
+type Changes = { guards: VersionGuard[]; puts: { key: string; value: string }[] }
+
 /**
- * Returns the guarded puts that bring the partition records in line with the table record. `before` is the table record
- * being replaced; partitions whose schema has not changed since then are skipped.
+ * Returns the guarded puts that store a table record at `at` and bring its partition records in line. `before` is the
+ * record being replaced; partitions whose schema has not changed since then are skipped.
  */
-export async function partitionChanges(
+export async function tableChanges(
   metadata: Metadata,
   placement: Placement,
+  at: VersionGuard,
   table: TableRecord,
   before?: TableRecord,
-): Promise<{ guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
+): Promise<Changes> {
+  const own = { guards: [at], puts: [{ key: at.key, value: JSON.stringify(table) }] }
+  if (before && before.schemaVersion === table.schemaVersion) return own
   const isForAll = !before || commonVersion(table) !== commonVersion(before)
   const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
@@ -145,7 +150,7 @@ export async function partitionChanges(
     const where = entry ? whereOf(parsePartition(entry.value)) : { replicas: places.shift()! }
     return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
   })
-  return { guards, puts }
+  return { guards: [...own.guards, ...guards], puts: [...own.puts, ...puts] }
 }
 
 /** Tells whether the partition's record can stay: its schema differs only in the version, or it needs none. */

@@ -8,6 +8,7 @@
 
 import { type Clock, sleep } from '../../base/clock.ts'
 import { abortable } from '../../base/signal.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import type { CompactedCopy } from '../../engine/replica/compaction.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { HostedPartition } from './hosted-partition.ts'
@@ -47,10 +48,7 @@ export class Compactor {
   /** Abandons the running compaction and refuses further ones. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Abandoned('this process is stopping'))
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const cancel = this.#clock.after(STOP_MS, resolve)
-    await Promise.race([this.#last, promise])
-    cancel()
+    await withTimeout(this.#clock, STOP_MS, this.#last).catch(() => {})
   }
 
   /** Waits, unless the process stops. Errors: Abandoned. */

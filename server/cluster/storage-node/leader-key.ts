@@ -3,7 +3,7 @@
  * method may throw MetadataUnavailable.
  */
 
-import type { Lease, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import type { Commit, Lease, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { type LeaderRecord, leaderKey, nextKey } from '../state/records.ts'
 
 /** The owner of the key. `next` is the node that should take a free key first. */
@@ -58,34 +58,30 @@ export class LeaderKey {
     const puts = [this.#put(lease, NOT_READY)]
     if (version !== undefined && (await this.#metadata.commit({ guards: [{ key: this.#key, version }], puts })))
       return true
-    while (true) {
-      const entry = await this.#metadata.get(this.#key)
-      if (!entry || recordOf(entry).epoch !== epoch) return false
-      const guards = [{ key: this.#key, version: entry.version }]
-      if (await this.#metadata.commit({ guards, puts })) return true
-    }
+    return this.#change(record => record.epoch === epoch && { puts })
   }
 
   /** Stores the leader's progress. Returns false if `lease` does not hold the key. Errors: LeaseLost. */
-  async report(lease: Lease, report: Report): Promise<boolean> {
-    while (true) {
-      const entry = await this.#metadata.get(this.#key)
-      if (!entry || recordOf(entry).lease !== lease.id) return false
-      // This node has stepped down and become leader again since the report was made.
-      if (recordOf(entry).epoch > report.epoch) return true
-      const guards = [{ key: this.#key, version: entry.version }]
-      if (await this.#metadata.commit({ guards, puts: [this.#put(lease, report)] })) return true
-    }
+  report(lease: Lease, report: Report): Promise<boolean> {
+    const puts = [this.#put(lease, report)]
+    // With a higher epoch, this node has stepped down and become leader again since the report was made.
+    return this.#change(record => record.lease === lease.id && (record.epoch > report.epoch || { puts }))
   }
 
   /** Deletes the key if `lease` holds it. `next` is the node that should take it first. */
   async release(lease: Lease, next?: string): Promise<void> {
+    const puts = next === undefined ? [] : [{ key: nextKey(this.#partition), value: next }]
+    await this.#change(record => record.lease === lease.id && { puts, deletes: [this.#key] })
+  }
+
+  /** Commits what `decide` returns for the current record, or returns its boolean. Returns false without a record. */
+  async #change(decide: (record: LeaderRecord) => Omit<Commit, 'guards'> | boolean): Promise<boolean> {
     while (true) {
       const entry = await this.#metadata.get(this.#key)
-      if (!entry || recordOf(entry).lease !== lease.id) return
-      const guards = [{ key: this.#key, version: entry.version }]
-      const puts = next === undefined ? [] : [{ key: nextKey(this.#partition), value: next }]
-      if (await this.#metadata.commit({ guards, puts, deletes: [this.#key] })) return
+      if (!entry) return false
+      const change = decide(recordOf(entry))
+      if (typeof change === 'boolean') return change
+      if (await this.#metadata.commit({ guards: [{ key: this.#key, version: entry.version }], ...change })) return true
     }
   }
 

@@ -42,13 +42,6 @@ export function finishKey(writer: KeyWriter): Buffer {
   return key
 }
 
-/** Encodes and concatenates S, N or B values. */
-export function encodeValues(values: AttributeValue[]): Buffer {
-  const writer = startKey()
-  for (const value of values) writeValue(writer, value)
-  return finishKey(writer)
-}
-
 /** Appends the encoding of an S, N or B value. */
 export function writeValue(writer: KeyWriter, value: AttributeValue): void {
   if (value.N !== undefined) writeNumber(writer, value.N)

@@ -47,11 +47,11 @@ function compareStrings(a: string, b: string): number {
   return a.codePointAt(start)! - b.codePointAt(start)!
 }
 
-function isHighSurrogate(text: string, position: number): boolean {
+export function isHighSurrogate(text: string, position: number): boolean {
   return (text.charCodeAt(position) & 0xfc00) === 0xd800
 }
 
-function isLowSurrogate(text: string, position: number): boolean {
+export function isLowSurrogate(text: string, position: number): boolean {
   return (text.charCodeAt(position) & 0xfc00) === 0xdc00
 }
 

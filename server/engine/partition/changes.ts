@@ -1,6 +1,6 @@
 /** Decides whether a write produces a stream record, and how its old image is stored. */
 
-import { equalValues } from '../../data/model/compare.ts'
+import { equalValues, isHighSurrogate, isLowSurrogate } from '../../data/model/compare.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { StreamViewType, TableSchema } from '../../data/model/schema.ts'
@@ -47,9 +47,9 @@ function isChange(before: Before, after: StoredItem | undefined, difference: Dif
 export function differenceOf(old: string, now: string): Difference {
   const shorter = Math.min(old.length, now.length)
   let start = sharedStart(old, now, shorter)
-  if (start > 0 && isHighSurrogate(now.charCodeAt(start - 1))) start--
+  if (start > 0 && isHighSurrogate(now, start - 1)) start--
   let end = sharedEnd(old, now, shorter - start)
-  if (end > 0 && isLowSurrogate(now.charCodeAt(now.length - end))) end--
+  if (end > 0 && isLowSurrogate(now, now.length - end)) end--
   return { start, end, text: old.slice(start, old.length - end) }
 }
 
@@ -84,14 +84,6 @@ function sharedEnd(a: string, b: string, limit: number): number {
 /** Reconstructs the old text from the new text and the difference. */
 export function oldText({ start, end, text }: Difference, now: string): string {
   return now.slice(0, start) + text + now.slice(now.length - end)
-}
-
-function isHighSurrogate(code: number): boolean {
-  return code >= 0xd800 && code < 0xdc00
-}
-
-function isLowSurrogate(code: number): boolean {
-  return code >= 0xdc00 && code < 0xe000
 }
 
 /**

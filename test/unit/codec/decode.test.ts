@@ -1,9 +1,9 @@
 import test from 'ava'
 import { decodeAttributes, endOfValue } from '../../../server/data/codec/decode.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
-import { encodeValues } from '../../../server/data/codec/order.ts'
 import type { AttributeValue } from '../../../server/data/model/item.ts'
 import { normalizeNumber } from '../../../server/data/model/number.ts'
+import { encodeValues } from '../../helpers/encode-values.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const HASH_SIZE = 4

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { encodeValues } from '../../../server/data/codec/order.ts'
 import type { AttributeValue } from '../../../server/data/model/item.ts'
+import { encodeValues } from '../../helpers/encode-values.ts'
 import fc from '../../helpers/fast-check.ts'
 import { base64, naiveCompare, number, text } from '../model/arbitraries.ts'
 

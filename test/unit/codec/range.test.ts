@@ -1,7 +1,6 @@
 import test from 'ava'
 import { hashKey } from '../../../server/data/codec/hash.ts'
 import { globalIndexKey, hashOfRow, localIndexKey, rowKey } from '../../../server/data/codec/key.ts'
-import { encodeValues } from '../../../server/data/codec/order.ts'
 import {
   hashRange,
   type KeyRange,
@@ -11,6 +10,7 @@ import {
 } from '../../../server/data/codec/range.ts'
 import type { AttributeValue, Item, ScalarType } from '../../../server/data/model/item.ts'
 import type { IndexSchema, KeyAttribute, KeySchema } from '../../../server/data/model/schema.ts'
+import { encodeValues } from '../../helpers/encode-values.ts'
 import fc from '../../helpers/fast-check.ts'
 import { bytesOf, naiveCompare } from '../model/arbitraries.ts'
 

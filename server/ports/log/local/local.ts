@@ -1,5 +1,7 @@
 /** The log on a local disk. All partitions of a process share one sequence of segment files, and thus their syncs. */
+
 import { type FileHandle, mkdir, open, unlink } from 'node:fs/promises'
+import { syncFolder } from '../../../base/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
 import {
@@ -13,7 +15,7 @@ import {
 import { Waiters } from '../waiters.ts'
 import type { RecordPlace } from './frame.ts'
 import { type Recovered, recoverSegments, segmentPath } from './recovery.ts'
-import { GroupWriter, type LogActivity, syncFolder } from './writer.ts'
+import { GroupWriter, type LogActivity } from './writer.ts'
 
 type Place = { segment: number; offset: number; length: number }
 

@@ -2,9 +2,11 @@
  * Group commit: all waiting records are written as one group, with one O_DSYNC write in the thread pool. Segments are
  * filled with zeros in advance, because a write that does not grow the file is about 1.5 times as fast.
  */
+
 import { constants, write as writeFile } from 'node:fs'
 import { type FileHandle, open, unlink } from 'node:fs/promises'
 import { promisify } from 'node:util'
+import { syncFolder } from '../../../base/filesystem.ts'
 import { DURATIONS, Histogram } from '../../../base/histogram.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { LogUnavailable } from '../log.ts'
@@ -227,10 +229,4 @@ async function fillSegment(path: string): Promise<void> {
   } finally {
     await file.close()
   }
-}
-
-/** Makes the folder's list of files durable. */
-export async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, constants.O_RDONLY)
-  await handle.sync().finally(() => handle.close())
 }

@@ -174,12 +174,8 @@ export class EtcdMetadata implements Metadata {
 }
 
 /** Converts the client's errors to those of the metadata port. */
-async function available<T>(answer: Promise<T>): Promise<T> {
-  try {
-    return await answer
-  } catch (error) {
-    throw error instanceof EtcdUnavailable ? toPortError(error) : error
-  }
+function available<T>(answer: Promise<T>): Promise<T> {
+  return answer.catch(error => Promise.reject(error instanceof EtcdUnavailable ? toPortError(error) : error))
 }
 
 function toPortError(error: EtcdUnavailable): MetadataUnavailable {
