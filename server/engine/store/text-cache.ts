@@ -1,31 +1,24 @@
 /** A bounded cache of verified or decrypted text, which the files of a process share. */
 
+import { BoundedCache } from '../../base/bounded-cache.ts'
+
 /** It has two generations of this many characters. The older one is dropped as a whole. */
 const GENERATION_SIZE = 16 * 1024 * 1024
 const ENTRY_OVERHEAD = 150
 
-class TextCache {
-  #young = new Map<string, object>()
-  #old = new Map<string, object>()
-  #size = 0
+const entries = new BoundedCache<{ owner: symbol }>(GENERATION_SIZE)
 
+export const textCache = {
   /** `owner` is unique to the caller, so that it never gets the entry of another file or kind. */
   get<T extends { owner: symbol }>(name: string, owner: symbol): T | undefined {
-    const entry = (this.#young.get(name) ?? this.#old.get(name)) as T | undefined
-    return entry?.owner === owner ? entry : undefined
-  }
+    const entry = entries.get(name)
+    return entry?.owner === owner ? (entry as T) : undefined
+  },
 
   add<T extends { owner: symbol }>(name: string, entry: T, characters: number): void {
-    this.#young.set(name, entry)
-    this.#size += name.length + characters + ENTRY_OVERHEAD
-    if (this.#size < GENERATION_SIZE) return
-    this.#old = this.#young
-    this.#young = new Map()
-    this.#size = 0
-  }
+    entries.put(name, entry, name.length + characters + ENTRY_OVERHEAD)
+  },
 }
-
-export const textCache = new TextCache()
 
 /** Remembers the hashes of about `size` recent reads. Caching what is read once would only load the garbage collector. */
 export class RepeatedReads {
