@@ -1,15 +1,12 @@
 /** Runs blocking calls on a worker thread, one after the other. */
+
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
+import { Channel, type Functions, type Request } from './channel.ts'
 
-type Methods = Record<string, (...parameters: never[]) => unknown>
-type Call = { method: string; parameters: never[] }
-type Reply = { result?: unknown; error?: { message: string; code?: string; errcode?: number } }
-
-export class Thread<M extends Methods, H extends Methods[string][] = []> {
+export class Thread<M extends Functions, H extends Functions[string][] = []> {
   readonly #source: string
-  readonly #waiting: PromiseWithResolvers<unknown>[] = []
-  #worker: Worker | undefined
+  #running: { worker: Worker; channel: Channel<M, Functions> } | undefined
 
   /**
    * `createMethods` is sent to the thread as source text, so it must not refer to any value outside itself. In return
@@ -22,57 +19,52 @@ export class Thread<M extends Methods, H extends Methods[string][] = []> {
 
   /** The number of calls that have not returned yet. */
   get backlog(): number {
-    return this.#waiting.length
+    return this.#running?.channel.backlog ?? 0
   }
 
-  call<N extends keyof M>(method: N, ...parameters: Parameters<M[N]>): Promise<Awaited<ReturnType<M[N]>>> {
-    this.#worker ??= this.#start()
-    this.#worker.postMessage({ method, parameters })
-    this.#worker.ref()
-    const reply = Promise.withResolvers<unknown>()
-    this.#waiting.push(reply)
-    return reply.promise as Promise<Awaited<ReturnType<M[N]>>>
+  call<N extends keyof M & string>(method: N, ...parameters: Parameters<M[N]>): Promise<Awaited<ReturnType<M[N]>>> {
+    this.#running ??= this.#start()
+    const result = this.#running.channel.call(method, ...parameters)
+    this.#running.worker.ref()
+    return result
   }
 
   /** Ends the thread after all calls have returned. */
   async close(): Promise<void> {
-    while (this.backlog > 0) await this.#waiting.at(-1)!.promise.catch(() => {})
-    const worker = this.#worker
+    while (this.backlog > 0) await this.#running!.channel.settled()
+    const worker = this.#running?.worker
     if (!worker) return
-    this.#worker = undefined
+    this.#running = undefined
     worker.ref()
     worker.postMessage('close')
     await once(worker, 'exit')
   }
 
-  #start(): Worker {
+  #start() {
     const worker = new Worker(this.#source, { eval: true, execArgv: [] })
-    worker.on('message', ({ result, error }: Reply) => {
-      const waiting = this.#waiting.shift()
-      // An idle thread does not keep the process alive.
-      if (this.backlog === 0) worker.unref()
-      if (error) waiting?.reject(Object.assign(new Error(error.message), error))
-      else waiting?.resolve(result)
-    })
+    const endpoint = { send: (call: Request) => worker.postMessage(call), on: worker.on.bind(worker) }
+    const channel = new Channel<M, Functions>(endpoint)
+    // An idle thread does not keep the process alive.
+    worker.on('message', () => channel.backlog === 0 && worker.unref())
     worker.on('error', error => {
       worker.removeAllListeners('message')
-      this.#worker = undefined
-      for (const { reject } of this.#waiting.splice(0)) reject(error)
+      this.#running = undefined
+      channel.close(error)
     })
-    return worker
+    return { worker, channel }
   }
 }
 
-/** The main loop of the thread. A call that returns a promise ends before the next one begins. */
-function serve(methods: Methods): void {
+/** The thread's end of the channel. A call that returns a promise ends before the next one begins. */
+function serve(methods: Functions): void {
   const port = process.getBuiltinModule('node:worker_threads').parentPort!
-  const answer = async (call: Call | 'close') => {
+  const answer = async (call: Request | 'close') => {
     if (call === 'close') return port.close()
     try {
-      port.postMessage({ result: await methods[call.method]!(...call.parameters) })
+      port.postMessage({ id: call.id, result: await methods[call.name]!(...(call.args as never[])) })
     } catch (error) {
-      const { message, code, errcode } = error as NonNullable<Reply['error']>
-      port.postMessage({ error: { message, code, errcode } })
+      const { message, code, errcode } = error as NodeJS.ErrnoException & { errcode?: number }
+      port.postMessage({ id: call.id, error: { fields: { message, code, errcode } } })
     }
   }
   let last = Promise.resolve()

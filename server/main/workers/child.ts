@@ -1,20 +1,25 @@
 /** A child process as the main process sees it, and the main process as a child sees it. */
+
 import type { ChildProcess } from 'node:child_process'
 import { findPackageJSON } from 'node:module'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
+import { Channel } from '../../base/channel.ts'
 import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { Shutdown } from '../../base/shutdown.ts'
 import { type ConnectionLimits, LIMITS } from '../../cluster/rpc/limits.ts'
-import { Channel } from './channel.ts'
+import { DynamoError } from '../../data/model/errors.ts'
+import { MetadataFull, MetadataLost, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
+import { ObjectMissing } from '../../ports/objects/objects.ts'
 import type { ChannelToChild, ChannelToMain, ChildRole, LogLevel } from './protocol.ts'
 
 /** The pipe cannot be opened again, and it closes when a process ends. Silence is therefore no reason to give it up. */
 export const PIPE_LIMITS: ConnectionLimits = { ...LIMITS, callMs: 60_000, deadMs: Number.POSITIVE_INFINITY }
 
+const errorClasses = [DynamoError, MetadataFull, MetadataLost, MetadataUnavailable, ObjectMissing]
 const PIPE_FD = 4
 const LOG_LEVELS: LogLevel[] = ['debug', 'info', 'warn', 'error']
 const PING_MS = 1000
@@ -22,6 +27,7 @@ const PING_MS = 1000
 const MAX_UNANSWERED_PINGS = 30
 
 export class Child {
+  /** The IPC channel of Node.js is an unnamed socket pair, so no other process can connect to it. */
   readonly channel: ChannelToChild
   /** A second unnamed socket pair, which carries the RPC frames for partitions. */
   readonly pipe: Socket
@@ -35,7 +41,7 @@ export class Child {
   constructor(role: ChildRole, { logger, ...options }: { logger: Logger }) {
     const child = fork()
     this.#process = child
-    this.channel = new Channel(child)
+    this.channel = new Channel(child, { errorClasses })
     this.pipe = (child.stdio[PIPE_FD] as Socket).on('error', () => this.kill())
     child
       .stderr!.setEncoding('utf8')
@@ -55,7 +61,7 @@ export class Child {
     const watchdog = this.#startWatchdog(logger)
     void this.ended.then(how => {
       watchdog.stop()
-      this.channel.close()
+      this.channel.close(new Error('the process has ended'))
       this.pipe.destroy()
       ready.reject(new FatalError(`A ${role} process ended during its start (${how}). The log has its errors.`))
     })
@@ -116,7 +122,7 @@ function endAtOnce(): void {
 
 /** Runs in the child. Its log lines are written by the main process, so that lines of two processes never mix. */
 export async function connectToMain(): Promise<MainProcess> {
-  const channel: ChannelToMain = new Channel(process as unknown as ChildProcess, endAtOnce)
+  const channel: ChannelToMain = new Channel(process as unknown as ChildProcess, { errorClasses, onBroken: endAtOnce })
   const shutdown = new Shutdown()
   channel.offer({ ping() {}, stop: () => shutdown.run() })
   const { role, options, logLevels } = await channel.call('settings')

@@ -1,5 +1,6 @@
 /** The functions that the main process and its children call on each other. Both always run the same version. */
 import type { Socket } from 'node:net'
+import type { Channel } from '../../base/channel.ts'
 import type { InsightsEvent, InsightsTarget, InsightsWindow } from '../../cluster/router/contributor-insights.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
@@ -8,7 +9,6 @@ import type { ObjectEntry } from '../../ports/objects/objects.ts'
 import type { HistoryReader } from '../../telemetry/history/cluster-history.ts'
 import type { Step } from '../../telemetry/history/sampler.ts'
 import type { MetricsSnapshot } from '../../telemetry/merged-metrics.ts'
-import type { Channel } from './channel.ts'
 import type { Load, StorageLoad } from './load.ts'
 
 export type ChildRole = 'request' | 'storage'
