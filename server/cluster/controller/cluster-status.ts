@@ -4,7 +4,7 @@ import { qualifiedName } from '../../data/model/account.ts'
 import { type ControllerRecord, holdersOf, type MoveReason } from '../state/records.ts'
 import { isHealthy, type ReplicaReport, type Reports } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
-import type { ProblemReason } from './problem-reasons.ts'
+import type { Problem } from './problem-reasons.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './rebalance/cluster-view.ts'
 import { problemsOf } from './rebalance/problems.ts'
 
@@ -75,18 +75,6 @@ export type MoveStatus = {
   step: 'copying' | 'catching up' | 'joined' | 'leaving'
   /** The progress of the current step, from 0 to 1. */
   progress: number
-}
-
-export type Problem = {
-  /** `down` means that requests fail, `risk` that fault tolerance is reduced, and `note` is informational. */
-  level: 'down' | 'risk' | 'note'
-  what: string
-  /** The action that the cluster is taking or that an administrator should take. */
-  doing: string
-  /** A stable name, such as `NodeDown`. */
-  reason: ProblemReason
-  /** The affected table, if the problem concerns only one. */
-  table?: string
 }
 
 export type ClusterStatus = {

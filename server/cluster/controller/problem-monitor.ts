@@ -1,7 +1,7 @@
 import type { Signal } from '../../base/signal.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
-import type { Problem } from './cluster-status.ts'
+import type { Problem } from './problem-reasons.ts'
 import { type ReadStatusDeps, readClusterStatus } from './read-status.ts'
 
 const TIMEOUT_MS = 3000

@@ -32,3 +32,15 @@ export const PROBLEM_REASONS = [
 ] as const
 
 export type ProblemReason = (typeof PROBLEM_REASONS)[number]
+
+export type Problem = {
+  /** `down` means that requests fail, `risk` that fault tolerance is reduced, and `note` is informational. */
+  level: 'down' | 'risk' | 'note'
+  what: string
+  /** The action that the cluster is taking or that an administrator should take. */
+  doing: string
+  /** A stable name, such as `NodeDown`. */
+  reason: ProblemReason
+  /** The affected table, if the problem concerns only one. */
+  table?: string
+}

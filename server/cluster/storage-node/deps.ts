@@ -3,8 +3,9 @@
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import type { DiskHealth } from './disk-health.ts'
-import type { HostedPartition } from './hosted-partition.ts'
 import type { OpenReplicaDeps } from './open-replica.ts'
+
+export type FailedPartition = { id: string; isAlone: boolean; isStopped: boolean; isLockedOut: boolean }
 
 export type HostedDeps = OpenReplicaDeps & {
   metadata: Metadata
@@ -13,5 +14,5 @@ export type HostedDeps = OpenReplicaDeps & {
   childNumber?: number
   disk: DiskHealth
   /** Logs a failure of the partition. */
-  reportFailure(hosted: HostedPartition, failure: Error): void
+  reportFailure(partition: FailedPartition, failure: Error): void
 }

@@ -23,7 +23,7 @@ import { Assignments } from './assignments.ts'
 import { Compactor } from './compactor.ts'
 import { Conversion } from './conversion/conversion.ts'
 import { CopyQueue } from './copy-queue.ts'
-import type { HostedDeps } from './deps.ts'
+import type { FailedPartition, HostedDeps } from './deps.ts'
 import { DiskHealth } from './disk-health.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
@@ -96,7 +96,7 @@ export class PartitionHost {
       },
     })
     const copies = new CopyQueue(nodeClient, clock, copyRate)
-    const reportFailure = (hosted: HostedPartition, failure: Error) => this.#logFailure(hosted, failure)
+    const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
     const openOwn: OpenStore = (path, id, tailBytes, creates) => new Store(path, id, tailBytes, maxFormat, creates)
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
@@ -294,7 +294,7 @@ export class PartitionHost {
   }
 
   /** Logs a failure, unless `start` is going to throw it. */
-  #logFailure({ id, isAlone, isStopped, isLockedOut }: HostedPartition, failure: Error): void {
+  #logFailure({ id, isAlone, isStopped, isLockedOut }: FailedPartition, failure: Error): void {
     if (isAlone && !this.#started && preventsStart(failure)) return
     const { logger, disk } = this.#deps
     // A failing disk and an inaccessible key are logged once for all partitions.

@@ -12,9 +12,8 @@ import type { Load, Loader } from './loading/loader.ts'
 import type { Query } from './loading/query-methods.ts'
 import { hashOf } from './ranges.ts'
 import { endsSql, type StoreReader } from './reader.ts'
-import type { Image, Page, RowRange } from './rows.ts'
+import type { Image, Page, RowRange, TransactionRows } from './rows.ts'
 import type { Scans } from './scans.ts'
-import type { TransactionRows } from './transactions.ts'
 
 type Later<T> = T | Promise<Awaited<T>>
 

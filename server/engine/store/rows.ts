@@ -135,3 +135,9 @@ export type TokenRow = {
   /** The read units that a replay consumes for each action. */
   units: number[]
 }
+
+/** Names the decision and the client token that some work reads or changes. */
+export type TransactionRows = { transaction?: string; token?: string }
+
+/** The unique column by which each table of transactions is searched. */
+export const TRANSACTION_KEYS = { decision: 'tx', token: 'token' } as const

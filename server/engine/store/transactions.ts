@@ -5,7 +5,14 @@ import type { FileEncryption } from './encryption.ts'
 import type { FileParts } from './file-parts.ts'
 import type { Layout } from './layout/layout.ts'
 import type { Loader } from './loading/loader.ts'
-import type { DecisionRow, LockRow, Participant, PreparedRow, TokenRow } from './rows.ts'
+import {
+  type DecisionRow,
+  type LockRow,
+  type Participant,
+  type PreparedRow,
+  type TokenRow,
+  TRANSACTION_KEYS,
+} from './rows.ts'
 
 type DecisionColumns = {
   number: number
@@ -25,15 +32,9 @@ type LockColumns = {
 
 export type NumberedDecision = DecisionRow & { number: number }
 
-/** Names the decision and the client token that some work reads or changes. */
-export type TransactionRows = { transaction?: string; token?: string }
-
-/** The unique column by which each table is searched. */
-export const KEYS = { decision: 'tx', token: 'token' } as const
-
 /** Selects the row with a key, or the rows on both sides if there is none. A damaged key would be one of those. */
-function aroundSql(table: keyof typeof KEYS, intact: string): string {
-  const [key, rows] = [KEYS[table], `SELECT * FROM ${table} WHERE ${intact}`]
+function aroundSql(table: keyof typeof TRANSACTION_KEYS, intact: string): string {
+  const [key, rows] = [TRANSACTION_KEYS[table], `SELECT * FROM ${table} WHERE ${intact}`]
   return `SELECT * FROM (${rows} AND ${key} >= ?1 ORDER BY ${key} LIMIT 1)
     UNION ALL SELECT * FROM (${rows} AND ${key} < ?1 ORDER BY ${key} DESC LIMIT 1)`
 }
@@ -44,7 +45,7 @@ export class TransactionReader {
   readonly #layout: Layout
   readonly #encryption: FileEncryption
   readonly #loader: Loader
-  readonly #around: Record<keyof typeof KEYS, string>
+  readonly #around: Record<keyof typeof TRANSACTION_KEYS, string>
 
   constructor({ connection, layout, encryption, loader }: FileParts) {
     this.#database = connection
@@ -104,7 +105,11 @@ export class TransactionReader {
     return this.#all('SELECT 1 WHERE EXISTS (SELECT 1 FROM decision) OR EXISTS (SELECT 1 FROM token)').length === 0
   }
 
-  async #load<T>(table: keyof typeof KEYS, sql: (intact: string) => string, ...parameters: number[]): Promise<T[]> {
+  async #load<T>(
+    table: keyof typeof TRANSACTION_KEYS,
+    sql: (intact: string) => string,
+    ...parameters: number[]
+  ): Promise<T[]> {
     await this.#loader.background({ queries: [[sql('1'), ...parameters]] })
     return this.#all(sql(this.#layout.intact(table)), ...parameters)
   }

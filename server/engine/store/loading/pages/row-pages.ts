@@ -5,8 +5,7 @@ import type { RowTable } from '../../layout/keyed-rows.ts'
 import type { Layout } from '../../layout/layout.ts'
 import { LABELS, type RowId } from '../../layout/row-ids.ts'
 import { boundsOf, FIRST_ROWS, following, nextRows } from '../../ranges.ts'
-import type { RowRange } from '../../rows.ts'
-import { KEYS, type TransactionRows } from '../../transactions.ts'
+import { type RowRange, TRANSACTION_KEYS, type TransactionRows } from '../../rows.ts'
 import { bytesInLeaf, type IndexKey } from './btree-page.ts'
 import type { Task, Trees } from './trees.ts'
 
@@ -97,8 +96,8 @@ export class RowPages {
   }
 
   /** Loads the rows on both sides of a key, as `TransactionReader` reads them. */
-  *#around(table: keyof typeof KEYS, key: string): Task {
-    const [column, trees] = [KEYS[table], this.#trees]
+  *#around(table: keyof typeof TRANSACTION_KEYS, key: string): Task {
+    const [column, trees] = [TRANSACTION_KEYS[table], this.#trees]
     yield* trees.index(this.#root(`sqlite_autoindex_${table}_1`), [Buffer.from(key)])
     const side = (condition: string, order: string) =>
       `(SELECT number FROM ${table} WHERE ${column} ${condition} ?1 ORDER BY ${column} ${order})`
