@@ -1,4 +1,7 @@
-/** The reconcile loop of one partition on this node. Every event triggers it, and its tasks run one at a time. */
+/**
+ * The reconcile loop of one partition on this node. Every event triggers it, and its tasks run one at a time. Its states
+ * and their transitions are in partition-states.ts.
+ */
 
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
@@ -19,6 +22,7 @@ import { IncomingTransfer } from './leadership-transfer.ts'
 import { openReplica } from './open-replica.ts'
 import { removePartition } from './orphan-cleanup.ts'
 import { NoRoom } from './partition-files.ts'
+import { after, CONDITION, type Condition, TENURE, type Tenure } from './partition-states.ts'
 import { isFinal, isUndecided, repair } from './scrub/rebuild.ts'
 import { TaskQueue } from './task-queue.ts'
 
@@ -40,15 +44,17 @@ export class HostedPartition {
   readonly #leadership: Leadership
   readonly #electionDelay: ElectionDelay
   readonly #tasks: TaskQueue
-  /** This is aborted when the node gives up the partition. It cancels copies and prevents new leadership. */
+  /** This cancels copies when the tenure ends. */
   readonly #leaving = new AbortController()
   #record: PartitionRecord
+  #tenure: Tenure = 'hosting'
+  #condition: Condition = 'unopened'
+  /** This is set in the conditions `open` and `stopped`. */
   #replica: Replica | undefined
   #failure: Error | undefined
   #isLedElsewhere = false
-  #isStopped = false
+  /** Whether a reconciliation is queued. */
   #isDue = false
-  #over: 'dropped' | 'closed' | undefined
 
   constructor(record: PartitionRecord, deps: HostedDeps) {
     this.id = record.id
@@ -75,7 +81,11 @@ export class HostedPartition {
 
   /** Whether the file or log is damaged, or the two disagree. `failure` has the details. */
   get isStopped(): boolean {
-    return this.#isStopped
+    return this.#condition === 'stopped' || this.#condition === 'rebuilding'
+  }
+
+  get #hasEnded(): boolean {
+    return this.#tenure === 'dropped' || this.#tenure === 'closed'
   }
 
   /** Whether the partition has a known leader. */
@@ -121,12 +131,12 @@ export class HostedPartition {
 
   /** Whether this node stays out of elections, because it is leaving or its disk is failing. */
   get #abstains(): boolean {
-    return this.#leaving.signal.aborted || (this.#deps.disk.isFailing && !this.isAlone)
+    return this.#tenure !== 'hosting' || (this.#deps.disk.isFailing && !this.isAlone)
   }
 
   /** Whether this replica can accept a leadership transfer. */
   get isAble(): boolean {
-    const isWell = this.#replica?.isStale === false && !this.#isStopped && !this.#over
+    const isWell = this.#condition === 'open' && !this.#replica!.isStale
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
   }
 
@@ -148,7 +158,7 @@ export class HostedPartition {
   }
 
   trigger(): void {
-    if (this.#isDue || this.#over) return
+    if (this.#isDue || this.#hasEnded) return
     this.#isDue = true
     void this.#tasks.add(() => {
       this.#isDue = false
@@ -164,6 +174,7 @@ export class HostedPartition {
 
   /** Stops competing for leadership. A current leader serves until `handOver`. */
   leave(): void {
+    this.#tenure = after(TENURE, this.#tenure, 'leave')
     this.#leaving.abort(new Error('this node is giving up the partition'))
   }
 
@@ -187,7 +198,7 @@ export class HostedPartition {
 
   /** Whether `replica` is the current one, is not stopped, and stays in this process. */
   holds(replica: Replica): boolean {
-    return this.#replica === replica && !this.#isStopped && !this.#leaving.signal.aborted
+    return this.#replica === replica && this.#condition === 'open' && this.#tenure === 'hosting'
   }
 
   /** Transfers leadership, closes `replica`, runs `work` and opens the file again. Errors: those of `work`. */
@@ -197,7 +208,7 @@ export class HostedPartition {
       if (!this.holds(replica)) return
       await this.#handOver()
       await replica.leader?.retire()
-      this.#replica = undefined
+      this.#setReplica(undefined)
       this.trigger()
       await replica.close('its file is being replaced')
       result = work()
@@ -224,14 +235,14 @@ export class HostedPartition {
     this.leave()
     await this.#tasks.add(async () => {
       const { leaseKeeper, followers, clock } = this.#deps
-      this.#over ??= 'dropped'
+      this.#tenure = after(TENURE, this.#tenure, 'drop')
       this.#tasks.cancel()
       followers.forget(this.id)
       const undo = async () => {
         await removePartition(this.id, this.#replica, isGone, this.#deps)
         if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
       }
-      await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#over === 'closed') }, undo)
+      await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#tenure === 'closed') }, undo)
     })
   }
 
@@ -240,7 +251,7 @@ export class HostedPartition {
     const { leaseKeeper, logger } = this.#deps
     this.leave()
     await this.#tasks.add(async () => {
-      this.#over = 'closed'
+      this.#tenure = after(TENURE, this.#tenure, 'close')
       if (this.leader) await this.#leadership.stepDownForMove(this.#replica!, this.leader)
     })
     // The key is released first, so that another node takes over if closing or opening the file is slow.
@@ -251,7 +262,7 @@ export class HostedPartition {
 
   async close(): Promise<void> {
     this.leave()
-    this.#over = 'closed'
+    this.#tenure = after(TENURE, this.#tenure, 'close')
     this.#tasks.cancel()
     await this.#tasks.settled
     await this.#replica?.close('this node is closing')
@@ -262,16 +273,22 @@ export class HostedPartition {
     if (this.leader && lease && !this.isAlone) await this.#leadership.handOver(this.#replica!, this.leader, lease, to)
   }
 
+  #setReplica(replica: Replica | undefined): void {
+    this.#replica = replica
+    this.#condition = after(CONDITION, this.#condition, replica ? 'open' : 'close')
+  }
+
   #later(ms: number): void {
     this.#tasks.later(ms, () => this.trigger())
   }
 
   async #reconcile(): Promise<void> {
-    if (this.#over || (this.#leaving.signal.aborted && (this.leader || !this.#replica))) return
+    if (this.#hasEnded || (this.#tenure === 'leaving' && (this.leader || !this.#replica))) return
     this.#tasks.cancel()
-    if (this.#isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
+    if (this.isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
     if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
-    const replica = (this.#replica ??= await this.#open())
+    if (this.#condition === 'unopened') this.#setReplica(await this.#open())
+    const replica = this.#replica!
     const { lease } = this.#deps.leaseKeeper
     if (!lease) return this.#leadership.follow(this.#replica, 'there is no lease')
     const holder = await this.#leadership.key.holder(lease)
@@ -293,11 +310,12 @@ export class HostedPartition {
 
   /** Tries to take the free leader key and returns whether it did. */
   async #compete(replica: Replica, lease: Lease, next: string | undefined): Promise<boolean> {
-    const wait =
-      this.#abstains || this.#isNonMember ? undefined : this.#electionDelay.of(this.#record.replicas, replica, next)
-    if (wait !== 0 || replica.leader) this.#leadership.follow(this.#replica, 'nobody leads')
-    if (wait) this.#later(wait)
-    if (wait !== 0) return false
+    const abstains = this.#abstains || this.#isNonMember
+    const waitMs = abstains ? 0 : this.#electionDelay.of(this.#record.replicas, replica, next)
+    const isOwnTurn = !abstains && waitMs === 0
+    if (!isOwnTurn || replica.leader) this.#leadership.follow(this.#replica, 'nobody leads')
+    if (waitMs > 0) this.#later(waitMs)
+    if (!isOwnTurn) return false
     const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.furthest(-1)).allAnswered
     const isTaken = !isUnsure && (await this.#leadership.key.take(lease, next))
     // Otherwise the other replicas are not back yet, or one of them was faster.
@@ -334,23 +352,23 @@ export class HostedPartition {
   }
 
   async #failed(thrown: Error): Promise<void> {
-    if (this.#over || thrown === this.#leaving.signal.reason) return
+    if (this.#hasEnded || thrown === this.#leaving.signal.reason) return
     const error = this.#replica?.damage ?? thrown
     this.#failure = error
     if (error instanceof Behind && !this.isAlone) return this.#rebuild(error)
     const isDisk = this.#deps.disk.reportError(error)
-    this.#isStopped = isFinal(error) && !isDisk
+    this.#condition = after(CONDITION, this.#condition, isFinal(error) && !isDisk ? 'stop' : 'resume')
     this.#deps.reportFailure(this, error)
     const isLate = error instanceof PositionConflict || error instanceof LeaderError
-    if (this.#isStopped) this.#replica?.stepDown(error.message)
+    if (this.isStopped) this.#replica?.stepDown(error.message)
     // A leader keeps serving while its lease lasts.
     if (!this.leader) {
       if (this.#replica && !isLate) this.#electionDelay.backOff(RETRY_MS)
       // On a failing disk, a follower would fail again immediately.
-      if (!this.#isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
+      if (!this.isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
       if (!isLate) await this.#leadership.giveUp()
     }
-    this.#later(this.#isStopped ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
+    this.#later(this.isStopped ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
   }
 
   /** Tries to rebuild a stopped replica from the leader's file. */
@@ -364,9 +382,9 @@ export class HostedPartition {
     if (holder.kind === 'own') await this.#leadership.giveUp()
     if (holder.kind !== 'other') return
     await this.#replica?.close('it is rebuilt').catch(() => {})
-    this.#replica = undefined
+    this.#setReplica(undefined)
     if (!(await repair(this.id, holder.node, this.#failure!, this.#deps, this.#leaving.signal))) return
-    this.#isStopped = false
+    this.#condition = after(CONDITION, this.#condition, 'resume')
     this.#later(0)
   }
 
@@ -389,7 +407,7 @@ export class HostedPartition {
   async #rebuild(error: Behind): Promise<void> {
     this.#deps.logger.warn({ err: error, partition: this.id }, 'a replica is too far behind its log: it is rebuilt')
     await this.#replica?.close('it is rebuilt').catch(() => {})
-    this.#replica = undefined
+    this.#setReplica(undefined)
     await this.#leadership.giveUp()
     this.#later(RACE_RETRY_MS)
   }
