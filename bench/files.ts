@@ -2,6 +2,7 @@
  * `npm run bench -- files` compares `tavola load` with the rate at which the same server takes BatchWriteItem, and
  * reports the peak memory of `load` and `dump`. The times include the start of the command. See README.md.
  */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
@@ -10,8 +11,8 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { toPlainJson } from '../server/data/item-files/plain-json.ts'
 import type { AttributeValue, Item } from '../server/data/model/item.ts'
+import { toPlainJson } from '../test/helpers/plain-json.ts'
 import { remove } from './bulk/methods.ts'
 import { gather, launch, stopAll } from './contestants.ts'
 import { drop, load, makeFolder, residentMb } from './process.ts'

@@ -123,21 +123,30 @@ function leastLoaded(nodes: NodeRecord[], loads: Map<string, number>[]): NodeRec
   return [...nodes].sort(compare)[0]!
 }
 
-type Changes = { guards: VersionGuard[]; puts: { key: string; value: string }[] }
-
-/**
- * Returns the guarded puts that store a table record at `at` and bring its partition records in line. `before` is the
- * record being replaced; partitions whose schema has not changed since then are skipped.
- */
+/** Returns the guarded puts that store a table record at `at`, in place of `before`, with its partition records. */
 export async function tableChanges(
   metadata: Metadata,
   placement: Placement,
   at: VersionGuard,
   table: TableRecord,
   before?: TableRecord,
-): Promise<Changes> {
-  const own = { guards: [at], puts: [{ key: at.key, value: JSON.stringify(table) }] }
-  if (before && before.schemaVersion === table.schemaVersion) return own
+) {
+  const put = { key: at.key, value: JSON.stringify(table) }
+  if (before && before.schemaVersion === table.schemaVersion) return { guards: [at], puts: [put] }
+  const { guards, puts } = await partitionChanges(metadata, placement, table, before)
+  return { guards: [at, ...guards], puts: [put, ...puts] }
+}
+
+/**
+ * Returns the guarded puts that bring the partition records in line with the table record. `before` is the table record
+ * being replaced; partitions whose schema has not changed since then are skipped.
+ */
+export async function partitionChanges(
+  metadata: Metadata,
+  placement: Placement,
+  table: TableRecord,
+  before?: TableRecord,
+): Promise<{ guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
   const isForAll = !before || commonVersion(table) !== commonVersion(before)
   const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
@@ -150,7 +159,7 @@ export async function tableChanges(
     const where = entry ? whereOf(parsePartition(entry.value)) : { replicas: places.shift()! }
     return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
   })
-  return { guards: [...own.guards, ...guards], puts: [...own.puts, ...puts] }
+  return { guards, puts }
 }
 
 /** Tells whether the partition's record can stay: its schema differs only in the version, or it needs none. */

@@ -1,11 +1,11 @@
 /** `dump` and `load` against a server. */
+
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
-import { toPlainJson } from '../../../server/data/item-files/plain-json.ts'
 import { connect } from '../../../server/main/transfer/endpoint.ts'
 import { dumpTable } from '../../../server/main/transfer/files/dump.ts'
 import { type LoadOptions, loadPaths } from '../../../server/main/transfer/files/load.ts'
@@ -14,6 +14,7 @@ import { describeTable, findTable, readDefinition } from '../../../server/main/t
 import { eventually, fill, makeTable, startApi, tableRequest } from '../../api/api.ts'
 import { itemsOf, protect, sorted } from '../../api/backups.ts'
 import { refusalOf, startApiProxy } from '../../helpers/api-proxy.ts'
+import { toPlainJson } from '../../helpers/plain-json.ts'
 import { launchTavola } from '../../helpers/process.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { exportFiles, folderWith, writeLocalDatabase } from './samples.ts'

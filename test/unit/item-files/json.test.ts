@@ -1,8 +1,9 @@
 /** Plain JSON and DynamoDB JSON, in all their wrappers. */
+
 import test from 'ava'
-import { toPlainJson } from '../../../server/data/item-files/plain-json.ts'
 import { validateItem } from '../../../server/data/model/value.ts'
 import fc from '../../helpers/fast-check.ts'
+import { toPlainJson } from '../../helpers/plain-json.ts'
 import { value } from '../model/arbitraries.ts'
 import { entriesOf, read } from './reading.ts'
 

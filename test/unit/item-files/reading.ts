@@ -1,8 +1,9 @@
 /** Reads a text with the reader of item files. */
+
 import { openItemFile } from '../../../server/data/item-files/item-file.ts'
 import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/data/item-files/options.ts'
-import { toPlainJson } from '../../../server/data/item-files/plain-json.ts'
 import type { ScalarType } from '../../../server/data/model/item.ts'
+import { toPlainJson } from '../../helpers/plain-json.ts'
 
 export type Settings = Omit<Choices, 'types'> & {
   /** The types of the key `id` and of index keys. */

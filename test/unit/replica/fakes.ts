@@ -131,7 +131,7 @@ export type LedPartition = {
   store: Store
   applier: Applier
   indexes: NotedIndexes
-  broke: Error[]
+  failures: Error[]
 }
 
 type LeadOptions = Partial<Pick<LedPartition, 'log' | 'store' | 'indexes'>> & {
@@ -150,14 +150,14 @@ export async function lead(options: LeadOptions = {}): Promise<LedPartition> {
   const indexes = options.indexes ?? new NotedIndexes()
   const applier = new Applier(store)
   while (applier.state.position < log.end()) applier.replay(await log.read(applier.state.position, 1e9))
-  const broke: Error[] = []
+  const failures: Error[] = []
   const peers = options.peers ?? alone
   const shared = { clock: options.clock ?? clock, tracer: untraced, logger: silent }
   const lease = options.lease ?? endless
   const deps = { store, log, applier, lease, indexes, peers, ...shared }
-  const leader = await Leader.begin(options.partition ?? 'source', 'node', deps, error => broke.push(error))
+  const leader = await Leader.begin(options.partition ?? 'source', 'node', deps, error => failures.push(error))
   await leader.adopt(options.schema ?? partitionSchema(PLAIN))
-  return { leader, log, store, applier, indexes, broke }
+  return { leader, log, store, applier, indexes, failures }
 }
 
 /** Resolves when pending callbacks have run. */

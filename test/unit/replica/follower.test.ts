@@ -29,11 +29,11 @@ test('a follower reports that it is behind if the log was trimmed to its end', a
     wait: async () => {},
   }
   const store = new Store(':memory:', 'p')
-  const broke: Error[] = []
+  const failures: Error[] = []
   const ports = { partition: 'p', store, log, applier: new Applier(store), clock, logger: silent }
-  const following = new Follower(ports, error => broke.push(error))
-  await until(() => broke.length > 0)
-  t.true(broke[0] instanceof Behind)
+  const following = new Follower(ports, error => failures.push(error))
+  await until(() => failures.length > 0)
+  t.true(failures[0] instanceof Behind)
   await following.stop()
   store.close()
 })

@@ -100,12 +100,12 @@ test('entries of another leader are not overwritten, and the replica stops', asy
   const { path, begun } = await given(t)
   const { logs, log } = await begun(15)
   const replica = await open(path, logs, 1e9)
-  const broke: Error[] = []
-  replica.follow('it does not lead', error => broke.push(error))
+  const failures: Error[] = []
+  replica.follow('it does not lead', error => failures.push(error))
   // A leader that had applied less continues the log up to this replica's position.
   for (let end = 15; end < 30; end++) await log.append(encodeEntry({ ...epoch, epoch: end, previous: 'other' }), end)
-  await until(() => broke.length === 1)
-  t.regex(broke[0]!.message, /does not continue what is applied/)
+  await until(() => failures.length === 1)
+  t.regex(failures[0]!.message, /does not continue what is applied/)
   await t.throwsAsync(replica.prepare(), disagrees(/is not the one that was applied/))
   t.is(log.end(), 30)
   await replica.close('done')

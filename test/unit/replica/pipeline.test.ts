@@ -12,12 +12,12 @@ async function makePipeline() {
   const log = new GatedLog(await new MemoryLogStore().open(randomUUID(), 0))
   const applier = new Applier(new Store(':memory:', randomUUID()))
   const applied: Position[] = []
-  const broke: Error[] = []
+  const failures: Error[] = []
   const pipeline = new Pipeline(log, applier, 1, {
     applied: position => applied.push(position),
-    onFailure: error => broke.push(error),
+    onFailure: error => failures.push(error),
   })
-  return { log, applier, applied, broke, pipeline }
+  return { log, applier, applied, failures, pipeline }
 }
 
 test('proposals are applied in the order of the calls, and only once durable', async t => {
@@ -41,7 +41,7 @@ test('proposals are applied in the order of the calls, and only once durable', a
 })
 
 test('a failed append breaks the pipeline permanently', async t => {
-  const { log, applier, applied, broke, pipeline } = await makePipeline()
+  const { log, applier, applied, failures, pipeline } = await makePipeline()
   await pipeline.propose(epoch)
   log.close()
   const proposals = [1, 2, 3].map(() => watch(pipeline.propose(epoch)))
@@ -50,7 +50,7 @@ test('a failed append breaks the pipeline permanently', async t => {
   t.is(proposals[0]!.outcome, 'done')
   for (const { outcome } of proposals.slice(1)) t.true(outcome instanceof LeaderError && outcome.message === 'no disk')
   t.deepEqual(
-    broke.map(({ message }) => message),
+    failures.map(({ message }) => message),
     ['no disk'],
   )
   await t.throwsAsync(pipeline.propose(epoch), { instanceOf: NotLeading })
@@ -58,10 +58,10 @@ test('a failed append breaks the pipeline permanently', async t => {
 })
 
 test('an entry of another leader breaks the pipeline', async t => {
-  const { log, broke, pipeline } = await makePipeline()
+  const { log, failures, pipeline } = await makePipeline()
   await log.inner.append(Buffer.from('from another leader'), 0)
   await t.throwsAsync(pipeline.propose(epoch), { instanceOf: Interrupted, message: /another leader has appended/ })
-  t.true(broke[0] instanceof PositionConflict)
+  t.true(failures[0] instanceof PositionConflict)
 })
 
 test('durable entries are applied only after a pause ends', async t => {
@@ -76,18 +76,18 @@ test('durable entries are applied only after a pause ends', async t => {
 })
 
 test('stopping fails the proposals in flight', async t => {
-  const { log, applier, broke, pipeline } = await makePipeline()
+  const { log, applier, failures, pipeline } = await makePipeline()
   log.close()
   const proposal = watch(pipeline.propose(epoch))
   pipeline.stop('closing')
   await log.pass()
   t.true(proposal.outcome instanceof Interrupted)
   await t.throwsAsync(pipeline.propose(epoch), { instanceOf: NotLeading, message: 'closing' })
-  t.deepEqual([applier.state.position, broke], [0, []])
+  t.deepEqual([applier.state.position, failures], [0, []])
 })
 
 test('an entry that cannot be applied breaks the pipeline', async t => {
-  const { applier, broke, pipeline } = await makePipeline()
+  const { applier, failures, pipeline } = await makePipeline()
   const release = applier.pause()
   const proposal = watch(pipeline.propose(epoch))
   await settled()
@@ -96,5 +96,5 @@ test('an entry that cannot be applied breaks the pipeline', async t => {
   release()
   await settled()
   t.regex((proposal.outcome as Error).message, /entry 1 came after 1/)
-  t.is(broke.length, 1)
+  t.is(failures.length, 1)
 })

@@ -45,10 +45,10 @@ async function makeNode(t: ExecutionContext): Promise<Node> {
 }
 
 async function lead(replica: Replica, schema = partitionSchema(PLAIN)) {
-  const broke: Error[] = []
-  const leader = await replica.lead(endless, error => broke.push(error))
+  const failures: Error[] = []
+  const leader = await replica.lead(endless, error => failures.push(error))
   await leader.adopt(schema)
-  return { leader, broke }
+  return { leader, failures }
 }
 
 const WITH_INDEX = partitionSchema(INDEXED, { [BY_OWNER.id]: [{ id: 'all', ...ALL_HASHES }] })
@@ -224,7 +224,7 @@ test('a leader whose log failed leads again from the durable entries', async t =
     close: () => store.close(),
   }
   const replica = await node.open()
-  const { leader, broke } = await lead(replica)
+  const { leader, failures } = await lead(replica)
   await leader.write(put(item('a', 1)))
   gate!.close()
   const durable = watch(leader.write(put(item('a', 2))))
@@ -236,7 +236,7 @@ test('a leader whose log failed leads again from the durable entries', async t =
   await gate!.pass(1)
   await gate!.lose(new LogUnavailable('no room'))
   release()
-  t.is(broke.length, 1)
+  t.is(failures.length, 1)
   t.is(replica.leader, undefined)
   t.true(durable.outcome instanceof Error && lost.outcome instanceof Error)
   await gate!.pass()

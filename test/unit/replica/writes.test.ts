@@ -101,7 +101,7 @@ test('a refusal waits for the write that it depends on (INV-R3)', async t => {
 })
 
 test('a refusal that depends on a lost write is not sent (INV-R3)', async t => {
-  const { leader, log, broke } = await lead()
+  const { leader, log, failures } = await lead()
   log.close()
   const first = watch(leader.write(put(item('a', 1))))
   const refused = watch(leader.write(put(item('a', 1), IF_NEW)))
@@ -109,7 +109,7 @@ test('a refusal that depends on a lost write is not sent (INV-R3)', async t => {
   await log.lose(new LogUnavailable('no disk'))
   t.true(first.outcome instanceof Interrupted)
   t.true(refused.outcome instanceof Interrupted)
-  t.is(broke.length, 1)
+  t.is(failures.length, 1)
 })
 
 test('an answer that nothing was changed waits too', async t => {

@@ -48,10 +48,10 @@ export class Conversion extends Periodic {
   #lastEndedAt = 0
 
   constructor(deps: ConversionDeps) {
+    const onError = (err: Error) => deps.logger.warn({ err }, 'the conversion of files was interrupted; retrying')
     super(deps.clock, INTERVAL_MS, () => this.#round(), onError)
     this.#deps = deps
     this.#turns = new Turns(deps)
-    const onError = (err: Error) => deps.logger.warn({ err }, 'the conversion of files was interrupted; retrying')
   }
 
   override stop(): Promise<void> {
