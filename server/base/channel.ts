@@ -103,9 +103,13 @@ export class Channel<Remote extends Functions, Local extends Functions> {
   #settle({ id, result, error }: Response): void {
     const pending = this.#pending.get(id)
     this.#pending.delete(id)
-    if (!error) return pending?.resolve(result)
-    const errorClass = this.#options.errorClasses?.[error.kind ?? -1] ?? Error
-    pending?.reject(Object.assign(Reflect.construct(Error, [error.fields.message], errorClass), error.fields))
+    if (error) pending?.reject(this.#decode(error))
+    else pending?.resolve(result)
+  }
+
+  #decode({ kind = -1, fields }: SentError): Error {
+    const errorClass = this.#options.errorClasses?.[kind] ?? Error
+    return Object.assign(Reflect.construct(Error, [fields.message], errorClass), fields)
   }
 
   #encode(error: Error & Partial<Record<'code' | 'type' | 'status' | 'members', unknown>>): SentError {

@@ -1,5 +1,5 @@
 /** Operations on whole files are a port, so that the simulation can replace the disk. */
-import { open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
+import { open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
 
 export interface FileSystem {
   exists(path: string): Promise<boolean>
@@ -26,7 +26,7 @@ export const systemFiles: FileSystem = {
   remove: path => rm(path, { force: true }),
   rename: replace,
   read,
-  write,
+  write: (path, chunks) => writeFile(path, chunks, { flush: true }),
   async space(folder) {
     const { bsize, blocks, bavail } = await statfs(folder)
     return { size: blocks * bsize, free: bavail * bsize }
@@ -62,16 +62,6 @@ async function* read(path: string, chunkBytes: number): AsyncIterable<Uint8Array
       from += bytesRead
       yield buffer.subarray(0, bytesRead)
     }
-  } finally {
-    await file.close()
-  }
-}
-
-async function write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  const file = await open(path, 'w')
-  try {
-    for await (const chunk of chunks) await file.writeFile(chunk)
-    await file.sync()
   } finally {
     await file.close()
   }

@@ -1,9 +1,9 @@
 /** Reports public resource policies. The API refuses them, but those that an earlier version stored stay in force. */
 
-import type { Problem } from './problem-reasons.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { ResourcePolicy, TableRecord } from '../../data/model/table.ts'
 import { isPublicPolicy } from '../../data/policy/public-access.ts'
+import type { Problem } from './problem-reasons.ts'
 
 export function publicPolicyProblems(tables: Iterable<TableRecord | undefined>): Problem[] {
   return [...new Set(tables)].flatMap(table => {

@@ -20,23 +20,17 @@ export interface NodeClient {
   succeed(node: string, partition: string, transfer: TransferState): Promise<void>
 }
 
+function missing(node: string): never {
+  throw new Error(`there is no node ${node}`)
+}
+
 /** The client of a process that is its whole cluster. */
 export const noOtherNodes: NodeClient = {
   standings: async () => new Map(),
-  snapshot: node => {
-    throw new Error(`there is no node ${node}`)
-  },
+  snapshot: missing,
   chain: async () => undefined,
-  digest: async node => {
-    throw new Error(`there is no node ${node}`)
-  },
-  distrust: async node => {
-    throw new Error(`there is no node ${node}`)
-  },
-  expect: async node => {
-    throw new Error(`there is no node ${node}`)
-  },
-  succeed: async node => {
-    throw new Error(`there is no node ${node}`)
-  },
+  digest: async node => missing(node),
+  distrust: async node => missing(node),
+  expect: async node => missing(node),
+  succeed: async node => missing(node),
 }

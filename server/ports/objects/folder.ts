@@ -4,7 +4,7 @@
  */
 
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { syncFolder } from '../../base/filesystem.ts'
 import type { Random } from '../../base/random.ts'
@@ -46,7 +46,7 @@ export class FolderObjectStore implements ObjectStore {
     await mkdir(join(this.#root, UNFINISHED), { recursive: true })
     const unfinished = join(this.#root, UNFINISHED, this.#random.uuid())
     try {
-      await writeSynced(unfinished, bytes)
+      await writeFile(unfinished, bytes, { flag: 'wx', flush: true })
       await this.#clean(unfinished)
       await rename(unfinished, path)
     } catch (error) {
@@ -133,16 +133,6 @@ export class FolderBuckets implements Buckets {
 
 function isUnfinished(name: string): boolean {
   return name === UNFINISHED || name.startsWith(`${UNFINISHED}/`)
-}
-
-async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
-  const file = await open(path, 'wx')
-  try {
-    await file.writeFile(bytes)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
 }
 
 /** A new folder is durable only after its parent is synced. */
