@@ -6,9 +6,9 @@ import type { KubeObject, Manifest } from './objects.ts'
 import { covers } from './same.ts'
 import type { Transport } from './transport.ts'
 
-export const FIELD_MANAGER = 'tavola-operator'
+const FIELD_MANAGER = 'tavola-operator'
 /** This annotation holds a hash of the applied manifest, which reveals that a later one has dropped a field. */
-export const APPLIED = 'tavola.dev/applied'
+const APPLIED = 'tavola.dev/applied'
 
 const PAGE = 500
 

@@ -22,8 +22,8 @@ export type StorageSettings = {
   pods?: PodSettings
 }
 
-export const RPC_PORT = 9101
-export const STATUS_PORT = 9090
+const RPC_PORT = 9101
+const STATUS_PORT = 9090
 const UID = 1000
 const GRACE_SECONDS = 60
 /** The label with the zone of a pod's node. Kubernetes 1.35 sets it on pods; before that, the operator does. */

@@ -14,7 +14,6 @@ import { TableLifecycle } from '../../server/cluster/controller/table-lifecycle.
 import { IdempotencyTokens } from '../../server/cluster/router/idempotency-tokens.ts'
 import { ItemRouter } from '../../server/cluster/router/item-router.ts'
 import { LeaderClient } from '../../server/cluster/router/leader-client.ts'
-import { TableCatalog } from '../../server/cluster/router/table-catalog.ts'
 import { TransactionCoordinator } from '../../server/cluster/router/transaction-coordinator.ts'
 import { indexPartitions, type PartitionReader, peers, type WholeLeader } from '../../server/cluster/state/leaders.ts'
 import { LeaseKeeper } from '../../server/cluster/state/lease-keeper.ts'
@@ -38,6 +37,7 @@ import { CONTROLLER_ELECTION, LEADERS } from '../../server/ports/metadata/keys.t
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { clock as realClock, until } from '../unit/replica/fakes.ts'
 import { GatedMetadata, gatedClock, gatedLogs, ProcessGate, type Reach } from './faults.ts'
+import { WatchingCatalog } from './watching-catalog.ts'
 
 const WISH = { pool: 'default', replicas: 3, partitions: 2 }
 const PACES = { busyMs: 50, idleMs: 200, steadyMs: 300, joinAgainMs: 1000, leadAgainMs: 500 }
@@ -150,7 +150,7 @@ export class Nodes {
   readonly reach: Reach = { down: false }
   /** The running nodes by name. */
   readonly running = new Map<string, StorageNode>()
-  readonly catalog: TableCatalog
+  readonly catalog: WatchingCatalog
   readonly router: ItemRouter
   readonly transactions: TransactionCoordinator
   readonly #led = new Map<string, string>()
@@ -170,7 +170,7 @@ export class Nodes {
     const { metadata, leaders } = this
     const deps = { metadata, leaders, clock: realClock, random: systemRandom }
     const placement = overNodes(metadata, 3, options.partitionsPerTable ?? 2)
-    this.catalog = new TableCatalog(deps, REALM, placement)
+    this.catalog = new WatchingCatalog(deps, REALM, placement)
     this.router = new ItemRouter(this.catalog, leaders, realClock, 0)
     const tokens = new IdempotencyTokens({ ...deps, logger: silent }, REALM, placement)
     const routes = new LeaderClient(this.catalog, leaders, realClock)

@@ -13,7 +13,7 @@ import { scaledCapacities } from '../scaling/capacity.ts'
 import { patchTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
 
 /** The field manager of spec changes that came through the DynamoDB API. */
-export const API_MANAGER = 'tavola-api'
+const API_MANAGER = 'tavola-api'
 
 const REQUEUE_MS = 1000
 const SLOW_REQUEUE_MS = 60_000

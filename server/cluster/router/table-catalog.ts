@@ -50,7 +50,6 @@ export class TableCatalog implements Tables {
   readonly #tables = new Map<string, Cached>()
   readonly #waiting = new Set<() => void>()
   readonly #refreshing = new Map<string, SingleFlight<void>>()
-  #unwatch = () => {}
   /** Counts the deletions that the watch has reported. */
   #deletions = 0
 
@@ -60,20 +59,10 @@ export class TableCatalog implements Tables {
     this.#placement = placement
   }
 
-  /** Starts a catalog that is used on its own. `AllTables` calls `apply` instead. */
-  async start(): Promise<void> {
-    this.#unwatch = await this.#deps.metadata.watch(tablesPrefix(this.#realm), changes => this.apply(changes))
-    await this.upgradeRecords()
-  }
-
   /** Completes the partition records that early versions wrote. */
   async upgradeRecords(): Promise<void> {
     for (const record of this.records())
       if (await this.#hasOutdatedPartitions(record)) await this.#update(record.name, withVersionForAll)
-  }
-
-  stop(): void {
-    this.#unwatch()
   }
 
   find(name: string): TableRecord | undefined {

@@ -135,7 +135,7 @@ export function tablesPrefix({ account, region }: Realm): string {
 }
 
 /** The keys under this prefix hold deleted tables whose streams can still be read, by table ID. */
-export function deletedTablesPrefix({ account, region }: Realm): string {
+function deletedTablesPrefix({ account, region }: Realm): string {
   return `${DELETED_TABLES}${account}/${region}/`
 }
 

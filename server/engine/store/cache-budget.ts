@@ -5,7 +5,7 @@
 
 export type PageCache = { setCacheBytes(bytes: number): void }
 
-export class CacheBudget {
+class CacheBudget {
   readonly #bytes: number
   readonly #caches = new Set<PageCache>()
   #share = 0

@@ -1,13 +1,14 @@
 /** Starts splits and merges on demand, as the controller does by size and load. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
-import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
+import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { TABLE } from '../crash/api.ts'
 import { PARTITIONS } from './table.ts'
 
@@ -30,16 +31,16 @@ const PATIENCE_MS = 120_000
 const POLL_MS = 20
 
 export class Resharder {
-  readonly #catalog: TableCatalog
+  readonly #catalog: WatchingCatalog
 
   static async open(metadata: Metadata, realm: Realm): Promise<Resharder> {
     const ports = { metadata, leaders: { find: () => undefined }, clock: systemClock, random: systemRandom }
-    const catalog = new TableCatalog(ports, realm, overNodes(metadata, REPLICAS, PARTITIONS))
+    const catalog = new WatchingCatalog(ports, realm, overNodes(metadata, REPLICAS, PARTITIONS))
     await catalog.start()
     return new Resharder(catalog)
   }
 
-  private constructor(catalog: TableCatalog) {
+  private constructor(catalog: WatchingCatalog) {
     this.#catalog = catalog
   }
 

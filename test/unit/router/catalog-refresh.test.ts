@@ -4,7 +4,6 @@ import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { SingleFlight } from '../../../server/base/single-flight.ts'
 import { AllTables } from '../../../server/cluster/router/all-tables.ts'
-import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import { tableArn } from '../../../server/data/model/arn.ts'
@@ -15,6 +14,7 @@ import { type Metadata, MetadataUnavailable } from '../../../server/ports/metada
 import { findByArn } from '../../../server/services/backup/api/table-arn.ts'
 import type { BackupCall } from '../../../server/services/backup/services.ts'
 import { findForControl, findForData } from '../../../server/services/dynamodb/tables/find.ts'
+import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock, settled } from '../replica/fakes.ts'
 
@@ -36,7 +36,7 @@ async function deaf() {
     close: async () => {},
   }
   const leaders = { find: () => undefined }
-  const tables = new TableCatalog({ metadata, leaders, clock, random: systemRandom }, REALM, onOneNode('n', 1))
+  const tables = new WatchingCatalog({ metadata, leaders, clock, random: systemRandom }, REALM, onOneNode('n', 1))
   await tables.start()
   const call = { database: { tables }, ...REALM, meter: { touched() {} } } as unknown as BackupCall
   const put = (status: string) => {
@@ -60,7 +60,7 @@ test('a late metadata response does not bring back a deleted table', async t => 
   }
   const metadata = { get, watch: shared.watch.bind(shared) } as unknown as Metadata
   const ports = { metadata, leaders: { find: () => undefined }, clock, random: systemRandom }
-  const tables = new TableCatalog(ports, REALM, onOneNode('n', 1))
+  const tables = new WatchingCatalog(ports, REALM, onOneNode('n', 1))
   await shared.commit({ guards: [], puts: [{ key, value: JSON.stringify(table({ status: 'DELETING' })) }] })
   await tables.start()
   meanwhile = async () => {

@@ -1,12 +1,13 @@
 /** How the catalog commits changes to tables. */
+
 import test, { type ExecutionContext } from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { TableCatalog } from '../../../server/cluster/router/table-catalog.ts'
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Commit, type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
+import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 
@@ -34,7 +35,7 @@ async function begin(t: ExecutionContext) {
   }
   const hasty = { ...clock, after: (ms: number, task: () => void) => clock.after(Math.min(ms, 5), task) }
   const ports = { metadata, leaders: { find: () => undefined }, clock: hasty, random: systemRandom }
-  const catalog = new TableCatalog(ports, REALM, onOneNode('n', 1))
+  const catalog = new WatchingCatalog(ports, REALM, onOneNode('n', 1))
   await catalog.start()
   t.teardown(() => catalog.stop())
   const goOn = async () => {

@@ -3,7 +3,7 @@ import type { PartitionRecord } from '../../state/records.ts'
 import type { PartitionState } from './cluster-view.ts'
 
 /** Returns the nodes that will hold the partition. */
-export function futureOf({ replicas, move }: PartitionRecord): string[] {
+function futureOf({ replicas, move }: PartitionRecord): string[] {
   const staying = replicas.filter(node => node !== move?.leaving)
   return move?.joining === undefined ? staying : [...staying, move.joining]
 }

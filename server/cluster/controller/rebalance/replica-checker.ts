@@ -70,11 +70,7 @@ function needless(partition: PartitionState, { nodes, loads }: Places): PlannedM
 }
 
 /** Chooses the node for a new replica: in an unused zone if possible, and then with the fewest replicas. */
-export function bestTarget(
-  partition: PartitionState,
-  places: Places,
-  leaving: string | undefined,
-): NodeState | undefined {
+function bestTarget(partition: PartitionState, places: Places, leaving: string | undefined): NodeState | undefined {
   const { nodes, loads, isOpen } = places
   const { record } = partition
   const staying = record.replicas.filter(node => node !== leaving)

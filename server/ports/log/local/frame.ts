@@ -14,7 +14,7 @@ import type { Position } from '../log.ts'
 
 export const SEGMENT_HEADER_SIZE = 8
 export const SEGMENT_VERSION = 1
-export const GROUP_HEADER_SIZE = 32
+const GROUP_HEADER_SIZE = 32
 const RECORD_HEADER_SIZE = 26
 const SEGMENT_MAGIC = Buffer.from('TAVOLOG')
 const GROUP_MAGIC = Buffer.from('TVgp')
