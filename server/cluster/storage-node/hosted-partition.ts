@@ -354,10 +354,12 @@ export class HostedPartition {
   async #failed(thrown: Error): Promise<void> {
     if (this.#hasEnded || thrown === this.#leaving.signal.reason) return
     const error = this.#replica?.damage ?? thrown
+    // Only a repair ends the stop, because the rows may be wrong.
+    if (this.isStopped && !isFinal(error)) return this.#later(REPAIR_MS)
     this.#failure = error
     if (error instanceof Behind && !this.isAlone) return this.#rebuild(error)
     const isDisk = this.#deps.disk.reportError(error)
-    this.#condition = after(CONDITION, this.#condition, isFinal(error) && !isDisk ? 'stop' : 'resume')
+    if (isFinal(error) && !isDisk) this.#condition = after(CONDITION, this.#condition, 'stop')
     this.#deps.reportFailure(this, error)
     const isLate = error instanceof PositionConflict || error instanceof LeaderError
     if (this.isStopped) this.#replica?.stepDown(error.message)

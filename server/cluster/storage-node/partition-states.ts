@@ -12,17 +12,14 @@ export const TENURE = {
   closed: {},
 } as const
 
-/**
- * The state of the replica. `stop` is damage of the file or log, or a disagreement between them. `resume` is a repair,
- * or a later failure that is not final.
- */
+/** The state of the replica. `stop` is damage of the file or log, or a disagreement between them. `resume` is a repair. */
 export const CONDITION = {
   /** The next reconciliation opens, creates or copies the file. */
   unopened: { open: 'open', stop: 'rebuilding' },
   /** It leads or follows, as the leader key says. */
   open: { close: 'unopened', stop: 'stopped' },
   /** It serves nothing, but still reports its position, because it may hold the only copy of some entries. */
-  stopped: { close: 'rebuilding', resume: 'open' },
+  stopped: { close: 'rebuilding' },
   /** It is stopped and its file is closed. The file is replaced with the leader's if that loses no data. */
   rebuilding: { resume: 'unopened' },
 } as const

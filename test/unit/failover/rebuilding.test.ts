@@ -201,6 +201,26 @@ test.serial('no replica leads while a stopped one holds the only copy of some en
   t.is(nodes.leader(id), undefined)
 })
 
+test.serial('a stopped replica stays stopped after a temporary failure', async t => {
+  const { nodes } = await onDisk(t)
+  const table = await nodes.table('T')
+  const { id } = table.partitions[0]!
+  await fill(nodes, table, 5)
+  await allHave(t, nodes, table, 5)
+  const [name, ...others] = nodes.running.keys()
+  for (const other of others) await nodes.kill(other)
+  const { host } = nodes.node(name!)
+  const replica = host.replica(id)!
+  const finding = { table: 'item', position: 5, others, isDecided: true }
+  await host.distrust(id, finding)
+  const stopped = host.stopped()
+  t.is(stopped.length, 1)
+  replica.onDamage!(new Error('a temporary failure'))
+  await sleep(100)
+  t.deepEqual(host.stopped(), stopped)
+  t.is(host.replica(id), undefined)
+})
+
 function fileOf(node: string, root: string, id: string): string {
   return join(root, node, `${id}.db`)
 }
