@@ -146,7 +146,12 @@ export const OPERATIONS: OperationRow[] = [
     differences: 'Any millisecond of the window can be restored, in the same region.',
   },
   { name: 'Scan', state: 'works', limits: '1 MB per page, 1,000,000 segments' },
-  { name: 'SearchVectors', state: 'off', differences: 'It reports that the table does not have the index.' },
+  {
+    name: 'SearchVectors',
+    state: 'works',
+    limits: '100 results, 16 MB, 4,096 dimensions',
+    differences: 'See [vector search](../use/vector-search.md#differences-from-dynamodb).',
+  },
   {
     name: 'StartBulkPutItems',
     state: 'works',

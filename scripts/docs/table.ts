@@ -36,7 +36,6 @@ A request with one of these members fails with an error that names the cause.
 | --- | --- |
 | global tables | \`ReplicaUpdates\`, \`GlobalTableSourceArn\`, \`DisassociationProtectionEnabled\` |
 | multi-region consistency | \`MultiRegionConsistency\`, \`GlobalTableWitnessUpdates\` |
-| vector indexes | \`VectorIndexes\`, \`VectorIndexUpdates\`, \`VectorIndexOverride\` |
 | options of event source mappings | \`KMSKeyArn\`, \`MetricsConfig\`, \`LoggingConfig\`, members for other event sources |
 
 Backups and point-in-time recovery are refused in a cluster without a [backup store](../operate/backup.md).

@@ -4,6 +4,7 @@ import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
 import { FORMAT } from '../engine/store/format.ts'
+import type { VectorSettings } from '../engine/vectors/vector-threads.ts'
 import type { LogStore } from '../ports/log/log.ts'
 import { partitionMetrics } from '../telemetry/node-metrics.ts'
 import { inMemoryData, openDataFolder } from './adapters/data-folder.ts'
@@ -19,6 +20,7 @@ import { PIPE_LIMITS } from './workers/child.ts'
 export type NodeOptions = CommonOptions &
   ApiServerOptions &
   EmbeddedRoutingOptions &
+  VectorSettings &
   Pick<ApiServerDeps, 'mount'> & {
     /** It fills a new database before the port opens. */
     seed?: Seed
@@ -49,6 +51,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         formats,
         sweepMs,
         indexLagMs,
+        vectorMemoryMb: options.vectorMemoryMb,
         publish: await toNats(base, publish),
       },
       shutdown,

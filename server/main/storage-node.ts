@@ -12,6 +12,7 @@ import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import type { PartitionHost } from '../cluster/storage-node/host.ts'
 import { scrubSettingsFor } from '../cluster/storage-node/scrub/scrubber.ts'
 import { FORMAT } from '../engine/store/format.ts'
+import type { VectorSettings } from '../engine/vectors/vector-threads.ts'
 import { createStatusApp } from '../gateway/http/status.ts'
 import type { Common } from '../gateway/service.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
@@ -31,6 +32,7 @@ import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
 
 export type StorageOptions = CommonOptions &
   StoragePoolOptions &
+  VectorSettings &
   /** `host` and `port` are the address of `GET /healthz`, `/readyz` and `/metrics`. */
   ListenOptions & {
     /** The unique and stable name under which the metadata knows this node's files. */
@@ -136,6 +138,7 @@ export async function buildStorage(
     scrubbing: scrubSettingsFor(scrubRate),
     formats: () => directory.formats(),
     sweepMs,
+    vectorMemoryMb: options.vectorMemoryMb,
     publish: await toNats(base, publish),
     childNumber,
   }

@@ -1,10 +1,12 @@
 /** The metrics of a node: its connections, partitions, indexes, log, checkpoints and disk. */
+
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Histogram } from '../base/histogram.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { Leader } from '../engine/replica/leader.ts'
+import type { VectorThreads } from '../engine/vectors/vector-threads.ts'
 import { counters, type Definition, type Reading } from './definition.ts'
 
 /** The sources of an API server's metrics. */
@@ -20,6 +22,7 @@ export type PartitionSources = {
   checkpoints: { checkpoints: Histogram; failedCheckpoints: number }
   scrubber: { bytes: number; rounds: number; differences: number }
   conversion: { remaining: number; bytes: number; failures: number } | undefined
+  vectors: Pick<VectorThreads, 'partitions' | 'bytes' | 'limit' | 'rowsRead'>
   /** Items deleted because they had expired, by the table's UUID. */
   expired: ReadonlyMap<string, number>
   /** Undefined if changes are not published. */
@@ -39,6 +42,7 @@ export function partitionMetrics(sources: PartitionSources): Definition[] {
     ...partitions(sources),
     ...scrubbing(sources),
     ...conversion(sources),
+    ...vectors(sources),
     ...expiry(sources),
     ...publishing(sources),
     ...log(sources),
@@ -166,6 +170,28 @@ function conversion({ conversion }: PartitionSources): Definition[] {
       'Conversions that failed and will be tried again.',
       () => conversion?.failures ?? 0,
     ),
+  ]
+}
+
+function vectors({ vectors }: PartitionSources): Definition[] {
+  const inState = (wanted: string) => () => [...vectors.partitions].filter(({ state }) => state === wanted).length
+  return [
+    gauge('tavola_vector_memory_bytes', 'Memory that the replicas of vector indexes use.', () => vectors.bytes),
+    gauge('tavola_vector_memory_limit_bytes', 'Memory that they may use.', () => vectors.limit),
+    gauge('tavola_vectors', 'Vectors in that memory.', () =>
+      [...vectors.partitions].reduce((sum, partition) => sum + partition.vectors, 0),
+    ),
+    gauge(
+      'tavola_vector_partitions_loading',
+      'Replicas of vector indexes that are being loaded into memory.',
+      inState('loading'),
+    ),
+    gauge(
+      'tavola_vector_partitions_unavailable',
+      'Replicas of vector indexes that cannot be searched, usually because they do not fit into memory.',
+      inState('unavailable'),
+    ),
+    counter('tavola_vector_rows_read_total', 'Rows that searches have read for exact scores.', () => vectors.rowsRead),
   ]
 }
 

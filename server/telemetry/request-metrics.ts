@@ -1,5 +1,7 @@
 /** The metrics of requests, named after those of CloudWatch. */
+
 import type { Tables } from '../cluster/state/database.ts'
+import { vectorIndexesOf } from '../data/model/table.ts'
 import { counters, type Definition, type Reading } from './definition.ts'
 import type { OperationSeries, TableSeries, UnitSeries } from './series.ts'
 import type { Telemetry } from './telemetry.ts'
@@ -15,6 +17,14 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
   )
   const byIndex = counters(['table', 'global_secondary_index'], (read: (series: TableSeries) => UnitSeries) =>
     telemetry.all().flatMap(series => [...unitsOf(series, read(series), tables)]),
+  )
+  const byVectorIndex = counters(['table', 'vector_index'], (read: (series: TableSeries) => Map<string, number>) =>
+    telemetry.all().flatMap(series =>
+      vectorIndexesOf(tables.find(series.name) ?? { globalIndexes: [] }).map(({ name }) => ({
+        labels: { table: series.name, vector_index: name },
+        value: read(series).get(name) ?? 0,
+      })),
+    ),
   )
   return [
     {
@@ -33,6 +43,16 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
       'tavola_consumed_write_capacity_units_total',
       'Write capacity units of a table with its local indexes, or of a global index. Failed conditions count.',
       series => series.written,
+    ),
+    byVectorIndex(
+      'tavola_vector_search_request_bytes_total',
+      'Billed bytes of the searches of a vector index.',
+      series => series.vectorSearchBytes,
+    ),
+    byVectorIndex(
+      'tavola_vector_write_request_bytes_total',
+      'Billed bytes of the writes to a vector index.',
+      series => series.vectorWriteBytes,
     ),
     byOperation(
       'tavola_throttled_requests_total',
@@ -80,7 +100,7 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
     ),
     byOperation(
       'tavola_returned_item_count_total',
-      'Items returned by Query and Scan, after the filter.',
+      'Items returned by Query, Scan and SearchVectors, after the filter.',
       series => series.returnedItems,
     ),
     byOperation(
@@ -120,6 +140,7 @@ function* unitsOf({ name }: TableSeries, units: UnitSeries, tables: Pick<Tables,
   if (name === '') return
   yield { labels: { table: name, global_secondary_index: '' }, value: units.table }
   for (const index of tables.find(name)?.globalIndexes ?? []) {
+    if (index.vector) continue
     const value = units.indexes.get(index.name) ?? 0
     yield { labels: { table: name, global_secondary_index: index.name }, value }
   }

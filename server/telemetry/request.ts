@@ -70,10 +70,18 @@ export class RequestMeter {
   }
 
   consumedWrite(table: TableRecord, units: WriteUnits): void {
-    this.#telemetry.series(table).written.add(table, units)
+    const series = this.#telemetry.series(table)
+    series.written.add(table, units)
+    if (units.vectorBytes)
+      for (const [index, bytes] of Object.entries(units.vectorBytes)) addTo(series.vectorWriteBytes, index, bytes)
   }
 
-  /** Counts the items in the response of a Query or Scan. */
+  /** Counts the billed bytes of a vector search. */
+  searched(table: TableRecord, index: string, bytes: number): void {
+    addTo(this.#telemetry.series(table).vectorSearchBytes, index, bytes)
+  }
+
+  /** Counts the items in the response of a Query, Scan or SearchVectors. */
   returned(table: TableRecord, items: number): void {
     const series = this.#telemetry.series(table).operation(this.#operation)
     series.returnedItems = (series.returnedItems ?? 0) + items
@@ -172,4 +180,8 @@ export class RequestMeter {
     telemetry.logger.debug(line, 'request')
     this.#span?.end({ tables, status, error: code, cause })
   }
+}
+
+function addTo(sums: Map<string, number>, name: string, value: number): void {
+  sums.set(name, (sums.get(name) ?? 0) + value)
 }

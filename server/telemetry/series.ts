@@ -42,6 +42,9 @@ export class TableSeries {
   readonly name: string
   readonly read = new UnitSeries()
   readonly written = new UnitSeries()
+  /** The billed bytes of vector indexes, by index name. */
+  readonly vectorSearchBytes = new Map<string, number>()
+  readonly vectorWriteBytes = new Map<string, number>()
   readonly operations = new Map<string | undefined, OperationSeries>()
   /** The number of throttled requests and batch items. A key is the cause, a space and the reason. */
   readonly throttleCauses = new Map<string, number>()

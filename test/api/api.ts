@@ -86,7 +86,7 @@ export async function create(db: DynamoDB, request: CreateTableCommandInput): Pr
 export async function active(db: DynamoDB, TableName: string): Promise<void> {
   for (let i = 0; i < 600; i++) {
     const { Table } = await db.describeTable({ TableName })
-    const indexes = Table!.GlobalSecondaryIndexes ?? []
+    const indexes = [...(Table!.GlobalSecondaryIndexes ?? []), ...(Table!.VectorIndexes ?? [])]
     if (Table!.TableStatus === 'ACTIVE' && indexes.every(index => index.IndexStatus === 'ACTIVE')) return
     await sleep(50)
   }

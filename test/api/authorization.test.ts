@@ -10,6 +10,7 @@ import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
 import { BANK, keyOf, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 import { create, refusal } from './api.ts'
+import { search, vectorIndex } from './vectors.ts'
 
 const TableName = 'orders'
 const ARN = `arn:aws:dynamodb:us-east-1:${SHOP}:table/${TableName}`
@@ -29,6 +30,7 @@ const credentials = await writeCredentials(folder.path, {
   keyed: when({ Bool: { 'dynamodb:FullTableScan': false } }),
   keyless: when({ 'ForAllValues:StringEquals': { 'dynamodb:Attributes': ['pk', 'n'] } }),
   tables: { policy: policyOf({ Action: 'dynamodb:*' }) },
+  searcher: { policy: policyOf({ Action: 'dynamodb:SearchVectors', Resource: `${ARN}-similar/index/nearest` }) },
   offline: unless({ Action: 's3:*' }),
   public: unless({ Action: 's3:*', Resource: `arn:aws:s3:::${BUCKET}/secret/*` }),
 })
@@ -225,4 +227,13 @@ test('a public policy that is already stored stays in force and is reported', as
   t.like(await reported(), [{ table: `${SHOP}:orders` }])
   await put(sharedWith({ AWS: BANK }))
   t.deepEqual(await reported(), [])
+})
+
+test('a search needs its own action on the index, and has no leading keys', async t => {
+  const name = `${TableName}-similar`
+  await create(sdk('shop'), tableOf(name, { VectorIndexes: [vectorIndex(), vectorIndex({ IndexName: 'other' })] }))
+  const ask = (user: string, IndexName: string) => refusal(search(sdk(user), name, [1, 0, 0], { IndexName }))
+  t.is(await ask('searcher', 'nearest'), 'done')
+  t.regex(await ask('searcher', 'other'), /^AccessDeniedException/)
+  t.regex(await ask('any', 'nearest'), /^AccessDeniedException/)
 })

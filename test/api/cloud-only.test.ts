@@ -136,18 +136,6 @@ test('a table remembers a bounded number of Kinesis streams', async t => {
   t.is(all[0]!.StreamArn, `${STREAM}-50`)
 })
 
-test('no table has a vector index', async t => {
-  const search = { IndexName: 'vectors', SearchVector: [{ N: '1' }], TopK: 3 }
-  t.is(
-    await refusal(db.searchVectors({ TableName, ...search })),
-    'ValidationException: The table does not have the specified index: vectors',
-  )
-  t.is(
-    await refusal(db.searchVectors({ TableName: 'missing', ...search })),
-    'ResourceNotFoundException: Requested resource not found',
-  )
-})
-
 test('unavailable settings of event source mappings are refused unless they are empty', async t => {
   const { lambda } = new Mappings(node.endpoint)
   t.teardown(() => lambda.destroy())

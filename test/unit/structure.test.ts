@@ -15,7 +15,7 @@ const LAYERS = [
   ['base'],
   ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity', 'policy'].map(name => [`data/${name}`]),
   ...['etcd', 'nats', 'log', 'metadata', 'objects', 'encryption'].map(name => [`ports/${name}`]),
-  ...['store', 'partition', 'replica'].map(name => [`engine/${name}`]),
+  ...['store', 'partition', 'vectors', 'replica'].map(name => [`engine/${name}`]),
   ['cluster/state'],
   ['cluster/jobs'],
   ['cluster/router', 'cluster/controller', 'cluster/storage-node'],

@@ -60,6 +60,10 @@ export class InsightsItems implements Items {
     return this.#watch(reading, watched, partition, page => this.#countPage(watched, page, partition, consistent))
   }
 
+  search(...parameters: Parameters<Items['search']>): ReturnType<Items['search']> {
+    return this.#items.search(...parameters)
+  }
+
   /** Assigns a page's units to its partition key, and to its rows in proportion to their sizes. */
   #countPage(watched: WatchedRows, page: Page, partition: Buffer | undefined, consistent: boolean): void {
     const units = readUnits(page.bytes, consistent)

@@ -1,10 +1,13 @@
 /** Routes item requests. A key's hash selects its partition; a range visits its partitions in order. */
+
 import { type Clock, sleep } from '../../base/clock.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
-import type { PartitionSlice, TableRecord } from '../../data/model/table.ts'
+import { internalServerError } from '../../data/model/errors.ts'
+import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
+import { LOADING, type Neighbour, type SearchRequest } from '../../engine/partition/vector-search.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
-import type { Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
+import type { Hashes, Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionReader } from '../state/leaders.ts'
 import { HedgedReads } from './hedged-read.ts'
 import { indexOf, LeaderClient, sliceOf } from './leader-client.ts'
@@ -68,6 +71,38 @@ export class ItemRouter implements Items {
       if (page.cut) break
     }
     return page
+  }
+
+  search(table: TableRecord, index: GlobalIndexRecord, hashes: Hashes, request: SearchRequest): Promise<Neighbour[]> {
+    return this.#routes.retryAfterSplit(table, async current => {
+      const globalIndex = indexOf(current, index.id) ?? index
+      await this.#indexCaughtUp(current, index.id)
+      const touched = globalIndex.partitions.filter(({ from, to }) => from < hashes.to && hashes.from < to)
+      const parts = await Promise.all(touched.map(({ id }) => this.#searchPartition(id, current, globalIndex, request)))
+      return parts
+        .flat()
+        .sort((a, b) => a.cost - b.cost)
+        .slice(0, request.topK)
+    })
+  }
+
+  /** A leader may still be loading its vectors, or lack the memory or the time for them. Its followers are asked then. */
+  #searchPartition(id: string, table: TableRecord, globalIndex: GlobalIndexRecord, request: SearchRequest) {
+    const askFollowers = async (refusal: Error) => {
+      for (const follower of this.#leaders.followers?.(id) ?? []) {
+        const results = await follower.search(request).catch(() => undefined)
+        if (results) return results
+      }
+      throw refusal
+    }
+    const askLeader = () =>
+      this.#routes
+        .call(id, table, leader => leader.search(request).catch(askFollowers), { globalIndex })
+        .catch(error => {
+          throw error.message === LOADING ? internalServerError(LOADING) : error
+        })
+    const reader = this.#leaders.reader?.(id)
+    return reader === undefined ? askLeader() : this.#nearest(reader, near => near.search(request), askLeader)
   }
 
   /** Reads from the nearest replica, and from the leader if that replica fails or is slow. */

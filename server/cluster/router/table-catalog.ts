@@ -7,7 +7,7 @@ import { withTimeout } from '../../base/timeout.ts'
 import { inAccount, qualifiedName } from '../../data/model/account.ts'
 import { dynamo, resourceNotFound } from '../../data/model/errors.ts'
 import { getOwn, setOwn } from '../../data/model/item.ts'
-import { schemaOf, type TableRecord } from '../../data/model/table.ts'
+import { schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
 import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
@@ -15,6 +15,7 @@ import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } 
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
 import { type Placement, tableChanges } from '../state/placement.ts'
+import { requireEverywhere } from '../state/protocol.ts'
 import {
   type PartitionRecord,
   type PlacementRecord,
@@ -103,6 +104,7 @@ export class TableCatalog implements Tables {
   async create(record: TableRecord): Promise<TableRecord> {
     const { encryption, metadata } = this.#deps
     const exists = () => dynamo('ResourceInUseException', `Table already exists: ${record.name}`)
+    await this.#checkVersions(record)
     if (encryption?.isEnabled) {
       // Many programs create their table at every start, and must not leave unused keys behind.
       if (await this.latest(record.name)) throw exists()
@@ -187,11 +189,18 @@ export class TableCatalog implements Tables {
       if (!entry) throw resourceNotFound(`Requested resource not found: Table: ${name} not found`)
       const current = JSON.parse(entry.value) as TableRecord
       const next = { ...change(current), changeId: this.#deps.random.uuid() }
+      await this.#checkVersions(next, current)
       const at = { key, version: entry.version }
       const commit: Commit = await tableChanges(this.#deps.metadata, this.#placement, at, next, current)
       if (next.status === 'DELETING') commit.deletes = removedOnDeletion(current).map(partitionKey)
       if (await this.#commit(next, commit)) return next
     }
+  }
+
+  /** Refuses a new vector index while a process would take it for a secondary index. Errors: ValidationException. */
+  #checkVersions(next: TableRecord, before?: TableRecord): Promise<void> | undefined {
+    const isNew = vectorIndexesOf(next).some(({ id }) => !before?.globalIndexes.some(index => index.id === id))
+    return isNew ? requireEverywhere(this.#deps.metadata, 'vector indexes') : undefined
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import type { RangeRequest, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Action } from '../../engine/partition/transaction.ts'
+import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
 import type { Codec } from './method.ts'
 
@@ -82,6 +83,9 @@ export const image: Codec<Image> = {
 }
 
 const images = list(image)
+
+export const searchRequest = json<SearchRequest>()
+export const neighbours = list(struct<Neighbour>({ cost: number, image }))
 
 /** These flags say that a page's rows are one text, and that the page ended early. */
 const SPLICED = 1

@@ -85,6 +85,13 @@ export class PartitionDirectory implements Leaders {
     return undefined
   }
 
+  followers(partition: string): PartitionReader[] {
+    const { client } = this.#deps
+    const others = (this.#holding.get(partition) ?? []).filter(node => node !== this.#leaderOf(partition))
+    const addresses = others.flatMap(node => this.addressOf(node) ?? []).filter(address => !client.isSlow(address))
+    return addresses.map(address => remoteReader(client, address, partition))
+  }
+
   hint(partition: string, node: string | undefined): void {
     if (node === undefined) this.#hints.delete(partition)
     else this.#hints.set(partition, node)

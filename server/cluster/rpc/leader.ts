@@ -16,6 +16,7 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
   return {
     get: key => ask(items.get, key),
     range: request => ask(items.range, request),
+    search: request => ask(items.search, request),
     write: command => ask(items.write, command),
     bulkPut: request => ask(items.bulkPut, request),
     statistics: () => ask(items.statistics, undefined),
@@ -53,5 +54,6 @@ export function remoteReader(client: RpcCaller, address: string, partition: stri
   return {
     get: key => client.ask(address, replicas.replicaGet, partition, key),
     range: request => client.ask(address, replicas.replicaRange, partition, request),
+    search: request => client.ask(address, replicas.replicaSearch, partition, request),
   }
 }

@@ -4,6 +4,7 @@ import type { KeyRange } from '../../data/codec/range.ts'
 import type { DynamoError } from '../../data/model/errors.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../data/model/table.ts'
 import type { CheckCommand, Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
+import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 
@@ -70,7 +71,12 @@ export interface Items {
     consistent: boolean,
     continues?: boolean,
   ): Promise<Page>
+  /** Searches the partitions of a vector index that hold any of the hashes. The nearest item comes first. */
+  search(table: TableRecord, index: GlobalIndexRecord, hashes: Hashes, request: SearchRequest): Promise<Neighbour[]>
 }
+
+/** The hashes of rows, `from` inclusive and `to` exclusive. */
+export type Hashes = { from: number; to: number }
 
 export type RangeTarget = { localIndex: string } | { globalIndex: GlobalIndexRecord } | undefined
 

@@ -22,6 +22,7 @@ import type {
   TransactionResult,
   Vote,
 } from '../../engine/partition/transaction.ts'
+import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { HistoryPage } from '../../engine/replica/history.ts'
 import type { FeedRow, IndexPartitions } from '../../engine/replica/indexes/rows.ts'
@@ -37,6 +38,7 @@ export interface PartitionLeader {
   readonly changes: ChangeLeader
   get(key: Buffer): Image | undefined | Promise<Image | undefined>
   range(request: RangeRequest): Page | Promise<Page>
+  search(request: SearchRequest): Promise<Neighbour[]>
   write(command: WriteCommand): Promise<WriteOutcome>
   bulkPut(request: BulkRequest): Promise<BulkAnswer>
   statistics(): PartitionStatistics | Promise<PartitionStatistics>
@@ -84,12 +86,14 @@ export interface Leaders {
   find(partition: string): PartitionLeader | undefined
   /** Returns the nearest replica, or undefined if that is the leader or unknown. */
   reader?(partition: string): PartitionReader | undefined
+  /** Returns the replicas on running nodes, except the leader. */
+  followers?(partition: string): PartitionReader[]
   /** Records a redirect: the node that was called is not the leader and named `node` instead. */
   hint?(partition: string, node: string | undefined): void
 }
 
 /** A replica that serves eventually consistent reads. It throws NotLeading while it cannot serve them. */
-export type PartitionReader = Pick<PartitionLeader, 'get' | 'range'>
+export type PartitionReader = Pick<PartitionLeader, 'get' | 'range' | 'search'>
 
 /** The calls that index senders make to the leader of an index partition. */
 export type IndexLeader = {

@@ -13,6 +13,7 @@ const REVISIONS = {
   'timed shards': 1,
   'filtered exports': 2,
   'bulk operations': 2,
+  'vector indexes': 3,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

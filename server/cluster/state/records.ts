@@ -88,7 +88,7 @@ export type PartitionRecord = {
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }
-  /** The schema of a table partition. Index partitions have one only during and after a split or merge. */
+  /** The schema of a table partition. Those of secondary indexes have one only during and after a split or merge. */
   schema?: PartitionSchema
 }
 

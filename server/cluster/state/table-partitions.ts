@@ -54,7 +54,7 @@ export function partitionRecords(table: TableRecord): Unplaced[] {
   return [...own, ...table.globalIndexes.flatMap(index => indexPartitionRecords(table, index))]
 }
 
-/** Returns the records of an index's partitions. Only parents and children of a split or merge have a schema. */
+/** Returns the records of an index's partitions. They have a schema only for vectors, and for a split or merge. */
 function indexPartitionRecords(table: TableRecord, index: GlobalIndexRecord): Unplaced[] {
   const recordOf = (id: string, schema: PartitionSchema | undefined) => ({
     id,
@@ -174,7 +174,7 @@ function indexSchema(table: TableRecord, index: GlobalIndexRecord, slice: Partit
   const { resharding } = table
   const isParent = resharding && resharding.phase !== 'making' && resharding.parents.includes(id)
   if (isParent) return parentSchema(schema, resharding)
-  return consumed && schema
+  return consumed || schema.index?.vector ? schema : undefined
 }
 
 function indexPartitionSchema(table: TableRecord, { id }: GlobalIndexRecord): PartitionSchema {

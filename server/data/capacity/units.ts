@@ -33,6 +33,11 @@ export function indexWriteUnits(
   return samePersisted ? 0 : sizeUnits(Math.max(oldSize, newSize))
 }
 
+/** Vector indexes are metered in bytes, of which each search and each changed row costs at least a kilobyte. */
+export function billedVectorBytes(bytes: number): number {
+  return Math.max(bytes, WRITE_UNIT)
+}
+
 function sizeUnits(bytes: number): number {
   return bytes <= WRITE_UNIT ? 1 : Math.ceil(bytes / WRITE_UNIT)
 }

@@ -1,4 +1,5 @@
 /** Parses and binds the expressions of a request. */
+
 import type { AttributeValue } from '../model/item.ts'
 import type { Condition, KeyConditionTerm, ProjectionPaths, Update } from './bound.ts'
 import { remember } from './cache.ts'
@@ -8,6 +9,7 @@ import { type Label, MAX_EXPRESSION_BYTES } from './draft.ts'
 import { keyConditionTerms } from './key-condition.ts'
 import { parseProjection } from './projection-parser.ts'
 import { checkReferences, checkUnused, openScope, resolvePath, type Scope } from './scope.ts'
+import { checkSearchForm } from './search-condition.ts'
 import { bindUpdate, checkCollisions } from './update-binder.ts'
 import { parseUpdate } from './update-parser.ts'
 
@@ -17,6 +19,7 @@ export type ExpressionInput = {
   ConditionExpression?: string
   KeyConditionExpression?: string
   FilterExpression?: string
+  SearchConditionExpression?: string
   ProjectionExpression?: string
   ExpressionAttributeNames?: Record<string, string>
   ExpressionAttributeValues?: Record<string, AttributeValue>
@@ -27,6 +30,7 @@ export type BoundExpressions = {
   condition?: Condition
   keyCondition?: KeyConditionTerm[]
   filter?: Condition
+  search?: Condition
   projection?: ProjectionPaths
 }
 
@@ -47,6 +51,8 @@ export function bindExpressions(input: ExpressionInput): BoundExpressions {
   bound.condition = condition(scope, 'ConditionExpression', input.ConditionExpression)
   const keyCondition = condition(scope, 'KeyConditionExpression', input.KeyConditionExpression)
   bound.filter = condition(scope, 'FilterExpression', input.FilterExpression)
+  const search = condition(scope, 'SearchConditionExpression', input.SearchConditionExpression)
+  if (search !== undefined) checkSearchForm((bound.search = search))
   if (input.ProjectionExpression !== undefined) bound.projection = projection(scope, input.ProjectionExpression)
   checkUnused(scope)
   if (keyCondition !== undefined) bound.keyCondition = keyConditionTerms(keyCondition)

@@ -10,6 +10,7 @@ export type Label =
   | 'ConditionExpression'
   | 'KeyConditionExpression'
   | 'FilterExpression'
+  | 'SearchConditionExpression'
   | 'ProjectionExpression'
 
 export const MAX_EXPRESSION_BYTES = 4096

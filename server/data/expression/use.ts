@@ -40,6 +40,11 @@ export const EXPRESSION_USE = {
     expressions: ['ProjectionExpression', 'FilterExpression'],
     valued: ['FilterExpression'],
   },
+  SearchVectors: {
+    legacy: [],
+    expressions: ['ProjectionExpression', 'SearchConditionExpression'],
+    valued: ['SearchConditionExpression'],
+  },
 } satisfies Record<string, ExpressionUse>
 
 /**

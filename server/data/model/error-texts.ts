@@ -17,6 +17,7 @@ const WORDING = {
   BatchGetItem: 'current',
   Query: 'current',
   Scan: 'current',
+  SearchVectors: 'current',
   TransactGetItems: 'current',
   TransactWriteItems: 'current',
   BatchWriteItem: 'older',

@@ -5,12 +5,14 @@
  * it reads `"caf\u00e9"` as that name (https://github.com/nodejs/node/issues/63785). The wrong name is the start of the
  * name's source text and always contains a backslash, so results without such names are correct.
  */
-import { setOwn } from './item.ts'
+import { type AttributeValue, type Item, setOwn } from './item.ts'
 
 type Container = Record<string, unknown>
 
 /** A reviver must not depend on the name, which may be an alias. */
 type Reviver = (name: string, value: unknown) => unknown
+
+const LONG_LIST = 64
 
 const COLON = /\s*:/y
 
@@ -18,6 +20,28 @@ const COLON = /\s*:/y
 export function parseJson<T = unknown>(text: string, reviver?: Reviver): T {
   const value = JSON.parse(text, reviver)
   return text.includes('\\') && hasBackslashInName(value) ? (parseWithAliases(text, reviver) as T) : value
+}
+
+/** Returns `JSON.stringify(item)` for a validated item. It takes less than half as long for lists of many numbers. */
+export function printItem(item: Item): string {
+  if (!Object.values(item).some(isLongList)) return JSON.stringify(item)
+  const members = Object.entries(item).map(([name, value]) => `${JSON.stringify(name)}:${printValue(value)}`)
+  return `{${members.join(',')}}`
+}
+
+function isLongList({ L }: AttributeValue): boolean {
+  return L !== undefined && L.length >= LONG_LIST
+}
+
+/** A valid number needs no escapes. */
+function printValue(value: AttributeValue): string {
+  if (!isLongList(value)) return JSON.stringify(value)
+  let text = ''
+  for (const { N } of value.L!) {
+    if (N === undefined) return JSON.stringify(value)
+    text += (text === '' ? '{"L":[{"N":"' : '"},{"N":"') + N
+  }
+  return `${text}"}]}`
 }
 
 function hasBackslashInName(root: unknown): boolean {

@@ -1,8 +1,10 @@
 /** Validates primary keys and index keys. Their values must already have passed `validateValue`. */
+
 import { type DynamoError, invalidParameter, validation } from './errors.ts'
 import { type AttributeType, getOwn, type Item, setOwn, typeOf } from './item.ts'
 import { type IndexSchema, type KeyAttribute, type KeySchema, keyAttributes } from './schema.ts'
 import { sizeOf } from './size.ts'
+import { vectorProblem } from './vector.ts'
 
 /** These limits apply to the total bytes of all hash attributes and of all range attributes. */
 const MAX_HASH_SIZE = 2048
@@ -52,18 +54,20 @@ export function keyOf(schema: KeySchema, item: Item): Item {
 }
 
 /**
- * Returns the error for an invalid index key attribute. A missing attribute only keeps the item out of the index.
+ * Returns the error for an invalid index key, inline filter or vector. A missing attribute only keeps the item out of the index.
  * @param origin the kind of write, which selects the message
  */
 export function indexKeyProblem(index: IndexSchema, item: Item, origin: 'put' | 'update'): DynamoError | undefined {
-  const flaw = flawOf(index.key, item)
-  if (flaw === undefined) return undefined
+  const flaw = indexFlaw(index, item)
+  if (flaw === undefined) return index.vector && vectorProblem(index, item)
+  if (index.vector) return putIndexError(index, flaw)
   return origin === 'put' ? putIndexError(index, flaw) : updateIndexError(flaw)
 }
 
-/** Returns true if every key attribute of the index is present and valid. */
+/** Returns true if every key attribute of the index is present and valid, and so is its vector. */
 export function isIndexed(index: IndexSchema, item: Item): boolean {
-  return hasAll(index.key, item) && flawOf(index.key, item) === undefined
+  if (!hasAll(index.key, item) || indexFlaw(index, item) !== undefined) return false
+  return !index.vector || (Object.hasOwn(item, index.vector.attribute) && !vectorProblem(index, item))
 }
 
 /** Returns the error for an empty index key value, and ignores other faults. */
@@ -77,7 +81,7 @@ export function emptyIndexKeyProblem(
 
 /** Returns the error for an index key value of the wrong type, and ignores other faults. */
 export function indexKeyTypeProblem(index: IndexSchema, item: Item): DynamoError | undefined {
-  const flaw = flawOf(index.key, item)
+  const flaw = indexFlaw(index, item)
   return flaw?.kind === 'type' ? putIndexError(index, flaw) : undefined
 }
 
@@ -101,6 +105,14 @@ function hasAll(schema: KeySchema, item: Item): boolean {
   for (const { name } of schema.hash) if (!Object.hasOwn(item, name)) return false
   for (const { name } of schema.range) if (!Object.hasOwn(item, name)) return false
   return true
+}
+
+/** Unlike a key, an inline filter may be empty or long. */
+function indexFlaw({ key, vector }: IndexSchema, item: Item): Flaw | undefined {
+  const flaw = flawOf(key, item)
+  if (flaw || !vector) return flaw
+  const filterFlaw = flawOf({ hash: vector.filters, range: [] }, item)
+  return filterFlaw?.kind === 'type' ? filterFlaw : undefined
 }
 
 /** Finds the first fault in the key attributes present. It checks types, then empty values, then sizes. */

@@ -11,6 +11,9 @@ const MAX_DIGITS = 38
 const MIN_MAGNITUDE = -130
 const MAX_MAGNITUDE = 125
 
+/** Floating-point numbers are usually printed in this form, which is already normalized. */
+const NORMAL_FRACTION = /^-?(?:0|[1-9]\d*)\.\d*[1-9]$/
+
 const ZERO = 0x30
 const NINE = 0x39
 const PLUS = 0x2b
@@ -22,7 +25,7 @@ const DOT = 0x2e
  * @throws ValidationException if the text is not a number, is out of range, or has too many digits
  */
 export function normalizeNumber(text: string): string {
-  if (isShortInteger(text)) return text
+  if (isShortInteger(text) || fractionSize(text) > 0) return text
   const length = text.length
   const first = text.charCodeAt(0)
   const negative = first === MINUS
@@ -88,6 +91,14 @@ export function numberSize(text: string): number {
   const wholeIsZero = text.charCodeAt(negative) === ZERO
   if (wholeIsZero) return 1 + half(text.length - skipZeros(text, point + 1)) + negative
   return 1 + half(point - negative) + half(fraction) + negative
+}
+
+/** Returns the size of a number that has a fraction and is already normalized, and 0 for any other text. */
+export function fractionSize(text: string): number {
+  if (text.length > MAX_DIGITS || !NORMAL_FRACTION.test(text)) return 0
+  const negative = text.charCodeAt(0) === MINUS ? 1 : 0
+  if (text.charCodeAt(negative) !== ZERO) return numberSize(text)
+  return 1 + half(text.length - skipZeros(text, negative + 2)) + negative
 }
 
 /** Recognizes short unsigned integers, which are common and already normalized. */

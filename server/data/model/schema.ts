@@ -13,6 +13,16 @@ export type Projection =
   /** The index contains the keys and the listed attributes. */
   | { type: 'INCLUDE'; attributes: string[] }
 
+export type DistanceFunction = 'COSINE' | 'DOT_PRODUCT' | 'EUCLIDEAN'
+
+export type VectorSchema = {
+  attribute: string
+  dimensions: number
+  distance: DistanceFunction
+  /** The inline filters. */
+  filters: KeyAttribute[]
+}
+
 export type IndexSchema = {
   /** The id is never reused, so an index that is recreated under the same name starts empty. */
   id: string
@@ -20,6 +30,8 @@ export type IndexSchema = {
   kind: 'LOCAL' | 'GLOBAL'
   key: KeySchema
   projection: Projection
+  /** This makes a global index a vector index. Its key then consists of the HASH attribute, or is empty. */
+  vector?: VectorSchema
 }
 
 /** Selects the item images that stream records contain. */
@@ -45,10 +57,16 @@ export function keyAttributes(key: KeySchema): KeyAttribute[] {
   return key.range.length === 0 ? key.hash : [...key.hash, ...key.range]
 }
 
+/** Returns the attributes of a vector index that a search condition may name. */
+export function searchAttributes({ key, vector }: IndexSchema): KeyAttribute[] {
+  return [...key.hash, ...vector!.filters]
+}
+
 /** Returns the attribute names that the index projects, or undefined if it projects all. */
 export function projectedNames(table: KeySchema, index: IndexSchema): Set<string> | undefined {
   if (index.projection.type === 'ALL') return undefined
   const names = new Set([...keyAttributes(index.key), ...keyAttributes(table)].map(attribute => attribute.name))
+  if (index.vector) for (const { name } of index.vector.filters) names.add(name)
   if (index.projection.type === 'INCLUDE') for (const name of index.projection.attributes) names.add(name)
   return names
 }

@@ -3,7 +3,15 @@
  * epoch milliseconds. The field names are stored and must not change.
  */
 import type { ScalarType } from './item.ts'
-import type { IndexSchema, KeySchema, Projection, StreamViewType, TableSchema } from './schema.ts'
+import type {
+  DistanceFunction,
+  IndexSchema,
+  KeySchema,
+  Projection,
+  StreamViewType,
+  TableSchema,
+  VectorSchema,
+} from './schema.ts'
 
 export type TableStatus = 'CREATING' | 'UPDATING' | 'DELETING' | 'ACTIVE'
 /** The kind of change that keeps a table in status UPDATING. */
@@ -93,7 +101,18 @@ export type LocalIndexRecord = {
   projection: ProjectionDefinition
 }
 
+export type SearchSchemaElement = { AttributeName: string; SearchSchemaElementType: 'HASH' | 'INLINE_FILTER' }
+
+export type VectorDefinition = {
+  attribute: string
+  dimensions: number
+  distance: DistanceFunction
+  searchSchema: SearchSchemaElement[]
+}
+
 export type GlobalIndexRecord = LocalIndexRecord & {
+  /** This makes it a vector index, which has no throughput. Its `keySchema` is its HASH attribute, if it has one. */
+  vector?: VectorDefinition
   status: IndexStatus
   /** Present only on indexes added to an existing table, while CREATING. */
   backfilling?: boolean
@@ -195,6 +214,20 @@ export type TableRecord = {
   dropped?: boolean
 }
 
+/** Returns the global indexes that the API calls global secondary indexes. */
+export function secondaryIndexesOf({ globalIndexes }: Pick<TableRecord, 'globalIndexes'>): GlobalIndexRecord[] {
+  return globalIndexes.filter(index => !index.vector)
+}
+
+export function vectorIndexesOf({ globalIndexes }: Pick<TableRecord, 'globalIndexes'>): GlobalIndexRecord[] {
+  return globalIndexes.filter(index => index.vector)
+}
+
+/** Returns the attributes for which a table's key or an index needs definitions. */
+export function definedNames({ keySchema, vector }: Pick<GlobalIndexRecord, 'keySchema' | 'vector'>): string[] {
+  return (vector?.searchSchema ?? keySchema).map(({ AttributeName }) => AttributeName)
+}
+
 /** Extracts what partitions need from a record: keys, indexes, stream and TTL. */
 export function schemaOf(table: TableRecord): TableSchema {
   const types = new Map(table.attributeDefinitions.map(d => [d.AttributeName, d.AttributeType]))
@@ -214,14 +247,26 @@ export function schemaOf(table: TableRecord): TableSchema {
   return schema
 }
 
-function indexSchema(index: LocalIndexRecord, kind: 'LOCAL' | 'GLOBAL', types: Map<string, ScalarType>): IndexSchema {
+function indexSchema(
+  index: LocalIndexRecord & { vector?: VectorDefinition },
+  kind: 'LOCAL' | 'GLOBAL',
+  types: Map<string, ScalarType>,
+): IndexSchema {
   return {
     id: index.id,
     name: index.name,
     kind,
     key: keySchemaOf(index.keySchema, types),
     projection: projectionOf(index.projection),
+    ...(index.vector && { vector: vectorSchema(index.vector, types) }),
   }
+}
+
+function vectorSchema({ searchSchema, ...vector }: VectorDefinition, types: Map<string, ScalarType>): VectorSchema {
+  const filters = searchSchema
+    .filter(element => element.SearchSchemaElementType === 'INLINE_FILTER')
+    .map(element => ({ name: element.AttributeName, type: types.get(element.AttributeName)! }))
+  return { ...vector, filters }
 }
 
 function keySchemaOf(elements: KeySchemaElement[], types: Map<string, ScalarType>): KeySchema {

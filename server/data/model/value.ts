@@ -1,7 +1,7 @@
 /** Validates items and attribute values. */
 import { besideJsonNull, refusals } from './error-texts.ts'
 import { type AttributeType, type AttributeValue, type Item, setOwn } from './item.ts'
-import { normalizeNumber, numberSize } from './number.ts'
+import { fractionSize, normalizeNumber, numberSize } from './number.ts'
 import { base64Size, DOCUMENT_SIZE, ELEMENT_SIZE, sumSizes, utf8Size } from './size.ts'
 
 /** The maximum size of an item in bytes, including attribute names. */
@@ -164,8 +164,14 @@ function validateBinarySet(members: string[]): number {
 
 function validateList(list: AttributeValue[], depth: number): number {
   let size = DOCUMENT_SIZE
-  for (const element of list) size += ELEMENT_SIZE + validateValue(element, depth + 1)
+  for (const element of list) size += ELEMENT_SIZE + (floatSize(element, depth + 1) || validateValue(element, depth + 1))
   return size
+}
+
+/** Measures the usual element of a vector, which is valid as it is. Returns 0 for any other value. */
+function floatSize(value: AttributeValue, depth: number): number {
+  for (const type in value) if (type !== 'N') return 0
+  return value.N === undefined || depth > MAX_DEPTH ? 0 : fractionSize(value.N)
 }
 
 function validateMap(map: Item, depth: number): number {

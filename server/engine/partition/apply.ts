@@ -4,13 +4,15 @@
  *
  * INV-G1  The rows of a partition never change after it is sealed for a split or merge.
  */
+
 import { invariant } from '../../base/invariant.ts'
 import { sequenceOf } from '../store/changes.ts'
+import { VECTOR_FORMAT } from '../store/format.ts'
 import type { AppliedState, Image } from '../store/rows.ts'
 import type { StoreWriter } from '../store/writer.ts'
 import { imagesOf, type ShownImages } from './changes.ts'
 import type { Effect, Entry, IndexChange } from './entry.ts'
-import { localIndexNumber, numbered, type PartitionSchema } from './schema.ts'
+import { hasVectors, localIndexNumber, numbered, type PartitionSchema } from './schema.ts'
 import { hasAllImages, lastChange } from './stream-records.ts'
 import { applyStep } from './transaction-steps.ts'
 
@@ -73,6 +75,7 @@ export function applyEntry(
 
 function applySchema(writer: StoreWriter, schema: PartitionSchema): void {
   writer.saveDocument(SCHEMA, schema)
+  if (hasVectors(schema)) writer.raiseFormat(VECTOR_FORMAT)
   for (const index of schema.table.indexes) {
     if (index.kind === 'LOCAL') writer.countLocal(localIndexNumber(schema.table, index.id), 0, 0)
   }

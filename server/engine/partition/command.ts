@@ -36,8 +36,8 @@ export type CheckCommand = {
   returnOnFailure?: boolean
 }
 
-/** Write units: the table's own, and those of every index touched, by index name. */
-export type WriteUnits = { table: number; indexes: Record<string, number> }
+/** Write units: the table's own, and those of every index touched, by index name. Vector indexes count bytes. */
+export type WriteUnits = { table: number; indexes: Record<string, number>; vectorBytes?: Record<string, number> }
 
 export type WriteOutcome = {
   /** The attributes selected by `returnValues` as JSON text, if there are any. */

@@ -12,9 +12,9 @@ import { Packr } from 'msgpackr/pack'
 import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
-import { checkFormat, ENCRYPTED, FORMAT } from '../store/format.ts'
+import { checkFormat, ENCRYPTED, FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { Expiry, Image } from '../store/rows.ts'
-import type { PartitionSchema } from './schema.ts'
+import { hasVectors, type PartitionSchema } from './schema.ts'
 import { decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
 /** Removes, adds or replaces an index row. */
@@ -113,7 +113,7 @@ function versionOf(body: EntryBody): number {
     case 'write':
       return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
     case 'schema':
-      return schemaVersionOf(body.schema)
+      return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
     case 'expiries':
     case 'trim':
       return 3

@@ -9,7 +9,7 @@ import { applyUpdate, createsItem, updatedAttributes } from '../../data/expressi
 import { refusals } from '../../data/model/error-texts.ts'
 import { dynamo } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
-import { parseJson } from '../../data/model/json.ts'
+import { parseJson, printItem } from '../../data/model/json.ts'
 import { indexKeyProblem } from '../../data/model/key.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
 import { itemSize } from '../../data/model/size.ts'
@@ -29,6 +29,8 @@ export interface CurrentRow {
 
 /** Without `effect` the write changes nothing. */
 export type Evaluation = { effect: Effect | undefined; outcome: WriteOutcome }
+
+const SMALL_ITEM = 2048
 
 type Put = Extract<WriteCommand, { kind: 'put' }>
 type Update = Extract<WriteCommand, { kind: 'update' }>
@@ -50,7 +52,9 @@ export function evaluate(table: TableSchema, command: WriteCommand | CheckComman
 
 function evaluatePut(table: TableSchema, command: Put, current: CurrentRow): Evaluation {
   if (!command.restored) checkIndexKeys(table, command.item, 'put')
-  const after: StoredItem = { json: JSON.stringify(command.item), size: command.size, item: command.item }
+  // Small items are spared the search for long lists.
+  const json = command.size > SMALL_ITEM ? printItem(command.item) : JSON.stringify(command.item)
+  const after: StoredItem = { json, size: command.size, item: command.item }
   if (!command.condition && table.indexes.length === 0 && command.returnValues !== 'ALL_OLD') {
     return blindPut(table, command.key, after, current)
   }
@@ -114,14 +118,14 @@ function change(
   before: StoredItem | undefined,
   after: StoredItem | undefined,
 ): Evaluation {
-  const { local, global, units, localBytes } = indexEffects(table, before, after)
+  const { local, global, units, vectorBytes, localBytes } = indexEffects(table, before, after)
   if (localBytes > 0) checkSizeWithRows(command, after!.size + localBytes)
   const image = after && { json: after.json, size: after.size }
   return {
     effect: mark(table, { key: command.key, image, before: before?.size, local, global }, before, after),
     outcome: {
       attributes: returned(command, before, after),
-      units: { table: writeUnits(before?.size, after?.size), indexes: units },
+      units: { table: writeUnits(before?.size, after?.size), indexes: units, ...(vectorBytes && { vectorBytes }) },
     },
   }
 }

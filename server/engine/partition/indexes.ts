@@ -1,10 +1,13 @@
 /** Derives index changes from an item change. */
-import { indexWriteUnits } from '../../data/capacity/units.ts'
+
+import { billedVectorBytes, indexWriteUnits } from '../../data/capacity/units.ts'
 import { globalIndexKey, localIndexKey } from '../../data/codec/key.ts'
-import { type Item, setOwn } from '../../data/model/item.ts'
+import { vectorRow, vectorRowKey } from '../../data/codec/vector-row.ts'
+import { getOwn, type Item, setOwn } from '../../data/model/item.ts'
 import { isIndexed } from '../../data/model/key.ts'
 import { type IndexSchema, projectedNames, type TableSchema } from '../../data/model/schema.ts'
-import { itemSize } from '../../data/model/size.ts'
+import { itemSize, utf8Size } from '../../data/model/size.ts'
+import { floatsOf } from '../../data/model/vector.ts'
 import type { Image } from '../store/rows.ts'
 import type { IndexChange } from './entry.ts'
 import { localIndexNumber } from './schema.ts'
@@ -16,6 +19,8 @@ export type IndexEffects = {
   local: IndexChange[]
   global: IndexChange[]
   units: Record<string, number>
+  /** The billed bytes of the vector indexes that change. */
+  vectorBytes?: Record<string, number>
   localBytes: number
 }
 
@@ -31,14 +36,20 @@ export function indexEffects(
     const now = after && indexRow(table, index, after)
     const sameKey = old !== undefined && now !== undefined && old.key.equals(now.key)
     const unchanged = sameKey && old.image.json === now.image.json
-    const units = indexWriteUnits(old?.image.size, now?.image.size, sameKey, unchanged)
+    const units = index.vector ? 0 : indexWriteUnits(old?.image.size, now?.image.size, sameKey, unchanged)
     if (units > 0) setOwn(effects.units, index.name, units)
     if (index.kind === 'LOCAL') effects.localBytes += now?.image.size ?? 0
     if (unchanged) continue
     const change = indexChange(table, index, sameKey, old, now)
     if (change) effects[index.kind === 'LOCAL' ? 'local' : 'global'].push(change)
+    if (change && index.vector) setOwn((effects.vectorBytes ??= {}), index.name, billedBytesOf(change))
   }
   return effects
+}
+
+function billedBytesOf({ remove, put }: IndexChange): number {
+  const written = put ? billedVectorBytes(Math.max(put.image!.size, put.before ?? 0)) : 0
+  return written + (remove ? billedVectorBytes(remove.size) : 0)
 }
 
 export type IndexRow = { key: Buffer; image: Image; whole: boolean }
@@ -46,6 +57,7 @@ export type IndexRow = { key: Buffer; image: Image; whole: boolean }
 /** Returns the item's index row, or undefined if it is not indexed. `whole` means that all attributes are projected. */
 export function indexRow(table: TableSchema, index: IndexSchema, stored: StoredItem): IndexRow | undefined {
   if (!isIndexed(index, stored.item)) return undefined
+  if (index.vector) return vectorIndexRow(table, index, stored.item)
   const encode = index.kind === 'LOCAL' ? localIndexKey : globalIndexKey
   const key = encode(table.key, index, stored.item)
   const names = projectedNames(table.key, index)
@@ -53,6 +65,18 @@ export function indexRow(table: TableSchema, index: IndexSchema, stored: StoredI
   const item: Item = {}
   for (const name of Object.keys(stored.item)) if (names.has(name)) setOwn(item, name, stored.item[name]!)
   return { key, image: { json: JSON.stringify(item), size: itemSize(item) }, whole: false }
+}
+
+function vectorIndexRow(table: TableSchema, index: IndexSchema, whole: Item): IndexRow {
+  const { attribute } = index.vector!
+  const names = projectedNames(table.key, index)
+  const item: Item = {}
+  for (const name of Object.keys(whole))
+    if (name !== attribute && names?.has(name) !== false) setOwn(item, name, whole[name]!)
+  const floats = floatsOf(getOwn(whole, attribute)!.L!)
+  const size = itemSize(item) + utf8Size(attribute) + floats.byteLength
+  const image = { json: vectorRow(floats, JSON.stringify(item)), size }
+  return { key: vectorRowKey(table.key, index, item), image, whole: false }
 }
 
 function indexChange(

@@ -24,7 +24,7 @@ export type PartitionSchema = {
   retired?: boolean
   /** This offset is added to log positions, so that sequence numbers continue after those of the parents. */
   base?: number
-  /** The global index of a partition that takes part in a split or merge. `table` then has no indexes. */
+  /** The global index of a partition that holds vectors or takes part in a split or merge. `table` then has no indexes. */
   index?: IndexSchema
   /** A filling partition accepts rows only from these partitions. */
   sources?: string[]
@@ -44,4 +44,9 @@ export function localIndexNumber(table: TableSchema, id: string): number {
 
 export function globalIndexes(table: TableSchema): IndexSchema[] {
   return table.indexes.filter(index => index.kind === 'GLOBAL')
+}
+
+/** Whether the partition belongs to a vector index, or sends rows to one. */
+export function hasVectors({ table, index }: PartitionSchema): boolean {
+  return index?.vector !== undefined || table.indexes.some(({ vector }) => vector !== undefined)
 }

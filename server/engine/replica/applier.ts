@@ -40,6 +40,8 @@ export class Applier {
   readonly guard: CommitGuard
   /** Is called when the open transaction should be committed. Otherwise entries soon have to wait for a commit. */
   onFull: () => void = () => {}
+  /** Is called with the entries that a partition of a vector index has applied. */
+  onVectors: (entries: ApplicableEntry[]) => void = () => {}
   readonly #clock: Clock
   #pause: Promise<void> | undefined
   #isStalled = false
@@ -181,6 +183,7 @@ export class Applier {
     })
     this.#state = state
     this.#schema = schema
+    if (schema?.index?.vector) this.onVectors(entries)
   }
 
   /** Calls `take`, which must not throw, right after the entry at `position` is applied. Returns a cancel function. */

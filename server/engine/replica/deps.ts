@@ -8,6 +8,7 @@ import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { LogStore, Position } from '../../ports/log/log.ts'
 import type { Checkpointer } from '../store/checkpointer.ts'
 import type { OpenStore } from '../store/store.ts'
+import type { VectorThreads } from '../vectors/vector-threads.ts'
 import type { IndexPartitions } from './indexes/rows.ts'
 import type { Peers } from './transactions/peers.ts'
 
@@ -21,6 +22,8 @@ export type ReplicaDeps = {
   maxFormat?: number
   indexes: IndexPartitions
   peers: Peers
+  /** Without them, vector indexes are stored but cannot be searched. */
+  vectorThreads?: VectorThreads
   clock: Clock
   tracer: Tracer
   logger: Logger

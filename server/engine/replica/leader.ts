@@ -9,6 +9,7 @@ import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/command.ts'
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
+import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import type { RowTable } from '../store/layout/keyed-rows.ts'
 import type { Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
@@ -31,12 +32,14 @@ import { Expiries } from './streams/ttl.ts'
 import { Locks } from './transactions/locks.ts'
 import type { Peers } from './transactions/peers.ts'
 import { Transactions } from './transactions/transactions.ts'
+import type { ReplicaVectors } from './vectors/replica-vectors.ts'
 import { Writes } from './writes.ts'
 
 export type LeaderDeps = {
   store: Store
   log: PartitionLog
   applier: Applier
+  vectors: ReplicaVectors
   /** The lease to which the leader key is bound. */
   lease: Pick<Lease, 'validUntil'>
   indexes: IndexPartitions
@@ -215,6 +218,11 @@ export class Leader {
       this.#load.count(range.after ?? range.from, page.bytes)
       return page
     })
+  }
+
+  /** A search is eventually consistent, and so needs no lease. Errors: DynamoError; NotLeading. */
+  search(request: SearchRequest): Promise<Neighbour[]> {
+    return this.#deps.vectors.search(request)
   }
 
   /** Errors: DynamoError; NotLeading. */

@@ -2,6 +2,7 @@ import type { EncryptionProgress } from '../../ports/encryption/records.ts'
 import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
+import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import type { FileEncryption } from '../store/encryption.ts'
 import type { Image, Page } from '../store/rows.ts'
 import { openStore, type Store, setupOf, unreadableFile } from '../store/store.ts'
@@ -24,6 +25,7 @@ import {
 } from './log-recovery.ts'
 import { checkServing } from './read-guard.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
+import { ReplicaVectors } from './vectors/replica-vectors.ts'
 
 export class Replica {
   readonly partition: string
@@ -35,6 +37,7 @@ export class Replica {
   readonly #applier: Applier
   readonly #deps: ReplicaDeps
   readonly #options: ReplicaOptions
+  readonly #vectors: ReplicaVectors
   #leader: Leader | undefined
   #follower: Follower | undefined
   /** Whether `prepare` has applied the log to its end. */
@@ -89,6 +92,13 @@ export class Replica {
     // A failed commit is reported through the leader or the follower.
     applier.onFull = () => void this.#commitWhenWritable().catch(() => {})
     store.connection.onDamage = error => this.#damaged(error)
+    this.#vectors = new ReplicaVectors({
+      ...deps,
+      partition,
+      store,
+      applier,
+      checkReadable: () => this.#checkReadable(),
+    })
   }
 
   /** The error that stopped this replica, if its file is damaged. */
@@ -212,7 +222,7 @@ export class Replica {
     this.#isPrepared = false
     const { node, indexes, peers, clock, tracer, logger } = this.#deps
     const own = { store: this.#store, log: this.#log, applier: this.#applier }
-    const deps = { ...own, lease, indexes, peers, clock, tracer, logger }
+    const deps = { ...own, vectors: this.#vectors, lease, indexes, peers, clock, tracer, logger }
     const losses = this.#losses
     let broken: Error | undefined
     const beginning = Leader.begin(this.partition, node, deps, error => {
@@ -245,6 +255,11 @@ export class Replica {
   /** Reads a page of rows with the same guarantees as `get`. */
   range({ index, ...range }: RangeRequest): Page | Promise<Page> {
     return this.#store.items.range(rowTableOf(this.#applier.schema, index), range, this.#served)
+  }
+
+  /** Searches a partition of a vector index with the same guarantees as `get`. */
+  search(request: SearchRequest): Promise<Neighbour[]> {
+    return this.#vectors.search(request)
   }
 
   readonly #served = <T>(rows: T): T => {
@@ -405,6 +420,7 @@ export class Replica {
   /** Resolves when the file is closed. Only the first call reports an error. */
   async close(reason: string): Promise<void> {
     this.stepDown(reason)
+    this.#vectors.close()
     this.#store.loader.close()
     await this.#follower?.stop()
     await this.#checkpointing?.catch(() => {})

@@ -168,7 +168,9 @@ export class StoreWriter {
     this.#state.run(state.position, state.chain, state.epoch, state.items, state.bytes)
   }
 
+  /** Sets the format unless the file has a later one. */
   raiseFormat(format: number): void {
+    if ((this.#database.prepare('PRAGMA user_version').get()!.user_version as number) % ENCRYPTED > format) return
     this.#database.exec(`PRAGMA user_version = ${Math.floor(format) + (this.#encryption.state ? ENCRYPTED : 0)}`)
   }
 

@@ -112,6 +112,11 @@ export class MeteredItems implements Items {
     const reading = this.#items.range(table, target, request, consistent)
     return new Deposit(limiter, range, least).settleAfter(reading, page => readUnits(page.bytes, consistent))
   }
+
+  /** Vector indexes have no capacity units. */
+  search(...parameters: Parameters<Items['search']>): ReturnType<Items['search']> {
+    return this.#items.search(...parameters)
+  }
 }
 
 /** All parts are checked before any is charged, so a transaction is admitted or refused as a whole. */

@@ -28,6 +28,8 @@ export function screened({ items, transactions }: DataPlane, screen: Screen): Da
     items: {
       get: (table, key, consistent, continues) =>
         (!continues && refuse(table, 'read')) || items.get(table, key, consistent, continues),
+      search: (table, index, hashes, request) =>
+        refuse(table, 'read', index.id) ?? items.search(table, index, hashes, request),
       write: (table, command) => refuse(table, command.kind) ?? items.write(table, command),
       range(table, target, request, consistent, continues) {
         const index = target && 'globalIndex' in target ? target.globalIndex.id : undefined

@@ -30,7 +30,7 @@ export class TableLimiters {
   readonly quotas: Quotas
   readonly read: CapacityLimiter
   readonly write: CapacityLimiter
-  /** The limiters of global indexes by name. An index that is being built or deleted has none. */
+  /** The limiters of global indexes by name. Vector indexes have none, nor has one that is being built or deleted. */
   readonly indexes = new Map<string, IndexLimiters>()
 
   constructor(ledger: CapacityLedger, table: TableRecord, quotas: Quotas, burstSeconds: number) {
@@ -41,7 +41,7 @@ export class TableLimiters {
     this.read = limiter(table, 'read')
     this.write = limiter(table, 'write')
     for (const index of table.globalIndexes) {
-      if (index.status === 'CREATING' || index.status === 'DELETING') continue
+      if (index.vector || index.status === 'CREATING' || index.status === 'DELETING') continue
       this.indexes.set(index.name, { index, read: limiter(index, 'read'), write: limiter(index, 'write') })
     }
   }

@@ -18,6 +18,7 @@ import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Checkpointer } from '../../engine/store/checkpointer.ts'
 import type { Converter } from '../../engine/store/conversion/converter.ts'
 import type { OpenStore } from '../../engine/store/store.ts'
+import { type VectorSettings, VectorThreads } from '../../engine/vectors/vector-threads.ts'
 import type { Common } from '../../gateway/service.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import { Retention } from '../../services/streams/retention.ts'
@@ -32,10 +33,11 @@ export type StorageBackend = {
   checkpointer: Checkpointer
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
-  /** The simulation replaces `fileSystem`, `openStore` and `converter`. */
+  /** The simulation replaces `fileSystem`, `openStore`, `converter` and `vectorThreads`. */
   fileSystem?: FileSystem
   openStore?: OpenStore
   converter?: Converter
+  vectorThreads?: VectorThreads
   /** The sources of disk metrics. */
   diskMetrics: PartitionSources['disk']
 }
@@ -47,7 +49,7 @@ export type StorageHost = {
   start(record: NodeRecord): Promise<void>
 }
 
-export type StorageHostOptions = {
+export type StorageHostOptions = VectorSettings & {
   node: string
   find: FindLeader
   nodeClient: NodeClient
@@ -99,6 +101,7 @@ export function createStorageHost(
   const { logs, checkpointer, diskMetrics, ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
+  const { vectorThreads = new VectorThreads(clock, options) } = backend
   const host = new PartitionHost({
     ...base,
     ...others,
@@ -106,6 +109,7 @@ export function createStorageHost(
     node,
     logs,
     checkpointer,
+    vectorThreads,
     grace,
     childNumber,
     copyRate: copyRate && copyRate * 1_000_000,
@@ -147,6 +151,7 @@ export function createStorageHost(
     checkpoints,
     scrubber: host.scrubber,
     conversion: host.conversion,
+    vectors: vectorThreads,
     expired: sweeper.deleted,
     publishing: published?.publishing,
     disk: diskMetrics,

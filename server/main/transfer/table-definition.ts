@@ -6,11 +6,13 @@ import type {
   OnDemandThroughput,
   ProjectionDefinition,
 } from '../../data/model/table.ts'
+import type { VectorIndexRequest } from '../../services/dynamodb/tables/request.ts'
 
 type Throughput = { ReadCapacityUnits: number; WriteCapacityUnits: number }
 type Capacity = { ProvisionedThroughput?: Throughput; OnDemandThroughput?: OnDemandThroughput }
 type LocalIndex = { IndexName: string; KeySchema: KeySchemaElement[]; Projection: ProjectionDefinition }
 type GlobalIndex = LocalIndex & Capacity
+type VectorIndex = VectorIndexRequest & { Projection: ProjectionDefinition }
 type BillingMode = 'PROVISIONED' | 'PAY_PER_REQUEST'
 
 type Shared = Capacity & {
@@ -25,6 +27,7 @@ type Shared = Capacity & {
 export type CreateTableInput = Shared & {
   BillingMode?: BillingMode
   GlobalSecondaryIndexes?: GlobalIndex[]
+  VectorIndexes?: VectorIndex[]
   SSESpecification?: { Enabled?: boolean; SSEType?: string; KMSMasterKeyId?: string }
   TableClass?: string
 }
@@ -43,7 +46,7 @@ export type TableDescription = Shared & {
   SSEDescription?: { Status?: string; SSEType?: string; KMSMasterKeyArn?: string }
   TableClassSummary?: { TableClass?: string }
   Replicas?: { RegionName: string }[]
-  VectorIndexes?: { IndexName: string }[]
+  VectorIndexes?: (VectorIndex & { IndexStatus?: string })[]
 }
 
 /** A KMS key belongs to one account and region, so an encrypted table gets the default key of its new place. */
@@ -56,7 +59,12 @@ export function createInputOf(table: TableDescription): CreateTableInput {
   const globals = (table.GlobalSecondaryIndexes ?? [])
     .filter(index => index.IndexStatus !== 'DELETING')
     .map(index => ({ ...indexOf(index), ...capacityOf(index) }))
-  const keys = new Set([table, ...locals, ...globals].flatMap(each => each.KeySchema.map(key => key.AttributeName)))
+  const vectors = (table.VectorIndexes ?? []).filter(index => index.IndexStatus !== 'DELETING').map(vectorIndexOf)
+  const elements = [
+    ...[table, ...locals, ...globals].flatMap(each => each.KeySchema),
+    ...vectors.flatMap(index => index.SearchSchema ?? []),
+  ]
+  const keys = new Set(elements.map(element => element.AttributeName))
   const { TableClass = 'STANDARD' } = table.TableClassSummary ?? {}
   return {
     TableName: table.TableName,
@@ -66,6 +74,7 @@ export function createInputOf(table: TableDescription): CreateTableInput {
     ...capacityOf(table),
     ...(locals.length > 0 && { LocalSecondaryIndexes: locals }),
     ...(globals.length > 0 && { GlobalSecondaryIndexes: globals }),
+    ...(vectors.length > 0 && { VectorIndexes: vectors }),
     ...(table.StreamSpecification?.StreamEnabled && { StreamSpecification: table.StreamSpecification }),
     ...(table.SSEDescription?.SSEType === 'KMS' && { SSESpecification: { Enabled: true, SSEType: 'KMS' } }),
     ...(TableClass !== 'STANDARD' && { TableClass }),
@@ -74,18 +83,33 @@ export function createInputOf(table: TableDescription): CreateTableInput {
 }
 
 /** Returns a sentence for each part of the table that `createInputOf` leaves out. */
-export function omissionsOf({ Replicas = [], VectorIndexes = [], SSEDescription }: TableDescription): string[] {
+export function omissionsOf({ Replicas = [], SSEDescription }: TableDescription): string[] {
   const key = SSEDescription?.KMSMasterKeyArn
   return [
     ...Replicas.map(({ RegionName }) => `The replica in ${RegionName} is left out.`),
-    ...VectorIndexes.map(({ IndexName }) => `The vector index ${IndexName} is left out.`),
     ...(key ? [`The KMS key ${key} is replaced by the default key.`] : []),
   ]
 }
 
 function indexOf({ IndexName, KeySchema, Projection }: LocalIndex): LocalIndex {
-  const { ProjectionType, NonKeyAttributes } = Projection
-  return { IndexName, KeySchema, Projection: { ProjectionType, ...(NonKeyAttributes?.length && { NonKeyAttributes }) } }
+  return { IndexName, KeySchema, Projection: projectionOf(Projection) }
+}
+
+function vectorIndexOf(index: VectorIndex): VectorIndex {
+  const { IndexName, VectorAttribute, Dimensions, DistanceFunction, SearchSchema } = index
+  const Projection = projectionOf(index.Projection)
+  return {
+    IndexName,
+    VectorAttribute,
+    Dimensions,
+    DistanceFunction,
+    Projection,
+    ...(SearchSchema?.length && { SearchSchema }),
+  }
+}
+
+function projectionOf({ ProjectionType, NonKeyAttributes }: ProjectionDefinition): ProjectionDefinition {
+  return { ProjectionType, ...(NonKeyAttributes?.length && { NonKeyAttributes }) }
 }
 
 function provisionedCapacity({ ProvisionedThroughput: units }: Capacity): Capacity {

@@ -330,22 +330,6 @@ const refusals: [what: string, request: object, code: string, message: string][]
     `${INVALID}Maximum policy size of 20480 bytes exceeded`,
   ],
   [
-    'vectors',
-    simple({
-      VectorIndexes: [
-        {
-          IndexName: 'vec',
-          VectorAttribute: { AttributeName: 'v' },
-          Projection: ALL,
-          Dimensions: 2,
-          DistanceFunction: 'COSINE',
-        },
-      ],
-    }),
-    'ValidationException',
-    'VectorIndexes is not supported: Tavola has no vector indexes. Remove it from the request.',
-  ],
-  [
     "another region's ARN",
     simple({ TableName: 'arn:aws:dynamodb:us-east-1:123456789012:table/Tab' }),
     'ValidationException',

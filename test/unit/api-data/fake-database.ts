@@ -92,6 +92,7 @@ function databaseOf(
     },
   }
   const items: Items = {
+    search: unused,
     async get(table, key) {
       const image = rowsOf(table.id).get(key.toString('hex'))?.image
       meetFault(faults, table, image && JSON.parse(image.json))

@@ -58,7 +58,7 @@ function late(before: TableRecord | undefined, now: TableRecord): Call {
 }
 
 type Finder = (call: Call) => unknown
-const index: Finder = call => sourceOf(findForData(call, 'T_1'), 'byG', false)
+const index: Finder = call => sourceOf(findForData(call, 'T_1'), 'byG', false, 'Query')
 const selected: Finder = call => selectedSource(findForData(call, 'T_1'), 'byG', false)
 const finders: [string, Finder, TableRecord | undefined, TableRecord][] = [
   ['tags', call => findTagged(call, ARN), undefined, PLAIN],

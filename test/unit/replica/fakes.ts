@@ -1,4 +1,5 @@
 /** Controllable fakes of a leader's dependencies. */
+import { ReplicaVectors } from '../../../server/engine/replica/vectors/replica-vectors.ts'
 import { randomUUID } from 'node:crypto'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -154,7 +155,8 @@ export async function lead(options: LeadOptions = {}): Promise<LedPartition> {
   const peers = options.peers ?? alone
   const shared = { clock: options.clock ?? clock, tracer: untraced, logger: silent }
   const lease = options.lease ?? endless
-  const deps = { store, log, applier, lease, indexes, peers, ...shared }
+  const vectors = new ReplicaVectors({ partition: 'source', store, applier, checkReadable() {}, ...shared })
+  const deps = { store, log, applier, vectors, lease, indexes, peers, ...shared }
   const leader = await Leader.begin(options.partition ?? 'source', 'node', deps, error => failures.push(error))
   await leader.adopt(options.schema ?? partitionSchema(PLAIN))
   return { leader, log, store, applier, indexes, failures }

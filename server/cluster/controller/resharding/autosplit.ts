@@ -14,7 +14,7 @@ import type { Placement } from '../../state/placement.ts'
 import { parseNode } from '../../state/records.ts'
 import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
 import { beginResharding, type Cuts } from './resharding.ts'
-import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy } from './split-policy.ts'
+import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy, weightOfVectors } from './split-policy.ts'
 
 export type AutoSplitDeps = {
   tables: Tables
@@ -75,8 +75,8 @@ export class AutoSplit extends Periodic {
   async #checkTable(table: TableRecord): Promise<void> {
     const indexes = table.globalIndexes.filter(({ status }) => status === 'ACTIVE')
     const { partitions: least } = await this.#deps.placement.desired(qualifiedName(table))
-    for (const { partitions, id: index } of [{ ...table, id: undefined }, ...indexes]) {
-      await Promise.all(partitions.map(({ id }) => this.#sample(id)))
+    for (const { partitions, id: index, vector } of [{ ...table, id: undefined, vector: undefined }, ...indexes]) {
+      await Promise.all(partitions.map(({ id }) => this.#sample(id, vector !== undefined)))
       // A table with a stream keeps its partitions (INV-S7). Its indexes can still be merged.
       const kept = index === undefined && table.stream ? partitions.length : least
       const cuts = await this.#nextCuts(partitions, { ...this.#policy, partitions: kept })
@@ -122,11 +122,12 @@ export class AutoSplit extends Periodic {
   }
 
   /** Samples a partition. One without a leader keeps its previous sample. */
-  async #sample(id: string): Promise<void> {
+  async #sample(id: string, hasVectors: boolean): Promise<void> {
     const { leaders, clock } = this.#deps
     const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
     if (!statistics) return
-    const { bytes, heat: load, hashes } = statistics
+    const { heat: load, hashes } = statistics
+    const bytes = hasVectors ? weightOfVectors(statistics, this.#policy) : statistics.bytes
     const at = clock.monotonic()
     const before = this.#samples.get(id) ?? { requests: load.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
     const passed = at - before.at

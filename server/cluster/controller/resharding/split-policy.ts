@@ -38,6 +38,17 @@ const MAX_CHILDREN = 8
  */
 const MERGE_SHARE = 1 / 4
 
+/** One thread scans all vectors of a partition, so their number decides how long a search takes. */
+const MAX_VECTORS = 1_000_000
+
+/** Returns the size that counts for a partition of a vector index. MAX_VECTORS weigh as much as a full partition. */
+export function weightOfVectors(
+  { items, bytes }: { items: number; bytes: number },
+  { splitBytes }: Pick<SplitPolicy, 'splitBytes'>,
+): number {
+  return Math.max(bytes, (items / MAX_VECTORS) * splitBytes)
+}
+
 export function isBusy(rate: number, { splitRate }: Pick<SplitPolicy, 'splitRate'>): boolean {
   return splitRate > 0 && rate > splitRate
 }

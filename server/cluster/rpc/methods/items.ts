@@ -9,11 +9,13 @@ import {
   json,
   jsonWith,
   list,
+  neighbours,
   nothing,
   number,
   optional,
   page,
   rangeRequest,
+  searchRequest,
   struct,
   writeOutcome,
 } from '../codecs.ts'
@@ -24,6 +26,7 @@ const bulkRequest = jsonWith<BulkRequest, 'puts'>('puts', bulkPuts)
 
 export const get = method('get', bytes, optional(image), (leader, key) => leader.get(key))
 export const range = method('range', rangeRequest, page, (leader, request) => leader.range(request))
+export const search = method('search', searchRequest, neighbours, (leader, request) => leader.search(request))
 export const write = onceOnly('write', command<WriteCommand>(), writeOutcome, (leader, request) =>
   leader.write(request),
 )

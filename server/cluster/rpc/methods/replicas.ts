@@ -7,7 +7,18 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { PartitionReader } from '../../state/leaders.ts'
 import type { ReplicaReport } from '../../state/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
-import { bytes, image, json, nothing, optional, page, rangeRequest, text } from '../codecs.ts'
+import {
+  bytes,
+  image,
+  json,
+  neighbours,
+  nothing,
+  optional,
+  page,
+  rangeRequest,
+  searchRequest,
+  text,
+} from '../codecs.ts'
 import { type Answering, type Codec, nodeMethod } from '../method.ts'
 
 export const replicaGet = nodeMethod('replica.get', bytes, optional(image), (there, partition, key) =>
@@ -16,6 +27,10 @@ export const replicaGet = nodeMethod('replica.get', bytes, optional(image), (the
 
 export const replicaRange = nodeMethod('replica.range', rangeRequest, page, (there, partition, request) =>
   readerOf(there, partition).range(request),
+)
+
+export const replicaSearch = nodeMethod('replica.search', searchRequest, neighbours, (there, partition, request) =>
+  readerOf(there, partition).search(request),
 )
 
 const standingsByPartition: Codec<Map<string, ReplicaProgress>> = {

@@ -8,6 +8,7 @@ import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
 import { hashRange } from '../../../data/codec/range.ts'
+import { vectorRowKey } from '../../../data/codec/vector-row.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { IndexSchema, TableSchema } from '../../../data/model/schema.ts'
@@ -56,7 +57,8 @@ export function indexBackfill(table: TableSchema, index: IndexSchema): Backfille
 
 /** Copies all rows unchanged. `index` is set if this is a partition of a global index. */
 export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefined, id: string): Backfilled {
-  const keyOf = (item: Item) => (index ? globalIndexKey(key, index, item) : rowKey(key, item))
+  const indexKey = index?.vector ? vectorRowKey : globalIndexKey
+  const keyOf = (item: Item) => (index ? indexKey(key, index, item) : rowKey(key, item))
   return { id, keyOf, rowOf: (row, image) => ({ key: row, image }) }
 }
 

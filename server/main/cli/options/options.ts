@@ -41,6 +41,13 @@ export const dataDirOption = (description = 'folder of the durable files') =>
 export const installationOption = () =>
   option('--installation <id>', 'ID that etcd must hold, as `tavola status --json` shows it', uuid)
 
+const vectorMemoryOption = () =>
+  option(
+    '--vector-memory-mb <n>',
+    'memory for vector indexes in each process that holds partitions, in MB',
+    integer(1, 100_000_000),
+  ).default(undefined, 'a quarter of the memory')
+
 export const embeddedOptions = () => [
   option('--in-memory [yes]', 'keep no files: everything is gone when the process ends', flag).default(false),
   option('--seed <path>', 'template, file or folder that is loaded into a new database; can be repeated', repeated),
@@ -54,6 +61,7 @@ export const embeddedOptions = () => [
     'make global indexes lag behind writes by this long, as they can in a cluster',
     integer(0, 10_000),
   ).default(undefined, 'reads wait for the index'),
+  vectorMemoryOption(),
 ]
 
 /** The options of the embedded server and of API servers. `splitRate` is the default of --split-rate. */
@@ -145,6 +153,7 @@ export const storageOptions = () => [
     'limit for comparing replicas, in MB per second; 0 disables it',
     integer(0, 10_000),
   ).default(1),
+  vectorMemoryOption(),
   option('--rpc-port <port>', 'port for calls from servers and other storage nodes', integer(0, 65_535)).default(9100),
   option('--rpc-host <host>', 'address to listen on for these calls').default('127.0.0.1'),
   option('--rpc-transport <kind>', 'plain accepts these calls without TLS while a cluster switches to it', [

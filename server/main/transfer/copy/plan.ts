@@ -132,8 +132,8 @@ export async function describePlan(context: Context, { names, source, target, st
 }
 
 function missingIndexes(source: TableDescription, target: TableDescription): string[] {
-  const namesOf = ({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [] }: TableDescription) =>
-    [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes].map(index => index.IndexName)
+  const namesOf = ({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] }: TableDescription) =>
+    [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes].map(index => index.IndexName)
   return namesOf(source)
     .filter(name => !namesOf(target).includes(name))
     .map(name => `The target lacks the index ${name}, which is not added.`)

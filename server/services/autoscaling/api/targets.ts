@@ -68,7 +68,7 @@ export const registerScalableTarget = operation({
 async function checkScalable(id: TargetId, { database }: ScalingCall): Promise<void> {
   const table = await database.tables.latest(id.table)
   if (!table) throw validation(`DynamoDB table does not exist: ${wireId(id).ResourceId}`)
-  if (id.index !== undefined && !table.globalIndexes.some(({ name }) => name === id.index))
+  if (id.index !== undefined && !table.globalIndexes.some(({ name, vector }) => name === id.index && !vector))
     throw validation(`DynamoDB index does not exist: ${wireId(id).ResourceId}`)
   if (table.billingMode === 'PAY_PER_REQUEST')
     throw validation('Validation failed for scalable target. Reason: PAY_PER_REQUEST table mode is not scalable.')

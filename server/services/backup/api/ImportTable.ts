@@ -13,7 +13,7 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { enumeration, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { defineTable } from '../../dynamodb/tables/define.ts'
-import { refuse, vectorIndexes } from '../../dynamodb/tables/unsupported.ts'
+import { vectorIndexes } from '../../dynamodb/tables/vector-indexes.ts'
 import type { ImportRequest } from '../imports/imports.ts'
 import type { BackupCall } from '../services.ts'
 import { jobArn } from './arn.ts'
@@ -76,8 +76,7 @@ export const importTable = operation({
     { S3BucketSource, InputFormat, InputFormatOptions, TableCreationParameters, ...given },
     call: BackupCall,
   ) {
-    const { TableName, VectorIndexes, ...definition } = TableCreationParameters
-    refuse({ VectorIndexes })
+    const { TableName, ...definition } = TableCreationParameters
     if (InputFormatOptions?.Csv && InputFormat !== 'CSV') {
       throw validation(`Invalid Request: Unsupported InputFormatOptions for the given input format: ${InputFormat}.`)
     }

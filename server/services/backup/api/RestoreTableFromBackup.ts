@@ -4,7 +4,6 @@ import { operation } from '../../../gateway/operation.ts'
 import { arnIn } from '../../../gateway/permissions/declare.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
-import { refuse } from '../../dynamodb/tables/unsupported.ts'
 import type { BackupCall } from '../services.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { backupArn, findBackup } from './backup.ts'
@@ -18,8 +17,7 @@ export const restoreTableFromBackup = operation({
   kind: 'table',
   input: structure({ TargetTableName: required(bareTableName), BackupArn: required(backupArn), ...overrides }),
   permissions: restoreFrom(arnIn('BackupArn')),
-  async handle({ TargetTableName, BackupArn, VectorIndexOverride, ...request }, call: BackupCall) {
-    refuse({ VectorIndexOverride })
+  async handle({ TargetTableName, BackupArn, ...request }, call: BackupCall) {
     const { backups } = call.backup
     const record = await findBackup(call, BackupArn)
     checkTarget(call, TargetTableName)

@@ -6,7 +6,6 @@ import { bareTableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { findForBackup } from '../../dynamodb/tables/find.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
-import { refuse } from '../../dynamodb/tables/unsupported.ts'
 import type { BackupCall } from '../services.ts'
 import { checkRecovery } from './continuous.ts'
 import { restoreFrom } from './permissions.ts'
@@ -30,11 +29,7 @@ export const restoreTableToPointInTime = operation({
   permissions: restoreFrom((input: { SourceTableArn?: string; SourceTableName?: string }, resources) =>
     resources.table(input.SourceTableArn ?? input.SourceTableName ?? '*'),
   ),
-  async handle(
-    { SourceTableArn, SourceTableName, TargetTableName, VectorIndexOverride, ...request },
-    call: BackupCall,
-  ) {
-    refuse({ VectorIndexOverride })
+  async handle({ SourceTableArn, SourceTableName, TargetTableName, ...request }, call: BackupCall) {
     if ((SourceTableArn === undefined) === (SourceTableName === undefined)) {
       throw validation('Must provide exactly one of: sourceTableArn, sourceTableName')
     }

@@ -68,6 +68,8 @@ export const startBulkPutItems = operation({
     if (table.status === 'CREATING' || table.status === 'DELETING')
       throw maybeStale(table.name, resourceNotFound(`Requested resource not found: Table: ${table.name} not found`))
     checkKeyAccess(table, call)
+    if (given.PerformanceTier === 'ACCELERATED' && table.globalIndexes.some(index => index.vector))
+      throw invalid('Value provided for parameter PerformanceTier is not supported for tables with vector indexes.')
     const record = await call.backup.bulk.start(table, {
       tableName: table.name,
       input: { S3BucketOwner: call.account, InputCompressionType: 'NONE', ...input },

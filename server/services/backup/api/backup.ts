@@ -8,8 +8,10 @@ import type {
   ProvisionedThroughput,
   TableRecord,
 } from '../../../data/model/table.ts'
+import { secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import { string } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { vectorIndexInfo } from '../../dynamodb/tables/vector-indexes.ts'
 import type { BackupRecord } from '../records.ts'
 import type { BackupCall } from '../services.ts'
 import { jobArn, parseJobArn } from './arn.ts'
@@ -74,10 +76,12 @@ function sourceDetails({ table, statistics }: BackupRecord, call: BackupCall): o
 }
 
 function sourceFeatures(table: TableRecord): object {
-  const { localIndexes, globalIndexes, stream, timeToLive, sse } = table
+  const { localIndexes, stream, timeToLive, sse } = table
+  const [globalIndexes, vectorIndexes] = [secondaryIndexesOf(table), vectorIndexesOf(table)]
   return {
     LocalSecondaryIndexes: localIndexes.length > 0 ? localIndexes.map(indexInfo) : undefined,
     GlobalSecondaryIndexes: globalIndexes.length > 0 ? globalIndexes.map(globalIndexInfo) : undefined,
+    VectorIndexes: vectorIndexes.length > 0 ? vectorIndexes.map(vectorIndexInfo) : undefined,
     StreamDescription: stream && { StreamEnabled: true, StreamViewType: stream.viewType },
     TimeToLiveDescription: timeToLive?.enabled
       ? { TimeToLiveStatus: 'ENABLED', AttributeName: timeToLive.attribute }

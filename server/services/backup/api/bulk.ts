@@ -66,7 +66,7 @@ export function describeBulk(record: BulkRecord, place: Place): object {
 }
 
 function usageOf({ parameters, checkpoint: { tableBytes }, outcome }: BulkRecord): object {
-  const { local, global } = outcome!.usage
+  const { local, global, vector } = outcome!.usage
   const byName = (sums: typeof local) =>
     sums.length === 0 ? undefined : Object.fromEntries(sums.map(([name, BulkPutBytes]) => [name, { BulkPutBytes }]))
   return {
@@ -75,5 +75,7 @@ function usageOf({ parameters, checkpoint: { tableBytes }, outcome }: BulkRecord
     Table: { BulkPutBytes: tableBytes },
     LocalSecondaryIndexes: byName(local),
     GlobalSecondaryIndexes: byName(global),
+    VectorIndexes:
+      vector && Object.fromEntries(vector.map(([name, BulkPutVectorBytes]) => [name, { BulkPutVectorBytes }])),
   }
 }

@@ -10,6 +10,7 @@ import type {
   ProvisionedThroughput,
   TableRecord,
 } from '../../../data/model/table.ts'
+import { definedNames, secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import {
   billingMode,
   globalSecondaryIndexes,
@@ -19,7 +20,7 @@ import {
   sseSpecification,
 } from '../../../gateway/shape/common.ts'
 import { checkKeyAccess, defineEncryption } from '../../dynamodb/tables/encryption.ts'
-import { names } from '../../dynamodb/tables/keys.ts'
+import { checkNames } from '../../dynamodb/tables/indexes.ts'
 import { checkCeilings, defaultWarmThroughput, effectiveCeilings } from '../../dynamodb/tables/on-demand.ts'
 import { defineProjection } from '../../dynamodb/tables/projection.ts'
 import type {
@@ -28,9 +29,10 @@ import type {
   GlobalIndexRequest,
   LocalIndexRequest,
   ThroughputRequest,
+  VectorIndexRequest,
 } from '../../dynamodb/tables/request.ts'
 import { checkBounds, checkMaximum, NO_THROUGHPUT, provisioned } from '../../dynamodb/tables/throughput.ts'
-import { vectorIndexes } from '../../dynamodb/tables/unsupported.ts'
+import { checkVectorIndexes, vectorIndexes, vectorIndexInfo } from '../../dynamodb/tables/vector-indexes.ts'
 import type { BackupCall } from '../services.ts'
 
 /** Members that both kinds of restore have. */
@@ -51,6 +53,7 @@ export type Overrides = {
   ProvisionedThroughputOverride?: ThroughputRequest
   OnDemandThroughputOverride?: OnDemandThroughput
   SSESpecificationOverride?: EncryptionRequest
+  VectorIndexOverride?: VectorIndexRequest[]
 }
 
 /** Returns the record in status CREATING, without partitions. @throws ValidationException, LimitExceededException */
@@ -67,7 +70,9 @@ export function defineRestored(
   const throughput = restoredThroughput(source, mode, request, call)
   const localIndexes = restoredLocals(source, request.LocalSecondaryIndexOverride, call)
   const globalIndexes = restoredGlobals(source, request.GlobalSecondaryIndexOverride, mode, throughput, call)
-  const keys = [source, ...localIndexes, ...globalIndexes].flatMap(({ keySchema }) => names(keySchema))
+  globalIndexes.push(...restoredVectors(source, request.VectorIndexOverride, call))
+  checkVectorIndexes({ ...source, globalIndexes, billingMode: mode })
+  const keys = [source, ...localIndexes, ...globalIndexes].flatMap(definedNames)
   const ceilings = request.OnDemandThroughputOverride
   checkCeilings(ceilings, mode, {}, 'CreateTable')
   const kept = mode === 'PAY_PER_REQUEST' ? source.onDemandThroughput : undefined
@@ -132,7 +137,7 @@ function restoredGlobals(
   table: ProvisionedThroughput,
   call: BackupCall,
 ): GlobalIndexRecord[] {
-  const live = source.globalIndexes.filter(index => index.status !== 'DELETING')
+  const live = secondaryIndexesOf(source).filter(index => index.status !== 'DELETING')
   const requests = wanted ?? live.map(() => undefined)
   return requests.map((request, i) => {
     const { name, keySchema, projection, ...index } = request ? matching(live, request) : live[i]!
@@ -155,6 +160,31 @@ function restoredGlobals(
   })
 }
 
+function restoredVectors(
+  source: TableRecord,
+  wanted: VectorIndexRequest[] | undefined,
+  call: BackupCall,
+): GlobalIndexRecord[] {
+  const live = vectorIndexesOf(source).filter(index => index.status !== 'DELETING')
+  checkNames(wanted ?? [])
+  const kept = wanted?.map(request => {
+    const definition = {
+      ...request,
+      SearchSchema: request.SearchSchema,
+      Projection: defineProjection(request.Projection),
+    }
+    const found = live.find(index => isDeepStrictEqual(vectorIndexInfo(index), definition))
+    if (!found) throw noMatch(request.IndexName)
+    return found
+  })
+  return (kept ?? live).map(({ backfilling: _, ...index }) => ({
+    ...index,
+    id: call.database.uuid(),
+    status: 'CREATING',
+    partitions: [],
+  }))
+}
+
 /** @throws ValidationException if the source has no such index */
 function matching<I extends LocalIndexRecord>(indexes: I[], request: LocalIndexRequest): I {
   const projection = defineProjection(request.Projection)
@@ -165,8 +195,12 @@ function matching<I extends LocalIndexRecord>(indexes: I[], request: LocalIndexR
       isDeepStrictEqual(index.projection, projection),
   )
   if (found) return found
-  throw validation(
-    `Index ${request.IndexName} does not match a secondary index that existed in the source table and cannot be created during the restore operation`,
+  throw noMatch(request.IndexName)
+}
+
+function noMatch(name: string): Error {
+  return validation(
+    `Index ${name} does not match a secondary index that existed in the source table and cannot be created during the restore operation`,
   )
 }
 

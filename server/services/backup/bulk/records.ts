@@ -66,7 +66,7 @@ export type BulkRecord = {
 }
 
 /** Billed bytes by index name. */
-export type IndexUsage = { local: [string, number][]; global: [string, number][] }
+export type IndexUsage = { local: [string, number][]; global: [string, number][]; vector?: [string, number][] }
 
 export const FIRST_CHECKPOINT: Checkpoint = {
   object: 0,

@@ -137,10 +137,13 @@ function unfinished(puts: BulkPut[], result: PromiseSettledResult<BulkAnswer>): 
   return postponed.size === 0 ? [] : puts.filter(({ number }) => postponed.has(number))
 }
 
-function usageOf({ localIndexes }: TableRecord, receipts: Receipt[]): IndexUsage {
+function usageOf(table: TableRecord, receipts: Receipt[]): IndexUsage {
   const sums = new Map<string, number>()
   for (const { indexBytes } of receipts)
     for (const [name, bytes] of indexBytes) sums.set(name, (sums.get(name) ?? 0) + bytes)
-  const isLocal = ([name]: [string, number]) => localIndexes.some(index => index.name === name)
-  return { local: [...sums].filter(isLocal), global: [...sums].filter(sum => !isLocal(sum)) }
+  const kindOf = ([name]: [string, number]) => {
+    if (table.localIndexes.some(index => index.name === name)) return 'local'
+    return table.globalIndexes.some(index => index.name === name && index.vector) ? 'vector' : 'global'
+  }
+  return { local: [], global: [], ...Object.groupBy(sums, kindOf) }
 }

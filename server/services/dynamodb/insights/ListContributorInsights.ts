@@ -1,6 +1,8 @@
 /** Lists the tables and indexes whose hot keys are counted. */
+
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { secondaryIndexesOf } from '../../../data/model/table.ts'
 import { type Call, operation } from '../../../gateway/operation.ts'
 import { tableName } from '../../../gateway/shape/common.ts'
 import { integer, string, structure } from '../../../gateway/shape/shape.ts'
@@ -46,7 +48,7 @@ function tables(call: Call, given: string | undefined): TableRecord[] {
 }
 
 function summaries(table: TableRecord): Summary[] {
-  const indexes = [...table.globalIndexes].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const indexes = secondaryIndexesOf(table).sort((a, b) => (a.name < b.name ? -1 : 1))
   return [table, ...indexes].flatMap(subject => {
     const { contributorInsights: insights } = subject
     if (!insights?.enabled) return []

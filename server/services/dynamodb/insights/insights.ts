@@ -13,7 +13,7 @@ const DEFAULT_MODE: InsightsMode = 'ACCESSED_AND_THROTTLED_KEYS'
 /** Returns the named global index, or the table if there is no name. @throws ResourceNotFoundException */
 export function insightsSubject(table: TableRecord, indexName: string | undefined): InsightsSubject {
   if (indexName === undefined) return table
-  const index = table.globalIndexes.find(({ name }) => name === indexName)
+  const index = table.globalIndexes.find(({ name, vector }) => name === indexName && !vector)
   if (index) return index
   const text = `Requested resource not found: Index: ${indexName} not found for table: ${table.name}`
   throw maybeStale(table.name, resourceNotFound(text))

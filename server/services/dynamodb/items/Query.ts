@@ -70,7 +70,7 @@ export const query = operation({
     const { terms, filter, projection } = reworded('Query', () => validate(input))
     const table = findForData(call, input.TableName)
     const consistent = input.ConsistentRead === true
-    const source = sourceOf(table, input.IndexName, consistent)
+    const source = sourceOf(table, input.IndexName, consistent, 'Query')
     const { hash, range } = resolveKeyCondition(terms, source.key)
     if (filter !== undefined) checkFilter(source, filter, input)
     if (projection !== undefined) checkPaths(source.schema, projection)

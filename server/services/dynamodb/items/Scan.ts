@@ -66,7 +66,7 @@ export const scan = operation({
     const { filter, projection } = reworded('Scan', () => validate(input))
     const table = findForData(call, input.TableName)
     const consistent = input.ConsistentRead === true
-    const source = sourceOf(table, input.IndexName, consistent)
+    const source = sourceOf(table, input.IndexName, consistent, 'Scan')
     if (filter !== undefined) checkPaths(source.schema, conditionPaths(filter))
     if (projection !== undefined) checkPaths(source.schema, projection)
     const fetch = needsItems(source, input.Select, projection)

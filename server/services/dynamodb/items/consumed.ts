@@ -18,6 +18,9 @@ export function addUnits(total: Units, units: Units): void {
   for (const [name, index] of Object.entries(units.indexes)) {
     setOwn(total.indexes, name, (getOwn(total.indexes, name) ?? 0) + index)
   }
+  if (!units.vectorBytes) return
+  const sums = (total.vectorBytes ??= {})
+  for (const [name, bytes] of Object.entries(units.vectorBytes)) setOwn(sums, name, (getOwn(sums, name) ?? 0) + bytes)
 }
 
 /**
@@ -42,6 +45,7 @@ export function consumedCapacity(
   return (
     `${head},"Table":{${capacity(units.table, kind)}}` +
     (global === undefined ? '' : `,"GlobalSecondaryIndexes":${global}`) +
+    (units.vectorBytes === undefined ? '' : `,"VectorIndexes":${vectorArms(units.vectorBytes)}`) +
     (local === undefined ? '}' : `,"LocalSecondaryIndexes":${local}}`)
   )
 }
@@ -50,6 +54,10 @@ function indexArms(indexes: { name: string }[], units: Units, kind?: 'Read' | 'W
   const touched = indexes.filter(index => Object.hasOwn(units.indexes, index.name))
   if (touched.length === 0) return undefined
   return spliceMap(touched.map(index => [index.name, `{${capacity(units.indexes[index.name]!, kind)}}`]))
+}
+
+function vectorArms(bytes: Record<string, number>): string {
+  return spliceMap(Object.entries(bytes).map(([name, sum]) => [name, `{"VectorWriteRequestBytes":${decimal(sum)}}`]))
 }
 
 function capacity(units: number, kind: 'Read' | 'Write' | undefined): string {

@@ -20,16 +20,26 @@ export type Source = {
   target: RangeTarget
 }
 
-/** @throws ValidationException if the index is missing, is backfilling, or does not support a consistent read */
-export function sourceOf(table: TableRecord, indexName: string | undefined, consistent: boolean): Source {
+/** @throws ValidationException if the index is missing, is backfilling, holds vectors, or does not support a consistent read */
+export function sourceOf(
+  table: TableRecord,
+  indexName: string | undefined,
+  consistent: boolean,
+  operation: 'Query' | 'Scan',
+): Source {
   const schema = tableSchema(table)
   if (indexName === undefined) {
     return { table, schema, index: undefined, key: schema.key, carried: undefined, target: undefined }
   }
   const index = schema.indexes.find(({ name }) => name === indexName)
   if (index === undefined) throw maybeStale(table.name, noSuchIndex(indexName))
+  if (index.vector) throw maybeStale(table.name, notSupported(operation))
   const target = index.kind === 'LOCAL' ? { localIndex: index.id } : globalTarget(table, indexName, consistent)
   return { table, schema, index, key: index.key, carried: projectedNames(schema.key, index), target }
+}
+
+function notSupported(operation: 'Query' | 'Scan') {
+  return validation(`${operation} operation not supported on this index type${operation === 'Query' ? '.' : ''}`)
 }
 
 export function noSuchIndex(indexName: string) {

@@ -27,7 +27,7 @@ export function selectedSource(table: TableRecord, indexName: string | undefined
       throw validation('Strongly consistent read is not supported on Global Secondary Indexes')
     }
   }
-  return sourceOf(table, indexName, consistent)
+  return sourceOf(table, indexName, consistent, 'Scan')
 }
 
 /** @param filter the part of the WHERE clause that the key lookup does not cover */

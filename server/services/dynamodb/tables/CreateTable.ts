@@ -21,7 +21,8 @@ import { boolean, required, string, structure } from '../../../gateway/shape/sha
 import { replicationMode } from '../global-tables/global-table.ts'
 import { defineTable } from './define.ts'
 import { describeCreated } from './describe.ts'
-import { refuse, vectorIndexes } from './unsupported.ts'
+import { refuse } from './unsupported.ts'
+import { vectorIndexes } from './vector-indexes.ts'
 
 const input = structure(
   {
@@ -60,8 +61,8 @@ export const createTable = operation({
     const newPolicy = { document: input.ResourcePolicy, mayLockOut: true }
     return [...permissions, { ...common, action: 'dynamodb:PutResourcePolicy', newPolicy }]
   },
-  async handle({ TableName, GlobalTableSourceArn, VectorIndexes, ...request }, call) {
-    refuse({ GlobalTableSourceArn, VectorIndexes })
+  async handle({ TableName, GlobalTableSourceArn, ...request }, call) {
+    refuse({ GlobalTableSourceArn })
     const record = defineTable(tableName(call, TableName), request, call)
     return { TableDescription: describeCreated(await call.database.tables.create(record), request, call) }
   },

@@ -19,10 +19,11 @@ import { replicationMode } from '../global-tables/global-table.ts'
 import { describeLive } from './describe.ts'
 import { checkNewKey } from './encryption.ts'
 import { findForControl } from './find.ts'
-import { refuse, vectorIndexUpdates } from './unsupported.ts'
+import { refuse } from './unsupported.ts'
 import { applyUpdate } from './update/apply.ts'
 import { replicaUpdates, witnessUpdates } from './update/replicas.ts'
 import { checkUpdateRequest, withoutEmpty } from './update/request.ts'
+import { vectorIndexUpdates } from './vector-indexes.ts'
 
 const input = structure({
   AttributeDefinitions: attributeDefinitions,
@@ -51,8 +52,8 @@ export const updateTable = operation({
   input,
   permissions: on(namedTable, 'shared'),
   async handle(given, call) {
-    const { VectorIndexUpdates, DisassociationProtectionEnabled, ...supported } = given
-    refuse({ VectorIndexUpdates, DisassociationProtectionEnabled })
+    const { DisassociationProtectionEnabled, ...supported } = given
+    refuse({ DisassociationProtectionEnabled })
     const request = withoutEmpty(supported)
     checkUpdateRequest(request, call)
     let shown: TableRecord = findForControl(call, given.TableName)

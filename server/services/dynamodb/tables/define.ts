@@ -1,13 +1,18 @@
 /** Validates a CreateTable request and builds the table's record. */
 
 import { validation } from '../../../data/model/errors.ts'
-import type { GlobalIndexRecord, KeySchemaElement, LocalIndexRecord, TableRecord } from '../../../data/model/table.ts'
+import {
+  definedNames,
+  type GlobalIndexRecord,
+  type LocalIndexRecord,
+  type TableRecord,
+} from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { checkGrants } from '../../../gateway/permissions/grants.ts'
 import { canonicalPolicy } from '../../../gateway/permissions/policy-document.ts'
 import { nextRevision } from '../policies/resource.ts'
 import { defineEncryption, defineKeySalt } from './encryption.ts'
-import { defineGlobalIndexes, defineLocalIndexes } from './indexes.ts'
+import { checkNames, defineGlobalIndexes, defineLocalIndexes } from './indexes.ts'
 import { checkAllUsed, checkDefinitions, checkSimpleKey } from './keys.ts'
 import { checkCeilings, defaultWarmThroughput, effectiveCeilings, warm } from './on-demand.ts'
 import { checkNonKeyAttributes } from './projection.ts'
@@ -16,6 +21,7 @@ import { defineStream } from './stream.ts'
 import { checkTags, mergeTags } from './tags.ts'
 import { checkBilling, checkMaximum, NO_THROUGHPUT, provisioned } from './throughput.ts'
 import { checkReplicationMode } from './update/replicas.ts'
+import { checkVectorIndexes, defineVectorIndex } from './vector-indexes.ts'
 
 type Keys = Pick<TableRecord, 'attributeDefinitions' | 'keySchema'>
 type Indexes = { localIndexes: LocalIndexRecord[]; globalIndexes: GlobalIndexRecord[] }
@@ -28,7 +34,7 @@ export function defineTable(name: string, request: CreateRequest, call: Call): T
   checkBilling(request.BillingMode ?? 'PROVISIONED', request.ProvisionedThroughput)
   const keys = defineKeys(request)
   const indexes = defineIndexes(request, keys, call)
-  checkAllUsed(keys.attributeDefinitions, keys.keySchema, indexKeys(request))
+  checkAllUsed(keys.attributeDefinitions, keys.keySchema, indexedNames(indexes))
   const now = call.database.now()
   const stream = defineStream(request.StreamSpecification, now, call.streams.list(name).at(-1)?.label)
   checkTags(request.Tags ?? [])
@@ -63,9 +69,9 @@ function defineKeys(request: CreateRequest): Keys {
 }
 
 /** Returns undefined for a table without indexes. */
-function indexKeys({ LocalSecondaryIndexes, GlobalSecondaryIndexes }: CreateRequest): KeySchemaElement[] | undefined {
-  if (!LocalSecondaryIndexes && !GlobalSecondaryIndexes) return undefined
-  return [...(LocalSecondaryIndexes ?? []), ...(GlobalSecondaryIndexes ?? [])].flatMap(index => index.KeySchema)
+function indexedNames({ localIndexes, globalIndexes }: Indexes): string[] | undefined {
+  const indexes = [...localIndexes, ...globalIndexes]
+  return indexes.length === 0 ? undefined : indexes.flatMap(definedNames)
 }
 
 function defineIndexes(request: CreateRequest, { attributeDefinitions, keySchema }: Keys, call: Call): Indexes {
@@ -77,6 +83,11 @@ function defineIndexes(request: CreateRequest, { attributeDefinitions, keySchema
   }
   const localIndexes = defineLocalIndexes(request.LocalSecondaryIndexes, keySchema, context)
   const globalIndexes = defineGlobalIndexes(request.GlobalSecondaryIndexes, localIndexes, context)
+  for (const [i, index] of (request.VectorIndexes ?? []).entries()) {
+    globalIndexes.push(defineVectorIndex(index, `vectorIndexes.${i + 1}.member`, attributeDefinitions, context.uuid()))
+    checkNames([...localIndexes, ...globalIndexes].map(({ name }) => ({ IndexName: name })))
+    checkVectorIndexes({ globalIndexes, billingMode: context.billingMode, attributeDefinitions })
+  }
   checkNonKeyAttributes([...localIndexes, ...globalIndexes])
   return { localIndexes, globalIndexes }
 }

@@ -10,10 +10,12 @@ import type {
   TableRecord,
   WarmThroughput,
 } from '../../../data/model/table.ts'
+import { secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { describeEncryption, describeStatus } from './encryption.ts'
 import { SECOND, since, startOfDay } from './limits.ts'
 import type { CreateRequest, WarmRequest } from './request.ts'
+import { vectorIndexInfo } from './vector-indexes.ts'
 
 const EMPTY: TableStatistics['table'] = { items: 0, bytes: 0 }
 const NOTHING_YET: TableStatistics = { table: EMPTY, indexes: {} }
@@ -45,7 +47,10 @@ export function describe(table: ShownTable, call: Call, statistics: TableStatist
     TableSizeBytes: statistics.table.bytes,
     ItemCount: statistics.table.items,
     LocalSecondaryIndexes: some(table.localIndexes, index => describeIndex(index, table, call, statistics)),
-    GlobalSecondaryIndexes: some(table.globalIndexes, index => describeGlobal(index, table, call, statistics, now)),
+    GlobalSecondaryIndexes: some(secondaryIndexesOf(table), index =>
+      describeGlobal(index, table, call, statistics, now),
+    ),
+    VectorIndexes: some(vectorIndexesOf(table), index => describeVectors(index, table, call, statistics)),
     BillingModeSummary: billingModeSummary(table),
     ProvisionedThroughput: describeThroughput(table.throughput, now),
     OnDemandThroughput: table.onDemandThroughput,
@@ -88,6 +93,7 @@ export function describeDeleted(table: TableRecord, call: Call): object {
     KeySchema: undefined,
     LocalSecondaryIndexes: undefined,
     GlobalSecondaryIndexes: undefined,
+    VectorIndexes: undefined,
     WarmThroughput: undefined,
   }
 }
@@ -122,6 +128,16 @@ function describeGlobal(
       index.status,
       table.warmingIndexes?.includes(index.name),
     ),
+  }
+}
+
+function describeVectors(index: GlobalIndexRecord, table: TableRecord, call: Call, statistics: TableStatistics) {
+  const { KeySchema: _, ...common } = describeIndex(index, table, call, statistics)
+  return {
+    ...common,
+    ...vectorIndexInfo(index),
+    IndexStatus: index.status,
+    Backfilling: index.status === 'CREATING' ? index.backfilling : undefined,
   }
 }
 

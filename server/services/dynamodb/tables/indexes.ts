@@ -112,7 +112,7 @@ export function defineGlobalIndex(
   }
 }
 
-function checkNames(indexes: { IndexName: string }[]): void {
+export function checkNames(indexes: { IndexName: string }[]): void {
   const twice = duplicate(indexes.map(index => index.IndexName))
   if (twice !== undefined) throw invalidParameter(`Duplicate index name: ${twice}`)
 }

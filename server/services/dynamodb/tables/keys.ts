@@ -40,15 +40,15 @@ function checkGroups(key: KeySchemaElement[]): void {
   if (key.length - hashes > MAX_PER_KEY_TYPE) throw tooMany('RANGE')
 }
 
-/** Requires that a key uses every definition. `indexKeys` is undefined for a table without indexes. */
+/** Requires that a key uses every definition. `indexed` is undefined for a table without indexes. */
 export function checkAllUsed(
   definitions: AttributeDefinition[],
   tableKey: KeySchemaElement[],
-  indexKeys: KeySchemaElement[] | undefined,
+  indexed: string[] | undefined,
 ): void {
-  const used = new Set(names([...tableKey, ...(indexKeys ?? [])]))
+  const used = new Set([...names(tableKey), ...(indexed ?? [])])
   if (definitions.every(definition => used.has(definition.AttributeName))) return
-  throw indexKeys === undefined
+  throw indexed === undefined
     ? invalidParameter(
         'Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions',
       )

@@ -1,9 +1,10 @@
 /** The types of CreateTable and UpdateTable requests after their shapes have been checked. */
-import type { StreamViewType } from '../../../data/model/schema.ts'
+import type { DistanceFunction, StreamViewType } from '../../../data/model/schema.ts'
 import type {
   AttributeDefinition,
   KeySchemaElement,
   OnDemandThroughput,
+  SearchSchemaElement,
   TableRecord,
   Tag,
 } from '../../../data/model/table.ts'
@@ -27,6 +28,15 @@ type Throughputs = {
 
 export type GlobalIndexRequest = LocalIndexRequest & Throughputs
 
+export type VectorIndexRequest = {
+  IndexName: string
+  VectorAttribute: { AttributeName: string }
+  Dimensions: number
+  DistanceFunction: DistanceFunction
+  SearchSchema?: SearchSchemaElement[]
+  Projection: ProjectionRequest
+}
+
 export type IndexThroughputRequest = { IndexName: string } & Throughputs
 
 /** Settings that CreateTable and UpdateTable share. */
@@ -44,6 +54,7 @@ export type CreateRequest = Settings & {
   KeySchema?: KeySchemaElement[]
   LocalSecondaryIndexes?: LocalIndexRequest[]
   GlobalSecondaryIndexes?: GlobalIndexRequest[]
+  VectorIndexes?: VectorIndexRequest[]
   Tags?: Tag[]
   ResourcePolicy?: string
 }
@@ -58,6 +69,7 @@ type RegionRequest = { RegionName: string }
 
 export type UpdateRequest = Settings & {
   GlobalSecondaryIndexUpdates?: IndexUpdateRequest[]
+  VectorIndexUpdates?: { Create?: VectorIndexRequest; Delete?: { IndexName: string } }[]
   ReplicaUpdates?: { Create?: RegionRequest; Update?: RegionRequest; Delete?: RegionRequest; Disassociate?: object }[]
   MultiRegionConsistency?: 'EVENTUAL' | 'STRONG'
   GlobalTableWitnessUpdates?: object[]

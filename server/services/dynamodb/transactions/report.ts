@@ -21,7 +21,7 @@ export function transactCapacity(
     const sum = known?.units ?? noUnits()
     if (!known) tables.set(table.id, { given, table, units: sum })
     // A transaction doubles the units of the table, but not those of its indexes.
-    addUnits(sum, { table: 2 * units.table, indexes: units.indexes })
+    addUnits(sum, { ...units, table: 2 * units.table })
   }
   for (const { table, units } of tables.values()) {
     if (kind === 'Read') call.meter.consumedRead(table, units)

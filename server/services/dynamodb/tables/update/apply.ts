@@ -1,9 +1,11 @@
 /** Applies an UpdateTable request to a table record. */
+
 import type { TableRecord, UpdateCause } from '../../../../data/model/table.ts'
 import { checkExists, checkFree } from '../in-use.ts'
 import type { UpdateRequest } from '../request.ts'
+import { checkVectorIndexes } from '../vector-indexes.ts'
 import type { Change, Context, Step } from './change.ts'
-import { changeIndexes } from './indexes.ts'
+import { changeIndexes, changeVectorIndexes } from './indexes.ts'
 import { changeReplicas, changeReplicationMode } from './replicas.ts'
 import {
   changeCeilings,
@@ -20,6 +22,7 @@ const STEPS: Step[] = [
   changeBilling,
   changeStream,
   changeIndexes,
+  changeVectorIndexes,
   changeEncryption,
   changeTableClass,
   changeProtection,
@@ -36,7 +39,9 @@ export function applyUpdate(current: TableRecord, request: UpdateRequest, contex
   checkExists(current)
   for (const wanted of kindsOf(request)) checkFree(current, wanted)
   const unchanged: Change = { record: current, shown: current }
-  return STEPS.reduce((change, step) => step(change, request, context), unchanged)
+  const changed = STEPS.reduce((change, step) => step(change, request, context), unchanged)
+  checkVectorIndexes(changed.record)
+  return changed
 }
 
 /**
@@ -47,7 +52,7 @@ function kindsOf(request: UpdateRequest): UpdateCause[] {
     request.ProvisionedThroughput !== undefined && 'THROUGHPUT',
     request.BillingMode !== undefined && 'BILLING_MODE',
     request.StreamSpecification !== undefined && 'STREAM',
-    request.GlobalSecondaryIndexUpdates !== undefined && 'INDEX',
+    (request.GlobalSecondaryIndexUpdates ?? request.VectorIndexUpdates) !== undefined && 'INDEX',
     request.TableClass !== undefined && 'TABLE_CLASS',
     request.OnDemandThroughput !== undefined && 'ON_DEMAND',
   ]

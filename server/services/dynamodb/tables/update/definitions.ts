@@ -1,6 +1,13 @@
 /** Merges the attribute definitions of an UpdateTable request, which lists only those that it needs. */
 import { validation } from '../../../../data/model/errors.ts'
-import type { AttributeDefinition, KeySchemaElement, TableRecord } from '../../../../data/model/table.ts'
+import {
+  type AttributeDefinition,
+  definedNames,
+  type GlobalIndexRecord,
+  type KeySchemaElement,
+  type SearchSchemaElement,
+  type TableRecord,
+} from '../../../../data/model/table.ts'
 
 type Definitions = Map<string, AttributeDefinition>
 
@@ -23,27 +30,30 @@ export function mergeDefinitions(table: TableRecord, requested: AttributeDefinit
 
 /** Returns the definitions that a key of the table or of an index uses. */
 export function usedDefinitions(table: TableRecord, definitions: AttributeDefinition[]): AttributeDefinition[] {
-  const used = new Set(keys(table).flatMap(key => key.map(element => element.AttributeName)))
+  const used = new Set(keyed(table).flatMap(definedNames))
   return definitions.filter(definition => used.has(definition.AttributeName))
 }
 
 function redefined(table: TableRecord, name: string, existing: Definitions, merged: Definitions) {
-  const key = keys(table).find(key => key.some(element => element.AttributeName === name)) ?? []
+  const owner = keyed(table).find(each => definedNames(each).includes(name))
+  const key = owner?.vector?.searchSchema ?? owner?.keySchema ?? []
   return validation(
     `Attributes cannot be redefined. Please check that your attribute has the same type as previously defined. Existing schema: ${dump(key, existing)} New schema: ${dump(key, merged)}`,
   )
 }
 
-function dump(key: KeySchemaElement[], definitions: Definitions): string {
-  const elements = key.map(({ AttributeName: name, KeyType: type }) => {
+function dump(key: (KeySchemaElement | SearchSchemaElement)[], definitions: Definitions): string {
+  const elements = key.map(element => {
+    const name = element.AttributeName
+    const type = 'KeyType' in element ? element.KeyType : element.SearchSchemaElementType
     return `SchemaElement: key{${name}:${definitions.get(name)?.AttributeType}:${type}}`
   })
   return `Schema:[${elements.join(', ')}]`
 }
 
-function keys(table: TableRecord): KeySchemaElement[][] {
+function keyed(table: TableRecord): Pick<GlobalIndexRecord, 'keySchema' | 'vector'>[] {
   const alive = table.globalIndexes.filter(index => index.status !== 'DELETING')
-  return [table.keySchema, ...[...table.localIndexes, ...alive].map(index => index.keySchema)]
+  return [table, ...table.localIndexes, ...alive]
 }
 
 function byName(definitions: AttributeDefinition[]): Definitions {

@@ -1,6 +1,12 @@
-/** Creates, deletes and updates global indexes for UpdateTable. */
+/** Creates, deletes and updates secondary and vector indexes for UpdateTable. */
+
 import { invalidParameter, resourceNotFound, validation } from '../../../../data/model/errors.ts'
-import type { GlobalIndexRecord, TableRecord } from '../../../../data/model/table.ts'
+import {
+  type GlobalIndexRecord,
+  secondaryIndexesOf,
+  type TableRecord,
+  vectorIndexesOf,
+} from '../../../../data/model/table.ts'
 import { inUse } from '../in-use.ts'
 import { defineGlobalIndex, MAX_GLOBAL_INDEXES } from '../indexes.ts'
 import { subscriberLimit } from '../limits.ts'
@@ -8,6 +14,7 @@ import { checkCeilings, defaultWarmThroughput, effectiveCeilings, maxWarmThrough
 import { checkNonKeyAttributes } from '../projection.ts'
 import type { GlobalIndexRequest, IndexThroughputRequest, ThroughputRequest, UpdateRequest } from '../request.ts'
 import { changeThroughput, checkMaximum, provisioned } from '../throughput.ts'
+import { defineVectorIndex } from '../vector-indexes.ts'
 import { type Change, type Context, done, updating } from './change.ts'
 import { mergeDefinitions, usedDefinitions } from './definitions.ts'
 import { onlyOneOnline } from './request.ts'
@@ -24,11 +31,8 @@ export function changeIndexes(change: Change, request: UpdateRequest, context: C
 function create(change: Change, requested: GlobalIndexRequest, request: UpdateRequest, { call }: Context): Change {
   const { record } = change
   const { IndexName: name, ProvisionedThroughput } = requested
-  if ([...record.localIndexes, ...record.globalIndexes].some(index => index.name === name)) {
-    throw validation('Attempting to create an index which already exists')
-  }
-  checkIdle(record)
-  if (record.globalIndexes.length >= MAX_GLOBAL_INDEXES) {
+  checkCreatable(record, name)
+  if (secondaryIndexesOf(record).length >= MAX_GLOBAL_INDEXES) {
     throw subscriberLimit(`Number of global secondary indexes exceeds per-table limit of ${MAX_GLOBAL_INDEXES}`)
   }
   const definitions = mergeDefinitions(record, request.AttributeDefinitions ?? [])
@@ -37,9 +41,32 @@ function create(change: Change, requested: GlobalIndexRequest, request: UpdateRe
     throw invalidParameter(`ProvisionedThroughput is not specified for index: ${name}`)
   }
   const context = { billingMode: record.billingMode, call, uuid: () => call.database.uuid() }
-  const index = { ...defineGlobalIndex(requested, context, 'UpdateTable'), backfilling: false }
-  checkNonKeyAttributes([...record.localIndexes, ...record.globalIndexes, index])
-  return withIndexes(change, [...record.globalIndexes, index], definitions)
+  return add(change, defineGlobalIndex(requested, context, 'UpdateTable'), definitions)
+}
+
+/** A request has at most one update of a vector index. */
+export function changeVectorIndexes(change: Change, request: UpdateRequest, { call }: Context): Change {
+  const { record } = change
+  const { Create, Delete } = request.VectorIndexUpdates?.[0] ?? {}
+  if (Delete) return drop(change, findIndex(record, Delete.IndexName, vectorIndexesOf(record)))
+  if (!Create) return change
+  checkCreatable(record, Create.IndexName)
+  const definitions = mergeDefinitions(record, request.AttributeDefinitions ?? [])
+  const index = defineVectorIndex(Create, 'vectorIndexUpdates.1.member.create', definitions, call.database.uuid())
+  return add(change, index, definitions)
+}
+
+function checkCreatable(table: TableRecord, name: string): void {
+  if ([...table.localIndexes, ...table.globalIndexes].some(index => index.name === name)) {
+    throw validation('Attempting to create an index which already exists')
+  }
+  checkIdle(table)
+}
+
+function add(change: Change, index: GlobalIndexRecord, definitions: TableRecord['attributeDefinitions']): Change {
+  const { localIndexes, globalIndexes } = change.record
+  checkNonKeyAttributes([...localIndexes, ...globalIndexes, index])
+  return withIndexes(change, [...globalIndexes, { ...index, backfilling: false }], definitions)
 }
 
 function remove(change: Change, name: string): Change {
@@ -47,7 +74,12 @@ function remove(change: Change, name: string): Change {
   if (record.localIndexes.some(index => index.name === name)) {
     throw validation(`Cannot delete an index that is not a GlobalSecondaryIndex: ${name}`)
   }
-  const index = findIndex(record, name)
+  return drop(change, findIndex(record, name))
+}
+
+function drop(change: Change, index: GlobalIndexRecord): Change {
+  const { record } = change
+  const { name } = index
   if (index.status === 'CREATING' && !index.backfilling) {
     throw inUse(
       `Index creation is in resource allocation phase. Retry deletion during backfilling phase or when the index is active. Table: ${record.name} Index: ${name}`,
@@ -133,8 +165,8 @@ function checkBilling(table: TableRecord, name: string, requested: ThroughputReq
 }
 
 /** @throws ResourceNotFoundException, or ResourceInUseException while the index is being deleted */
-function findIndex(table: TableRecord, name: string): GlobalIndexRecord {
-  const index = table.globalIndexes.find(index => index.name === name)
+function findIndex(table: TableRecord, name: string, indexes = secondaryIndexesOf(table)): GlobalIndexRecord {
+  const index = indexes.find(index => index.name === name)
   if (!index) throw resourceNotFound(`Requested resource not found: Index ${name} for table ${table.name}`)
   if (index.status === 'DELETING') throw inUse(`Index is being deleted. Table: ${table.name} Index: ${name}`)
   return index

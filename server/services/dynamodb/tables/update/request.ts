@@ -14,6 +14,7 @@ const CHANGES = [
   'BillingMode',
   'StreamSpecification',
   'GlobalSecondaryIndexUpdates',
+  'VectorIndexUpdates',
   'SSESpecification',
   'ReplicaUpdates',
   'TableClass',
@@ -54,6 +55,7 @@ export function withoutEmpty(request: UpdateRequest): UpdateRequest {
   return {
     ...request,
     GlobalSecondaryIndexUpdates: updates?.length === 0 ? undefined : updates,
+    VectorIndexUpdates: request.VectorIndexUpdates?.length === 0 ? undefined : request.VectorIndexUpdates,
     OnDemandThroughput: isEmpty(OnDemandThroughput) ? undefined : OnDemandThroughput,
     WarmThroughput: isEmpty(WarmThroughput) ? undefined : WarmThroughput,
   }
@@ -81,7 +83,7 @@ function checkTogether(request: UpdateRequest): void {
   if (request.OnDemandThroughput && given.some(member => member !== 'OnDemandThroughput' && member !== 'BillingMode')) {
     throw invalidParameter('OnDemandThroughput can only be combined with BillingMode in an UpdateTable request')
   }
-  const online = request.GlobalSecondaryIndexUpdates?.some(isOnline)
+  const online = request.VectorIndexUpdates !== undefined || request.GlobalSecondaryIndexUpdates?.some(isOnline)
   const stream = request.StreamSpecification !== undefined
   const throughput = request.ProvisionedThroughput !== undefined
   if (stream && (throughput || request.BillingMode === 'PROVISIONED')) {
@@ -129,7 +131,10 @@ function checkStream({ StreamEnabled, StreamViewType }: StreamRequest): void {
   }
 }
 
-function checkIndexUpdates({ GlobalSecondaryIndexUpdates: updates = [], AttributeDefinitions }: UpdateRequest): void {
+function checkIndexUpdates(request: UpdateRequest): void {
+  const { GlobalSecondaryIndexUpdates: updates = [], VectorIndexUpdates = [], AttributeDefinitions } = request
+  if (VectorIndexUpdates.some(({ Create, Delete }) => !Create === !Delete))
+    throw invalidParameter('Exactly one of VectorIndexUpdate.Create and VectorIndexUpdate.Delete must be specified')
   const names = updates.map(update => nameOf(update))
   const twice = duplicate(names)
   if (twice !== undefined) {
@@ -145,7 +150,7 @@ function checkIndexUpdates({ GlobalSecondaryIndexUpdates: updates = [], Attribut
     checkGlobalIndex(Create, AttributeDefinitions)
     if (Create.ProvisionedThroughput) checkBounds(Create.ProvisionedThroughput)
   }
-  if (updates.filter(isOnline).length > 1) throw onlyOneOnline()
+  if (updates.filter(isOnline).length + VectorIndexUpdates.length > 1) throw onlyOneOnline()
 }
 
 export function onlyOneOnline() {

@@ -59,8 +59,8 @@ function toProvisioned(
   checkMaximum(requested, call)
   const updates = (request.GlobalSecondaryIndexUpdates ?? []).map(update => update.Update)
   const given = new Set(updates.filter(update => update?.ProvisionedThroughput).map(update => update!.IndexName))
-  for (const { name, status } of change.record.globalIndexes) {
-    if (status !== 'DELETING' && !given.has(name)) {
+  for (const { name, status, vector } of change.record.globalIndexes) {
+    if (!vector && status !== 'DELETING' && !given.has(name)) {
       throw invalidParameter(`ProvisionedThroughput must be specified for index: ${name}`)
     }
   }

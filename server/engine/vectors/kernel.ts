@@ -1,0 +1,122 @@
+/**
+ * Computes a lower bound of the cost of each vector in a chunk. The SIMD kernel is the default, and the plain one is
+ * its oracle. Both work in their own memory, which begins with the bounds of the last scan and the prepared query.
+ */
+import { KERNEL_BASE64 } from './kernel-bytes.ts'
+
+/** A chunk has 16 blocks of 16 vectors. */
+export const BLOCK = 16
+export const CHUNK = 256
+
+/** The address of the query. */
+export const QUERY = 4 * CHUNK
+
+/** The modes of a scan: products or squared distances of floats, or table entries selected by bits. */
+export const PRODUCT = 0
+export const DISTANCE = 1
+export const BITS = 2
+
+export interface Kernel {
+  readonly buffer: ArrayBuffer
+  /** Makes the memory at least this large, and replaces `buffer`. */
+  grow(bytes: number): void
+  /**
+   * Computes `weight * offset + scale * (step * sum + low)` for the vectors of `blocks`, a set of bits that is not
+   * empty. An overflow yields NaN. Returns the blocks in which a result is not above `limit`.
+   * @param factors the address of the chunk's scales, which its offsets follow
+   * @param length the number of floats or bits in a code
+   */
+  scan(
+    mode: number,
+    factors: number,
+    codes: number,
+    length: number,
+    blocks: number,
+    weight: number,
+    step: number,
+    low: number,
+    limit: number,
+  ): number
+}
+
+/** Returns the position of a vector's first byte among the bit codes of its chunk. Its further bytes are 16 apart. */
+export function firstByte(slot: number, length: number): number {
+  return (slot >> 4) * 2 * length + 2 * (slot & 7) + ((slot >> 3) & 1)
+}
+
+/** Returns the position of a vector's first float among the floats of its chunk. Its further floats are 4 apart. */
+export function firstFloat(slot: number, length: number): number {
+  return (slot >> 2) * 4 * length + (slot & 3)
+}
+
+/** TypeScript declares WebAssembly only for browsers. */
+type Exports = { memory: { buffer: ArrayBuffer; grow(pages: number): void }; scan: Kernel['scan'] }
+declare const WebAssembly: {
+  Module: new (bytes: Uint8Array) => object
+  Instance: new (module: object) => { exports: Exports }
+}
+
+const PAGE = 65_536
+let compiled: object | undefined
+
+export function simdKernel(): Kernel {
+  compiled ??= new WebAssembly.Module(Buffer.from(KERNEL_BASE64, 'base64'))
+  const { memory, scan } = new WebAssembly.Instance(compiled).exports
+  const kernel = {
+    buffer: memory.buffer,
+    grow(bytes: number) {
+      memory.grow(Math.max(0, Math.ceil((bytes - memory.buffer.byteLength) / PAGE)))
+      kernel.buffer = memory.buffer
+    },
+    scan,
+  }
+  return kernel
+}
+
+export function plainKernel(): Kernel {
+  const round = Math.fround
+  const kernel: Kernel & { buffer: ArrayBuffer } = {
+    buffer: new ArrayBuffer(0),
+    grow(bytes) {
+      const larger = new Uint8Array(Math.max(bytes, kernel.buffer.byteLength))
+      larger.set(new Uint8Array(kernel.buffer))
+      kernel.buffer = larger.buffer
+    },
+    scan(mode, factors, codes, length, blocks, weight, step, low, limit) {
+      const [bytes, floats] = [new Uint8Array(kernel.buffer), new Float32Array(kernel.buffer)]
+      let found = 0
+      for (let slot = 0; slot < CHUNK; slot++) {
+        if (!(blocks & (1 << (slot >> 4)))) continue
+        const sum =
+          mode === BITS
+            ? sumOfEntries(bytes, codes + firstByte(slot, length), length)
+            : sumOfFloats(floats, codes / 4 + firstFloat(slot, length), length, mode)
+        const [scale, offset] = [floats[factors / 4 + slot]!, floats[factors / 4 + CHUNK + slot]!]
+        const estimate = round(scale * round(round(round(step) * sum) + round(low)))
+        const bound = round(round(round(weight) * offset) + estimate)
+        floats[slot] = Number.isFinite(bound) ? bound : Number.NaN
+        if (!(floats[slot]! > round(limit))) found |= 1 << (slot >> 4)
+      }
+      return found
+    },
+  }
+  return kernel
+}
+
+function sumOfEntries(bytes: Uint8Array, first: number, length: number): number {
+  let sum = 0
+  for (let i = 0; i < length / 8; i++) {
+    const byte = bytes[first + BLOCK * i]!
+    sum += bytes[QUERY + 32 * i + (byte & 15)]! + bytes[QUERY + 32 * i + 16 + (byte >> 4)]!
+  }
+  return sum
+}
+
+function sumOfFloats(floats: Float32Array, first: number, length: number, mode: number): number {
+  let sum = 0
+  for (let i = 0; i < length; i++) {
+    const [x, q] = [floats[first + 4 * i]!, floats[QUERY / 4 + i]!]
+    sum = Math.fround(sum + Math.fround(mode === DISTANCE ? Math.fround(x - q) ** 2 : -x * q))
+  }
+  return sum
+}

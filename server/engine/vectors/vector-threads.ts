@@ -1,0 +1,114 @@
+/** What the vector partitions of a process share: threads, a memory budget, and turns on the request thread. */
+import { availableParallelism, totalmem } from 'node:os'
+import { Worker } from 'node:worker_threads'
+import { Channel, type Functions } from '../../base/channel.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { CacheMethods } from './cache-methods.ts'
+
+/** Calls run in the order in which they are made. After a thread has failed, its calls fail too. */
+export type VectorThread = Pick<Channel<CacheMethods, Functions>, 'call'> & { close(): Promise<unknown> }
+
+/** The share of one partition. `bytes` and `vectors` are 0 while it is not in memory. */
+export type VectorUsage = { bytes: number; vectors: number; state: 'loading' | 'ready' | 'unavailable' }
+
+export type VectorSettings = {
+  /** The memory for vector indexes in each process that holds partitions, in MB. */
+  vectorMemoryMb?: number
+}
+
+const MAX_THREADS = 8
+/** By default, vectors may take this share of the memory that the process can use. */
+const MEMORY_SHARE = 1 / 4
+
+export class VectorThreads {
+  /** All open partitions of vector indexes. */
+  readonly partitions = new Set<VectorUsage>()
+  /** The bytes that they use together. */
+  bytes = 0
+  /** The searches that have begun and not ended. */
+  searches = 0
+  /** The rows that searches have read so far. */
+  rowsRead = 0
+  readonly #clock: Clock
+  readonly #start: (onFailure: () => void) => VectorThread
+  /** The number of caches on each thread. */
+  readonly #threads = new Map<VectorThread, number>()
+  readonly #waiting: (() => void)[] = []
+  #limit: number | undefined
+  #lastId = 0
+
+  /** The simulation replaces `start`. */
+  constructor(clock: Clock, { vectorMemoryMb }: VectorSettings = {}, start = startWorker) {
+    this.#clock = clock
+    this.#start = start
+    this.#limit = vectorMemoryMb && vectorMemoryMb * 1_000_000
+  }
+
+  get limit(): number {
+    return (this.#limit ??= Math.floor(MEMORY_SHARE * Math.min(process.constrainedMemory() || Infinity, totalmem())))
+  }
+
+  /** Chooses the thread for a new cache. Threads start when they are needed, and leave one core to the requests. */
+  assign(): { thread: VectorThread; id: number } {
+    const threads = this.#threads
+    const most = Math.max(1, Math.min(MAX_THREADS, availableParallelism() - 1))
+    if (threads.size < most) {
+      const started: VectorThread = this.#start(() => threads.delete(started))
+      threads.set(started, 0)
+    }
+    const [thread, caches] = [...threads].reduce((best, other) => (other[1] < best[1] ? other : best))
+    threads.set(thread, caches + 1)
+    return { thread, id: ++this.#lastId }
+  }
+
+  /** Deletes a cache. A thread without caches ends, which returns its memory at once. */
+  release(thread: VectorThread, id: number): void {
+    const caches = this.#threads.get(thread)
+    if (caches === undefined) return
+    if (caches > 1) {
+      this.#threads.set(thread, caches - 1)
+      thread.call('close', id).catch(() => {})
+    } else {
+      this.#threads.delete(thread)
+      void thread.close()
+    }
+  }
+
+  /** Resolves for one caller in each turn of the event loop, so that many searches delay a request no more than one. */
+  turn(): Promise<void> {
+    return new Promise(resolve => {
+      if (this.#waiting.push(resolve) === 1) this.#clock.soon(() => this.#nextTurn())
+    })
+  }
+
+  #nextTurn(): void {
+    this.#waiting.shift()!()
+    if (this.#waiting.length > 0) this.#clock.soon(() => this.#nextTurn())
+  }
+}
+
+function startWorker(onFailure: () => void): VectorThread {
+  const worker = new Worker(new URL('./thread-main.ts', import.meta.url), { execArgv: [] })
+  const channel = new Channel<CacheMethods, Functions>({
+    send: call => worker.postMessage(call),
+    on: worker.on.bind(worker),
+  })
+  let failure: Error | undefined
+  const fail = (error: Error) => {
+    failure ??= error
+    onFailure()
+    channel.close(failure)
+  }
+  worker.on('error', fail)
+  worker.on('exit', () => fail(new Error('the vector thread has ended')))
+  // An idle thread does not keep the process alive.
+  worker.on('message', () => channel.backlog === 0 && worker.unref())
+  return {
+    call(name, ...parameters) {
+      if (failure) return Promise.reject(failure)
+      worker.ref()
+      return channel.call(name, ...parameters)
+    },
+    close: () => worker.terminate(),
+  }
+}

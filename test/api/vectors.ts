@@ -1,0 +1,47 @@
+/** What the tests of vector search share. */
+import type { DynamoDB, SearchVectorsCommandInput, VectorIndex } from '@aws-sdk/client-dynamodb'
+import { attributeDefinitions, makeTable, projection } from './api.ts'
+
+export const IndexName = 'nearest'
+
+/** `hash` and `filters` are attribute names. */
+export function vectorIndex(more: Partial<VectorIndex> = {}, hash?: string, filters: string[] = []): VectorIndex {
+  const SearchSchema = [
+    ...filters.map(AttributeName => ({ AttributeName, SearchSchemaElementType: 'INLINE_FILTER' as const })),
+    ...(hash ? [{ AttributeName: hash, SearchSchemaElementType: 'HASH' as const }] : []),
+  ]
+  return {
+    IndexName,
+    VectorAttribute: { AttributeName: 'v' },
+    Dimensions: 3,
+    DistanceFunction: 'COSINE',
+    Projection: projection(),
+    ...(SearchSchema.length > 0 && { SearchSchema }),
+    ...more,
+  }
+}
+
+/** `attributes` defines those of the search schemas, such as `'tenant:S price:N'`. */
+export function vectorTable(db: DynamoDB, VectorIndexes: VectorIndex[], attributes = ''): Promise<string> {
+  const AttributeDefinitions = attributeDefinitions(`pk:S ${attributes}`)
+  return makeTable(db, { key: 'pk:S', more: { AttributeDefinitions, VectorIndexes } })
+}
+
+export const numbers = (vector: number[]) => vector.map(number => ({ N: String(number) }))
+
+export function search(
+  db: DynamoDB,
+  TableName: string,
+  vector: number[],
+  more: Partial<SearchVectorsCommandInput> = {},
+) {
+  return db.searchVectors({ TableName, IndexName, SearchVector: numbers(vector), TopK: 10, ...more })
+}
+
+/** Returns the keys of the results. */
+export async function nearest(...parameters: Parameters<typeof search>): Promise<string[]> {
+  return (await search(...parameters)).SearchResults!.map(({ Item }) => Item!.pk!.S!)
+}
+
+/** Returns what `refusal` reports for a ValidationException. */
+export const validation = (message: string) => `ValidationException: ${message}`
