@@ -332,6 +332,81 @@ spec:
                             type: integer
                             format: int64
                             minimum: 1
+                vectorIndexes:
+                  description: Indexes for SearchVectors, in billing mode PAY_PER_REQUEST. They can be added and removed at any time.
+                  type: array
+                  maxItems: 5
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [indexName]
+                  items:
+                    type: object
+                    required: [indexName, vectorAttribute, dimensions, distanceFunction, projection]
+                    x-kubernetes-validations:
+                      - rule: self == oldSelf
+                        message: a vector index cannot be changed; add an index of another name and remove this one
+                    properties:
+                      indexName:
+                        description: The name of the index.
+                        type: string
+                        minLength: 3
+                        maxLength: 255
+                        pattern: '^[a-zA-Z0-9_.-]+$'
+                      vectorAttribute:
+                        description: The attribute that holds the vector, as a list of numbers.
+                        type: object
+                        required: [attributeName]
+                        properties:
+                          attributeName:
+                            description: The name of the attribute.
+                            type: string
+                            minLength: 1
+                            maxLength: 255
+                      dimensions:
+                        description: The length of every vector.
+                        type: integer
+                        minimum: 1
+                        maximum: 4096
+                      distanceFunction:
+                        description: How vectors are compared.
+                        type: string
+                        enum: [COSINE, DOT_PRODUCT, EUCLIDEAN]
+                      searchSchema:
+                        description: The attributes that a search condition may name. They must be in attributeDefinitions.
+                        type: array
+                        minItems: 1
+                        maxItems: 19
+                        x-kubernetes-list-type: atomic
+                        items:
+                          type: object
+                          required: [attributeName, searchSchemaElementType]
+                          properties:
+                            attributeName:
+                              description: The name of the attribute.
+                              type: string
+                              minLength: 1
+                              maxLength: 255
+                            searchSchemaElementType:
+                              description: HASH for the one attribute whose value every search names, otherwise INLINE_FILTER.
+                              type: string
+                              enum: [HASH, INLINE_FILTER]
+                      projection:
+                        description: The attributes that are copied to the index. Immutable.
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: (has(self.projectionType) && self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)
+                            message: nonKeyAttributes go with projectionType INCLUDE, and only with it
+                        properties:
+                          projectionType:
+                            description: All attributes, only the keys, or the keys and nonKeyAttributes.
+                            type: string
+                            enum: [ALL, KEYS_ONLY, INCLUDE]
+                          nonKeyAttributes:
+                            description: The additional attributes of an INCLUDE projection.
+                            type: array
+                            minItems: 1
+                            maxItems: 19
+                            x-kubernetes-list-type: set
+                            items: { type: string, minLength: 1, maxLength: 255 }
                 billingMode:
                   description: Defaults to PROVISIONED if provisionedThroughput is set, otherwise to PAY_PER_REQUEST.
                   type: string

@@ -25,6 +25,7 @@ export type Settings = {
   continuousBackups?: { pointInTimeRecoveryEnabled?: boolean; recoveryPeriodInDays?: number }
   contributorInsights?: 'ENABLE' | 'DISABLE' | 'ENABLED' | 'DISABLED'
   globalSecondaryIndexes?: GlobalIndex[]
+  vectorIndexes?: VectorIndex[]
 }
 
 export type KeyElement = { attributeName: string; keyType: 'HASH' | 'RANGE' }
@@ -37,6 +38,13 @@ export type LocalIndex = {
 }
 
 export type GlobalIndex = LocalIndex & Pick<Settings, 'provisionedThroughput' | 'onDemandThroughput' | 'warmThroughput'>
+
+export type VectorIndex = Omit<LocalIndex, 'keySchema'> & {
+  vectorAttribute: { attributeName: string }
+  dimensions: number
+  distanceFunction: string
+  searchSchema?: { attributeName: string; searchSchemaElementType: 'HASH' | 'INLINE_FILTER' }[]
+}
 
 export type RestoreFrom = {
   backup?: { name?: string; arn?: string }

@@ -1,6 +1,6 @@
 /** Converts a table's settings to fields of a spec. Pure. */
 import type { GlobalIndexRecord, KeySchemaElement, TableRecord } from '../../server/data/model/table.ts'
-import type { GlobalIndex, KeyElement, TableSpec } from '../resources/table.ts'
+import type { GlobalIndex, KeyElement, TableSpec, VectorIndex } from '../resources/table.ts'
 import { resourceNameOf } from './names.ts'
 import { actualSettings, type Normal, type Setting } from './settings.ts'
 
@@ -16,10 +16,16 @@ export function mirrorPatch(record: TableRecord, settings: Setting[], spec: Tabl
     const mirrored = new Set(settings.filter(setting => setting.startsWith('index:')).map(setting => setting.slice(6)))
     const kept = (spec.globalSecondaryIndexes ?? []).filter(({ indexName }) => !mirrored.has(indexName))
     const taken = live(record)
-      .filter(({ name }) => mirrored.has(name))
+      .filter(({ name, vector }) => mirrored.has(name) && !vector)
       .map(index => indexOf(index, record.billingMode))
     const indexes = [...kept, ...taken]
     patch.globalSecondaryIndexes = indexes.length > 0 ? indexes : null
+    const vectorIndexes = [
+      ...(spec.vectorIndexes ?? []).filter(({ indexName }) => !mirrored.has(indexName)),
+      ...vectorIndexesOf(record).filter(({ indexName }) => mirrored.has(indexName)),
+    ]
+    if (spec.vectorIndexes || vectorIndexes.length > 0)
+      patch.vectorIndexes = vectorIndexes.length > 0 ? vectorIndexes : null
     patch.attributeDefinitions = definitionsOf(record, spec)
   }
   return patch
@@ -33,7 +39,8 @@ export function specOfRecord(record: TableRecord, pool: string, partitions: numb
   for (const setting of settings) Object.assign(patch, patchOf(setting, actual))
   const given = Object.fromEntries(Object.entries(patch).filter(([, value]) => value !== null))
   const local = record.localIndexes.map(index => ({ ...indexBase(index) }))
-  const global = live(record).map(index => indexOf(index, record.billingMode))
+  const global = live(record).flatMap(index => (index.vector ? [] : indexOf(index, record.billingMode)))
+  const vectorIndexes = vectorIndexesOf(record)
   return {
     ...(given as Partial<TableSpec>),
     ...(resourceNameOf(record.name) !== record.name && { tableName: record.name }),
@@ -41,6 +48,7 @@ export function specOfRecord(record: TableRecord, pool: string, partitions: numb
     keySchema: keysOf(record.keySchema),
     ...(local.length > 0 && { localSecondaryIndexes: local }),
     ...(global.length > 0 && { globalSecondaryIndexes: global }),
+    ...(vectorIndexes.length > 0 && { vectorIndexes }),
     storage: { pool } as TableSpec['storage'],
     partitions,
     deletionPolicy: 'Retain',
@@ -108,6 +116,20 @@ function indexOf(index: GlobalIndexRecord, mode: TableRecord['billingMode']): Gl
     ...(mode === 'PROVISIONED' && { provisionedThroughput: { readCapacityUnits: read, writeCapacityUnits: write } }),
     ...(limits && { onDemandThroughput: limits }),
   }
+}
+
+function vectorIndexesOf(record: TableRecord): VectorIndex[] {
+  return live(record).flatMap(index => {
+    if (!index.vector) return []
+    const { attribute, dimensions, distance } = index.vector
+    const { indexName, projection } = indexBase(index)
+    const searchSchema = index.vector.searchSchema.map(element => ({
+      attributeName: element.AttributeName,
+      searchSchemaElementType: element.SearchSchemaElementType,
+    }))
+    const definition = { vectorAttribute: { attributeName: attribute }, dimensions, distanceFunction: distance }
+    return { indexName, ...definition, ...(searchSchema.length > 0 && { searchSchema }), projection }
+  })
 }
 
 function indexBase({ name, keySchema, projection }: Pick<GlobalIndexRecord, 'name' | 'keySchema' | 'projection'>) {

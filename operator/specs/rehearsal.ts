@@ -11,6 +11,7 @@ export type Description = {
   TableSizeBytes: number
   LocalSecondaryIndexes?: Index[]
   GlobalSecondaryIndexes?: Index[]
+  VectorIndexes?: Omit<Index, 'KeySchema'>[]
 }
 
 /** `matchedSource` is the server's comparison of the items. Servers of earlier versions make none. */
@@ -33,7 +34,8 @@ export function compareRestored(source: Description, restored: Restored, toleran
   return { passed, message, expectedItems: source.ItemCount, restoredItems: restored.ItemCount }
 }
 
-function indexesOf({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [] }: Description): Map<string, object> {
-  const indexes = [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes]
+function indexesOf(table: Description): Map<string | undefined, object> {
+  const { LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] } = table
+  const indexes: Partial<Index>[] = [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes]
   return new Map(indexes.map(({ IndexName, KeySchema, Projection }) => [IndexName, { KeySchema, Projection }]))
 }

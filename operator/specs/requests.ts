@@ -1,5 +1,5 @@
 /** Builds the DynamoDB requests for a Table. Pure. */
-import { type GlobalIndex, type RestoreFrom, type Table, tableNameOf } from '../resources/table.ts'
+import { type GlobalIndex, type RestoreFrom, type Table, tableNameOf, type VectorIndex } from '../resources/table.ts'
 import type { IndexSetting, Normal, Setting } from './settings.ts'
 
 /** A name in `X-Amz-Target`, and its input. */
@@ -57,13 +57,14 @@ function importCall(
 }
 
 function definition(table: Table, { billing }: Normal) {
-  const { attributeDefinitions, keySchema, globalSecondaryIndexes: indexes } = table.spec
+  const { attributeDefinitions, keySchema, globalSecondaryIndexes: indexes, vectorIndexes } = table.spec
   return {
     TableName: tableNameOf(table),
     AttributeDefinitions: attributeDefinitions?.map(upper),
     KeySchema: keySchema?.map(upper),
     GlobalSecondaryIndexes:
       indexes && indexes.length > 0 ? indexes.map(index => indexInput(index, billing)) : undefined,
+    ...(vectorIndexes?.length && { VectorIndexes: vectorIndexes.map(vectorIndexInput) }),
     BillingMode: billing.mode,
     ...(billing.mode === 'PROVISIONED' ? { ProvisionedThroughput: throughput(billing) } : limits(billing.ceilings)),
   }
@@ -129,7 +130,7 @@ function billingChange({ billing, ...desired }: Normal, actual: Normal) {
     return { ...(isNew && { BillingMode: billing.mode }), ...limits(billing.ceilings, isNew) }
   }
   const isNew = actual.billing.mode !== billing.mode
-  const indexes = isNew ? indexNames(actual) : []
+  const indexes = isNew ? indexNames(actual).filter(name => !actual[`index:${name}`]?.vector) : []
   return {
     BillingMode: billing.mode,
     ProvisionedThroughput: throughput(billing),
@@ -143,10 +144,14 @@ function billingChange({ billing, ...desired }: Normal, actual: Normal) {
 function indexChange({ spec }: Table, name: string, desired: Normal, actual: Normal) {
   const [mine, theirs] = [desired[`index:${name}`], actual[`index:${name}`]]
   if (mine === undefined || (theirs !== undefined && isOther(mine, theirs)))
-    return { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: name } }] }
+    return {
+      [theirs?.vector ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates']: [{ Delete: { IndexName: name } }],
+    }
   if (theirs === undefined) {
-    const index = spec.globalSecondaryIndexes!.find(({ indexName }) => indexName === name)!
     const AttributeDefinitions = spec.attributeDefinitions?.map(upper)
+    const vectorIndex = spec.vectorIndexes?.find(({ indexName }) => indexName === name)
+    if (vectorIndex) return { AttributeDefinitions, VectorIndexUpdates: [{ Create: vectorIndexInput(vectorIndex) }] }
+    const index = spec.globalSecondaryIndexes!.find(({ indexName }) => indexName === name)!
     return { AttributeDefinitions, GlobalSecondaryIndexUpdates: [{ Create: indexInput(index, desired.billing) }] }
   }
   const units = mine.throughput ? { ProvisionedThroughput: throughput(mine.throughput) } : limits(mine.ceilings, false)
@@ -155,7 +160,8 @@ function indexChange({ spec }: Table, name: string, desired: Normal, actual: Nor
 
 /** Whether the index has to be deleted and created again. */
 function isOther(a: IndexSetting, b: IndexSetting): boolean {
-  const shape = ({ keys, projection, include }: IndexSetting) => JSON.stringify([keys, projection, include])
+  const shape = ({ keys, projection, include, vector }: IndexSetting) =>
+    JSON.stringify([keys, projection, include, vector?.attribute, vector?.dimensions, vector?.distance])
   return shape(a) !== shape(b)
 }
 
@@ -188,6 +194,10 @@ function indexInput(index: GlobalIndex, billing: Normal['billing']) {
     ...(upper(rest) as object),
     ...(billing.mode === 'PROVISIONED' && { ProvisionedThroughput: units && upper(units) }),
   }
+}
+
+function vectorIndexInput(index: VectorIndex) {
+  return upper({ ...index, projection: { projectionType: 'ALL', ...index.projection } })
 }
 
 function indexNames(normal: Normal): string[] {

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { keyArn } from '../../server/data/model/key-arn.ts'
 import type { GlobalIndexRecord, ProvisionedThroughput, TableRecord } from '../../server/data/model/table.ts'
 import { canonicalPolicy } from '../../server/gateway/permissions/policy-document.ts'
-import type { GlobalIndex, KeyElement, TableSpec } from '../resources/table.ts'
+import type { GlobalIndex, KeyElement, TableSpec, VectorIndex } from '../resources/table.ts'
 
 export type Ceilings = { read: number; write: number }
 export type Billing =
@@ -20,9 +20,11 @@ export type IndexSetting = {
   include: string[]
   throughput: { read: number; write: number } | null
   ceilings: Ceilings
+  /** The `keys` of a vector index are its search schema. */
+  vector?: { attribute: string; dimensions: number; distance: string }
 }
 
-/** Null means disabled. Each global index is a separate setting named `index:NAME`. */
+/** Null means disabled. Each global or vector index is a separate setting named `index:NAME`. */
 export type Normal = {
   billing: Billing
   tableClass: string
@@ -75,6 +77,7 @@ export function desiredSettings(spec: TableSpec): { normal: Normal; given: Set<S
   if (spec.contributorInsights) said.insights = spec.contributorInsights.startsWith('ENABLE')
   const billing = said.billing ?? DEFAULTS.billing
   for (const index of spec.globalSecondaryIndexes ?? []) said[`index:${index.indexName}`] = desiredIndex(index, billing)
+  for (const index of spec.vectorIndexes ?? []) said[`index:${index.indexName}`] = desiredVectorIndex(index)
   return { normal: { ...DEFAULTS, ...said }, given: new Set(Object.keys(said) as Setting[]) }
 }
 
@@ -138,14 +141,30 @@ function desiredIndex({ keySchema, projection, ...index }: GlobalIndex, billing:
   }
 }
 
-function actualIndex(index: GlobalIndexRecord, mode: TableRecord['billingMode']): IndexSetting {
+function desiredVectorIndex({ searchSchema = [], projection, ...index }: VectorIndex): IndexSetting {
+  const { vectorAttribute, dimensions, distanceFunction: distance } = index
   return {
+    keys: searchSchema.map(element => `${element.searchSchemaElementType} ${element.attributeName}`).sort(),
+    projection: projection.projectionType ?? 'ALL',
+    include: [...(projection.nonKeyAttributes ?? [])].sort(),
+    throughput: null,
+    ceilings: NO_CEILINGS,
+    vector: { attribute: vectorAttribute.attributeName, dimensions, distance },
+  }
+}
+
+function actualIndex(index: GlobalIndexRecord, mode: TableRecord['billingMode']): IndexSetting {
+  const setting = {
     keys: index.keySchema.map(({ AttributeName, KeyType }) => `${KeyType} ${AttributeName}`),
     projection: index.projection.ProjectionType,
     include: [...(index.projection.NonKeyAttributes ?? [])].sort(),
     throughput: mode === 'PROVISIONED' ? { read: index.throughput.read, write: index.throughput.write } : null,
     ceilings: ceilings(index.onDemandThroughput),
   }
+  if (!index.vector) return setting
+  const { searchSchema, ...vector } = index.vector
+  const keys = searchSchema.map(element => `${element.SearchSchemaElementType} ${element.AttributeName}`).sort()
+  return { ...setting, keys, vector }
 }
 
 function keysOf(schema: KeyElement[]): string[] {

@@ -98,7 +98,9 @@ function kept(before: TableStatus): TableStatus {
 }
 
 function recordStatus(record: TableRecord, described: Answer, arn: string): TableStatus {
-  const sizes = [...(described?.LocalSecondaryIndexes ?? []), ...(described?.GlobalSecondaryIndexes ?? [])]
+  const sizes = ['LocalSecondaryIndexes', 'GlobalSecondaryIndexes', 'VectorIndexes'].flatMap(
+    kind => described?.[kind] ?? [],
+  )
   const sizesOf = (name: string) => {
     const own = sizes.find((other: { IndexName: string }) => other.IndexName === name)
     return { itemCount: own?.ItemCount, indexSizeBytes: own?.IndexSizeBytes }

@@ -1,6 +1,7 @@
 /** Copies each setting between resource and table, from the side that changed it. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { definedNames } from '../../../server/data/model/table.ts'
 import { isBusy, isInvalid } from '../../dataplane/api.ts'
 import type { Settings } from '../../resources/table.ts'
 import { withScaledUnits } from '../../specs/capacity-scaling.ts'
@@ -32,7 +33,11 @@ export const syncSettings: TableStep = async (work, context) => {
   work.synced = merged.synced as Settings
   if (merged.mirror.length > 0) {
     await patchTable(work, context, { spec: mirrorPatch(record, merged.mirror, table.spec) }, API_MANAGER)
-    work.synced = { ...merged.synced, ...pick(actual, merged.mirror) } as Settings
+    // An older resource definition drops `vectorIndexes`, which must not be taken for a request to delete them.
+    const isDropped = (setting: Setting) =>
+      actual[setting as `index:${string}`]?.vector !== undefined && !work.table.spec.vectorIndexes
+    const copied = merged.mirror.filter(setting => !isDropped(setting))
+    work.synced = { ...merged.synced, ...pick(actual, copied) } as Settings
     context.record(
       table,
       'Normal',
@@ -98,11 +103,9 @@ function keysDiffer({ table: { spec }, record, name }: ReconcileState): Pause | 
 /** Detects a key attribute, of the table or of an index that stays, whose type differs from the spec. */
 function typesDiffer({ table: { spec }, record }: ReconcileState): Pause | undefined {
   const staying = record!.globalIndexes.filter(({ name }) =>
-    spec.globalSecondaryIndexes?.some(({ indexName }) => indexName === name),
+    [...(spec.globalSecondaryIndexes ?? []), ...(spec.vectorIndexes ?? [])].some(({ indexName }) => indexName === name),
   )
-  const keys = [record!, ...record!.localIndexes, ...staying].flatMap(({ keySchema }) =>
-    keySchema.map(key => key.AttributeName),
-  )
+  const keys = [record!, ...record!.localIndexes, ...staying].flatMap(definedNames)
   for (const { AttributeName: name, AttributeType: type } of record!.attributeDefinitions) {
     const stated = spec.attributeDefinitions?.find(({ attributeName }) => attributeName === name)?.attributeType ?? type
     if (stated === type || !keys.includes(name)) continue
