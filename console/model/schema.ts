@@ -29,6 +29,7 @@ export function isOnDemand(table: Table): boolean {
 }
 
 export function isChanging(table: Table): boolean {
-  const states = [table.TableStatus, table.SSEDescription?.Status, ...indexesOf(table).map(index => index.IndexStatus)]
+  const indexes = [...indexesOf(table), ...(table.VectorIndexes ?? [])]
+  const states = [table.TableStatus, table.SSEDescription?.Status, ...indexes.map(index => index.IndexStatus)]
   return states.some(state => state?.endsWith('ING'))
 }

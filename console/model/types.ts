@@ -34,6 +34,14 @@ export type Index = Capacity & {
   IndexSizeBytes: number
 }
 
+export type VectorIndex = Pick<Index, 'IndexName' | 'Projection' | 'ItemCount' | 'IndexSizeBytes'> & {
+  IndexStatus: string
+  VectorAttribute: { AttributeName: string }
+  Dimensions: number
+  DistanceFunction: 'COSINE' | 'DOT_PRODUCT' | 'EUCLIDEAN'
+  SearchSchema?: { AttributeName: string; SearchSchemaElementType: 'HASH' | 'INLINE_FILTER' }[]
+}
+
 export type Table = Capacity & {
   TableName: string
   TableArn: string
@@ -45,6 +53,7 @@ export type Table = Capacity & {
   TableSizeBytes: number
   GlobalSecondaryIndexes?: Index[]
   LocalSecondaryIndexes?: Index[]
+  VectorIndexes?: VectorIndex[]
   BillingModeSummary?: { BillingMode: string }
   WarmThroughput?: { ReadUnitsPerSecond: number; WriteUnitsPerSecond: number }
   StreamSpecification?: { StreamViewType: string }

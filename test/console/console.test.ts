@@ -1,5 +1,6 @@
 /** Uses the console in Chromium, against an open embedded server and a cluster that requires keys. */
 
+import { numbers, search, vectorIndex } from '../api/vectors.ts'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
@@ -384,4 +385,28 @@ scenario('an idle page sends no requests, and a live view pauses when nobody use
   await user.sees('Paused')
   t.deepEqual(await requestsInAMinute(), [])
   await Promise.all([user.page.waitForRequest('**/admin/cluster'), user.page.keyboard.press('Shift')])
+})
+
+scenario('the items nearest to a chosen one are listed with their distances', async t => {
+  const TableName = 'places'
+  await db.createTable({
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+    VectorIndexes: [vectorIndex({ Dimensions: 1, DistanceFunction: 'EUCLIDEAN' })],
+  })
+  await until(async () => (await db.describeTable({ TableName })).Table!.TableStatus === 'ACTIVE')
+  for (const [id, place] of Object.entries({ far: 9, home: 1, near: 3 }))
+    await db.putItem({ TableName, Item: { id: { S: id }, v: { L: numbers([place]) } } })
+  await until(async () => (await search(db, TableName, [0])).SearchResults!.length === 3)
+  await open(TableName)
+  await user.press('Edit home', 'Find nearest')
+  await user.sees('8.000')
+  t.deepEqual(await user.field('Nearest in nearest').locator('td').allTextContents(), ['2.000', 'near', '8.000', 'far'])
+  await user.press('Close')
+  await user.sees('Edit item')
+  await user.confirm('Cancel')
+  await open(TableName, 'indexes')
+  await user.sees('Vector indexes', 'Euclidean')
 })

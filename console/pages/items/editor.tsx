@@ -17,6 +17,7 @@ import { Failure } from '../../ui/layout.tsx'
 import { mayDiscardEdits, useUnsavedEdit } from '../../ui/unsaved.ts'
 import { Attributes } from './attributes.tsx'
 import { Changes } from './changes.tsx'
+import { NearestDialog, searchableIndexes } from './nearest.tsx'
 
 /** An item with more values than this opens as JSON, because the form would be slow. */
 const MAX_FORM_VALUES = 300
@@ -39,6 +40,7 @@ export function ItemEditor({ table, item, onDone, onClose }: Props) {
   const [editing, setEditing] = useState(() => editingOf(table, item ?? {}, viewFor(item ?? {}, chosenView), false))
   const [conflict, setConflict] = useState<{ current?: Item }>()
   const [isDeleting, setDeleting] = useState(false)
+  const [showsNearest, setShowsNearest] = useState(false)
   const { view, content } = editing
   const hasEdits = editing.hadEdits || JSON.stringify(content) !== JSON.stringify(editing.opened)
   useUnsavedEdit(hasEdits)
@@ -154,6 +156,9 @@ export function ItemEditor({ table, item, onDone, onClose }: Props) {
                 {original && (
                   <div class="actions start">
                     <Button onClick={() => action.run(duplicate)}>Duplicate</Button>
+                    {searchableIndexes(table, original).length > 0 && (
+                      <Button onClick={() => setShowsNearest(true)}>Find nearest</Button>
+                    )}
                     <Button
                       class={isDeleting ? 'danger' : undefined}
                       onClick={event => isDoubleClick(event) || action.run(remove)}
@@ -171,6 +176,7 @@ export function ItemEditor({ table, item, onDone, onClose }: Props) {
           </>
         )}
       </Form>
+      {showsNearest && <NearestDialog table={table} item={original!} onClose={() => setShowsNearest(false)} />}
     </Dialog>
   )
 }
