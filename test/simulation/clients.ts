@@ -12,6 +12,7 @@ import type { History, ListEvent } from './history.ts'
 import * as requests from './requests.ts'
 import type { Json } from './roles/server.ts'
 import { ACCOUNTS, BALANCE, type Request, type Step } from './script.ts'
+import { isConsistent, searchInput } from './vectors.ts'
 import { CutOff, type World } from './world.ts'
 
 /** The pause before a request of unknown outcome is repeated with the same token. */
@@ -78,13 +79,15 @@ export class Clients {
         return this.#putExpiring(step)
       case 'getExpiring':
         return this.#getExpiring(step)
+      case 'search':
+        return this.#search(step)
       default:
         return this.#control(step)
     }
   }
 
   async #item(step: Step, key: string, op: Op): Promise<void> {
-    const shape = step.op === 'put' || step.op === 'putIf' ? { owner: step.owner, rank: step.rank } : {}
+    const shape = step.op === 'put' || step.op === 'putIf' ? step : {}
     const { operation, input } = requests.itemRequest(key, op, shape)
     const done = await this.#history.items.record(step.client, key, op, async () => {
       const answered = await this.#ask(step, operation, input)
@@ -178,6 +181,12 @@ export class Clients {
       this.#history.complaints.push(`${step.key} is gone, and expires only in ${left} ms`)
   }
 
+  async #search(step: Step & { op: 'search' }): Promise<void> {
+    const answered = await this.#ask(step, 'SearchVectors', searchInput(requests.TABLE, step, 3))
+    if (answered.kind === 'answer' && !isConsistent(step, answered.answer.SearchResults))
+      this.#history.complaints.push(`${JSON.stringify(step)} found ${JSON.stringify(answered.answer)}`)
+  }
+
   async #control(step: Step): Promise<void> {
     const { operation, input, name } = requests.control(step as Request)
     const isLife = step.op === 'createTable' || step.op === 'deleteTable'
@@ -214,8 +223,9 @@ export class Clients {
   #failed(step: Step, error: Error): Answered {
     if (error instanceof DynamoError) {
       // Others may have changed the table before.
-      const isSetting = /^(add|remove)Index$|^stream/.test(step.op)
-      const isKnown = REFUSALS.has(error.code) || (isSetting && error.code === 'ValidationException')
+      const isSetting = /Index$|^stream/.test(step.op)
+      const isEarly = step.op === 'search' && /specified index|backfilling/.test(error.message)
+      const isKnown = REFUSALS.has(error.code) || isEarly || (isSetting && error.code === 'ValidationException')
       this.#history.count(`${step.op} ${error.code}`)
       if (isKnown) return { kind: 'refused', error }
       if (!['InternalServerError', 'TransactionInProgressException'].includes(error.code))

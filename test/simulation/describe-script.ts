@@ -8,6 +8,7 @@ export function say({ seed, setup, steps, faults }: Script): string {
   const parts = [
     localIndex && 'a local index',
     globalIndex && 'a global index',
+    setup.vectors?.isLate === false && 'a vector index',
     stream && 'a stream',
     timeToLive && 'a time to live',
   ]
@@ -61,6 +62,10 @@ function saidRequest(step: Step): string {
       return `get ${step.key}`
     case 'addIndex':
       return 'add an index'
+    case 'addVectorIndex':
+      return 'add a vector index'
+    case 'search':
+      return `search around ${step.point}`
     case 'removeIndex':
       return 'remove that index'
     case 'streamOn':

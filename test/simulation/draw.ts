@@ -86,7 +86,32 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const faults = drawFaults(choices, setup, size, spanOf(steps), often)
   const plain = { seed, setup, steps, faults }
   const script = seed % 5 === 0 ? withConsumers(plain, randomOf(seed, 2)) : plain
-  return seed % 7 === 0 ? withConversion(script, randomOf(seed, 3)) : script
+  const converted = seed % 7 === 0 ? withConversion(script, randomOf(seed, 3)) : script
+  return seed % 13 === 0 ? withVectors(converted, randomOf(seed, 13)) : converted
+}
+
+/** Gives most puts a vector, and adds a client that searches throughout the run. */
+function withVectors(script: Script, choices: Random): Script {
+  const vectors = { isHashed: choices.chance(0.5), isLate: choices.chance(0.3) }
+  const point = () => [choices.between(-9, 9), choices.between(-9, 9)]
+  const steps = script.steps.map(step =>
+    (step.op === 'put' || step.op === 'putIf') && choices.chance(0.8) ? { ...step, point: point() } : step,
+  )
+  const owners = ['nobody', ...steps.flatMap(step => ('owner' in step && step.owner) || [])]
+  const client = 1 + Math.max(...steps.map(step => step.client))
+  const count = Math.ceil(steps.length / 5)
+  const timing = () => ({
+    client,
+    server: choices.below(script.setup.servers),
+    pause: choices.below(Math.ceil((2 * spanOf(steps)) / count)),
+  })
+  const added = Array.from({ length: count }, (_, i): Step => {
+    // The creation is repeated, because it is refused while another change is under way.
+    if (vectors.isLate && i % 4 === 1) return { ...timing(), op: 'addVectorIndex', index: vectors }
+    const owner = vectors.isHashed ? choices.pick(owners) : undefined
+    return { ...timing(), op: 'search', point: point(), owner, below: choices.pick([undefined, 2, 50]) }
+  })
+  return { ...script, setup: { ...script.setup, vectors }, steps: [...steps, ...added] }
 }
 
 /** Nodes look for work every few seconds, and the replicas of a partition convert one after the other. */

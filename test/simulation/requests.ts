@@ -1,8 +1,10 @@
 /** Requests as a client of the API writes them. */
+
 import type { Item } from '../../server/data/model/item.ts'
 import type { Op, Value } from '../linearizability/history.ts'
 import type { Json } from './roles/server.ts'
 import type { Request, Setup } from './script.ts'
+import { listOf, vectorIndex } from './vectors.ts'
 
 export const TABLE = 'items'
 export const INDEX = 'by-owner'
@@ -16,7 +18,11 @@ const N = (value: number) => ({ N: String(value) })
 const keyOf = (name: string) => ({ p: S(name), s: N(1) })
 const CONDITION_TOLD = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' }
 
-export function itemRequest(name: string, op: Op, { owner, rank }: { owner?: string; rank?: number }): ApiRequest {
+export function itemRequest(
+  name: string,
+  op: Op,
+  { owner, rank, point }: { owner?: string; rank?: number; point?: number[] },
+): ApiRequest {
   const Key = keyOf(name)
   if (op.kind === 'get') return { operation: 'GetItem', input: { TableName: TABLE, Key, ConsistentRead: true } }
   if (op.kind === 'delete') return { operation: 'DeleteItem', input: { TableName: TABLE, Key } }
@@ -30,7 +36,7 @@ export function itemRequest(name: string, op: Op, { owner, rank }: { owner?: str
     }
   }
   const more = { ...(owner !== undefined && { owner: S(owner) }), ...(rank !== undefined && { rank: N(rank) }) }
-  const Item = { ...Key, v: S(String(op.value)), ...more }
+  const Item = { ...Key, v: S(String(op.value)), ...more, ...(point && { point: { L: listOf(point) } }) }
   if (op.kind === 'put') return { operation: 'PutItem', input: { TableName: TABLE, Item } }
   const condition =
     op.expected === undefined
@@ -102,8 +108,14 @@ export function expiring(name: string, expires: number): object {
 const PROJECTION = { Projection: { ProjectionType: 'ALL' } }
 export const STREAM = { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' }
 
-export function createTable({ localIndex, globalIndex, stream }: Setup): ApiRequest {
-  const key = { p: 'S', s: 'N', ...(localIndex && { rank: 'N' }), ...(globalIndex && { owner: 'S' }) }
+export function createTable({ localIndex, globalIndex, stream, vectors }: Setup): ApiRequest {
+  const early = vectors?.isLate ? undefined : vectors
+  const key = {
+    p: 'S',
+    s: 'N',
+    ...((localIndex || early) && { rank: 'N' }),
+    ...((globalIndex || early?.isHashed) && { owner: 'S' }),
+  }
   const AttributeDefinitions = Object.entries(key).map(([AttributeName, AttributeType]) => ({
     AttributeName,
     AttributeType,
@@ -119,6 +131,7 @@ export function createTable({ localIndex, globalIndex, stream }: Setup): ApiRequ
     KeySchema: [hash('p'), range('s')],
     ...(localIndex && { LocalSecondaryIndexes: [local] }),
     ...(globalIndex && { GlobalSecondaryIndexes: [global] }),
+    ...(early && { VectorIndexes: [vectorIndex(early)] }),
     ...(stream && { StreamSpecification: STREAM }),
   }
   return { operation: 'CreateTable', input }
@@ -147,6 +160,11 @@ export function control(request: Request): ApiRequest {
   switch (request.op) {
     case 'addIndex':
       return update({ ...definitions, GlobalSecondaryIndexUpdates: [{ Create: LATE }] })
+    case 'addVectorIndex':
+      return update({
+        AttributeDefinitions: [...definitions.AttributeDefinitions, { AttributeName: 'rank', AttributeType: 'N' }],
+        VectorIndexUpdates: [{ Create: vectorIndex(request.index) }],
+      })
     case 'removeIndex':
       return update({ GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: LATE_INDEX } }] })
     case 'streamOn':

@@ -1,7 +1,9 @@
 /** A script is a run as plain data. It is generated from a seed, can be shrunk, and can be saved as a regression. */
+
 import type { ConsumerSetup } from './consumers.ts'
 import type { EncryptionSetup } from './encryption.ts'
 import type { FaultStep } from './fault.ts'
+import type { Search, VectorSetup } from './vectors.ts'
 
 export type Setup = {
   nodes: number
@@ -31,11 +33,14 @@ export type Setup = {
   /** Files start in the first format. This long after the clients' start, the nodes begin to read the newest one. */
   convertsAt?: number
   consumers?: ConsumerSetup
+  vectors?: VectorSetup
 }
 
 export type Request =
   | { op: 'get' | 'delete'; key: string }
-  | { op: 'put' | 'putIf'; key: string; value: string; owner?: string; rank?: number }
+  | { op: 'put' | 'putIf'; key: string; value: string; owner?: string; rank?: number; point?: number[] }
+  | ({ op: 'search' } & Search)
+  | { op: 'addVectorIndex'; index: VectorSetup }
   | { op: 'add'; key: string; by: number }
   /**
    * Appends `id` to one list, or to several in a transaction. With `token` it is retried until its outcome is known,

@@ -57,3 +57,13 @@ test.serial('all checks pass after long runs with faults', t =>
 test.serial('all checks pass after short runs with faults', t =>
   passes(t, { from: 1000, seeds: 100, size: 'short', ms: SHORT_RUNS_MS }),
 )
+
+test.serial('searches stay correct during faults', async t => {
+  let searches = 0
+  for (const seed of [13, 26, 39, 52, 65, 91]) {
+    const { failures, counts } = await runSoon(drawScript(seed, { size: 'short' }))
+    t.deepEqual(failures, [], `npm run simulate -- --seed ${seed} --short`)
+    searches += counts.get('search done') ?? 0
+  }
+  t.true(searches > 0)
+})

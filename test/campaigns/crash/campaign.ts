@@ -8,7 +8,16 @@ import { makeTempFolder } from '../../helpers/temp.ts'
 import { type Random, randomOf } from '../random.ts'
 import { type Api, apiOf, CutOff, createTable, TABLE } from './api.ts'
 import { loadBallast } from './ballast.ts'
-import { checkIndexes, checkTable, describeIndexes, INDEXES, LATE_INDEX, lateIndexBuilt } from './check.ts'
+import {
+  checkIndexes,
+  checkTable,
+  checkVectors,
+  describeIndexes,
+  INDEXES,
+  LATE_INDEX,
+  lateIndexBuilt,
+  VECTOR_INDEX,
+} from './check.ts'
 import { Writer } from './writer.ts'
 
 export type CampaignOptions = { rounds: number; seed: number; writers?: number; report(line: string): void }
@@ -81,7 +90,7 @@ async function endInOrder(server: TavolaProcess): Promise<void> {
 }
 
 async function begin(api: Api): Promise<void> {
-  await createTable(api, CREATE)
+  await createTable(api, { ...CREATE, VectorIndexes: [VECTOR_INDEX] })
   await loadBallast(api)
 }
 
@@ -91,6 +100,7 @@ async function checkAll(api: Api, writers: Writer[]): Promise<boolean> {
   await checkTable(api, writers)
   if (late === 'CREATING' || late === 'ACTIVE') await lateIndexBuilt(api)
   await checkIndexes(api, late === 'CREATING' || late === 'ACTIVE' ? [...INDEXES, LATE_INDEX] : INDEXES)
+  await checkVectors(api, writers)
   return late === 'CREATING'
 }
 

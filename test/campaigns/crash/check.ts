@@ -21,6 +21,15 @@ export const LATE_INDEX: IndexShape = {
   carried: ['pk', 'sk', 'version', 'category'],
 }
 
+export const VECTOR_INDEX = {
+  IndexName: 'Nearest',
+  VectorAttribute: { AttributeName: 'embedding' },
+  Dimensions: 2,
+  DistanceFunction: 'EUCLIDEAN',
+  SearchSchema: [{ AttributeName: 'pk', SearchSchemaElementType: 'HASH' }],
+  Projection: { ProjectionType: 'KEYS_ONLY' },
+}
+
 const SETTLE_MS = 30_000
 
 /** Checks every key and adopts the found value as its only possible state. Errors: any violation. */
@@ -67,6 +76,29 @@ export async function checkIndexes(api: Api, indexes: IndexShape[]): Promise<voi
       if (!difference) break
       if (Date.now() >= end) throw new Error(`index ${index.name}: ${difference}`)
       await new Promise(resolve => setTimeout(resolve, 50))
+    }
+  }
+}
+
+/** An item's distance from the origin is its version. Call it after `checkTable`. Errors: a search that stays wrong. */
+export async function checkVectors(api: Api, writers: Writer[]): Promise<void> {
+  for (const writer of writers) {
+    const wanted = writer.keys
+      .flatMap(([item]) => (item ? { Item: { pk: item.pk, sk: item.sk }, Score: Number(item.version!.N) } : []))
+      .sort((a, b) => a.Score - b.Score)
+    const search = {
+      TableName: TABLE,
+      IndexName: VECTOR_INDEX.IndexName,
+      SearchVector: [{ N: '0' }, { N: '0' }],
+      TopK: 100,
+      SearchConditionExpression: 'pk = :writer',
+      ExpressionAttributeValues: { ':writer': { S: writer.partitionKey() } },
+    }
+    for (const end = Date.now() + SETTLE_MS; ; await new Promise(resolve => setTimeout(resolve, 50))) {
+      const found = await api('SearchVectors', search).then(({ SearchResults }) => SearchResults, String)
+      if (isDeepStrictEqual(found, wanted)) break
+      if (Date.now() >= end)
+        throw new Error(`a search found ${JSON.stringify(found)} instead of ${JSON.stringify(wanted)}`)
     }
   }
 }

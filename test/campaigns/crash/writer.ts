@@ -119,19 +119,20 @@ export class Writer {
 
   /** Moves the item in both indexes, or out of them, if the version is the one that was last written. */
   #update(key: Item, before: Item, fresh: Item): Write {
-    const after: Item = { ...before, version: fresh.version!, category: fresh.category! }
+    const after: Item = { ...before, version: fresh.version!, category: fresh.category!, embedding: fresh.embedding! }
     if (fresh.color) after.color = fresh.color
     else delete after.color
     const values = {
       ':old': before.version,
       ':new': fresh.version,
       ':category': fresh.category,
+      ':embedding': fresh.embedding,
       ...(fresh.color && { ':color': fresh.color }),
     }
     const input = {
       TableName: TABLE,
       Key: key,
-      UpdateExpression: `SET version = :new, category = :category${fresh.color ? ', color = :color' : ' REMOVE color'}`,
+      UpdateExpression: `SET version = :new, embedding = :embedding, category = :category${fresh.color ? ', color = :color' : ' REMOVE color'}`,
       ConditionExpression: 'version = :old',
       ExpressionAttributeValues: values,
     }
@@ -148,6 +149,7 @@ export class Writer {
       ...this.#key(index),
       version: { N: String(this.#serial) },
       category: { S: `c${this.#choices.between(0, 5)}` },
+      embedding: { L: [{ N: String(this.#serial) }, { N: '0' }] },
       payload: { S: String.fromCharCode(97 + (this.#serial % 26)).repeat(this.#choices.between(1, payload)) },
     }
     if (this.#choices.chance(0.6)) item.color = { S: this.#choices.pick(['red', 'green', 'blue']) }

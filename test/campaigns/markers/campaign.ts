@@ -2,6 +2,7 @@
  * Writes a marker through every write path while processes are killed and the key is rotated. It then reads the data
  * back along every path, kills everything, and searches all files for the marker.
  */
+
 import assert from 'node:assert/strict'
 import { createDecipheriv, createHmac } from 'node:crypto'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
@@ -15,6 +16,7 @@ import { NatsReader } from '../../helpers/nats-reader.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { randomOf } from '../random.ts'
 import { type Deployment, deploy, type LogKind } from './deployment.ts'
+import { checkVectors, createVectorTable, VECTOR_DIGITS, writeVector } from './vectors.ts'
 import { TableName, writeRound } from './writer.ts'
 
 export type MarkerOptions = { kills: number; seed: number; log: LogKind; encrypt: boolean; report(line: string): void }
@@ -44,6 +46,7 @@ export async function runMarkerCampaign(
   try {
     await deployment.start()
     await createTable(clients.db, options.encrypt)
+    await createVectorTable(clients.db)
     await writeRound(clients.docs, items)
     await writeKeys(keys.TAVOLA_ENCRYPTION_KEY_FILE, nextKey, key)
     await writeThroughKills(clients, deployment, items, options)
@@ -57,7 +60,8 @@ export async function runMarkerCampaign(
   } finally {
     await Promise.all(deployment.groups.flat().map(server => server.stop('SIGKILL')))
   }
-  const result = { writes: items.length, files: (await filesIn(folder)).length, found: await filesWith(folder) }
+  const found = new Set([...(await filesWith(folder)), ...(await filesWith(folder, VECTOR_DIGITS))])
+  const result = { writes: items.length, files: (await filesIn(folder)).length, found: [...found] }
   await remove()
   return result
 }
@@ -100,8 +104,13 @@ async function writeThroughKills(
   await db.updateTable({ TableName, AttributeDefinitions: attributes('place'), GlobalSecondaryIndexUpdates })
   const random = randomOf(options.seed, 0)
   let isOver = false
+  let vectors = 0
   const write = async () => {
-    for (; !isOver; await setTimeout(300)) await writeRound(docs, items)
+    do {
+      await writeRound(docs, items)
+      await writeVector(db, vectors++)
+      await setTimeout(300)
+    } while (!isOver)
   }
   const kill = async () => {
     for (let count = 0; count < options.kills; count++) {
@@ -114,6 +123,7 @@ async function writeThroughKills(
     }
   }
   await Promise.all([write(), kill().finally(() => (isOver = true))])
+  await checkVectors(db, vectors)
 }
 
 async function checkIndexes(clients: Clients, items: object[]): Promise<void> {

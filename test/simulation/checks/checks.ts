@@ -1,4 +1,5 @@
 /** The checks at the end of every run. */
+
 import type { Ask } from '../../helpers/stream-consumer.ts'
 import { checkEncryption } from '../encryption.ts'
 import type { History } from '../history.ts'
@@ -14,6 +15,7 @@ import { checkLists } from './lists.ts'
 import { checkReplicas } from './replicas.ts'
 import { checkStreams } from './streams.ts'
 import { checkTables } from './tables.ts'
+import { checkVectors } from './vectors.ts'
 
 export type CheckContext = {
   /** Sends a request and returns its response. */
@@ -25,12 +27,18 @@ export type CheckContext = {
 }
 
 /** Throws at the first failed check. */
-export function checkAll(world: World, history: History, { stream, timeToLive }: Setup, looking: CheckContext): void {
+export function checkAll(
+  world: World,
+  history: History,
+  { stream, timeToLive, vectors }: Setup,
+  looking: CheckContext,
+): void {
   checkItems(history, looking)
   checkLists(history, looking)
   checkAccounts(looking)
   if (timeToLive) checkExpiries(world, history, looking)
   checkIndexes(looking)
+  if (vectors) checkVectors(world, vectors, looking)
   checkStreams(looking, stream)
   checkTables(world, history, looking)
   if (world.options.convertsAt !== undefined) checkConversion(world, looking)

@@ -8,6 +8,7 @@ import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
 import { SimLogs } from '../environment/logs.ts'
 import type { Process } from '../environment/process.ts'
 import { answer, askerOf } from '../environment/rpc.ts'
+import { inlineVectorThreads } from '../vectors.ts'
 import type { World } from '../world.ts'
 import { baseOf, lineOf } from './base.ts'
 
@@ -39,6 +40,7 @@ export function startStorage(process: Process, world: World): StorageRole {
     fileSystem: disk.files,
     openStore: disk.openStore,
     converter: disk.converter(process, world.defects),
+    vectorThreads: inlineVectorThreads(base.clock),
     diskMetrics: undefined,
   }
   const nodeClient = remoteNodeClient(client, node => directory.addressOf(node))
