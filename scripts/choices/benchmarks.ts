@@ -12,6 +12,8 @@ export const BENCHMARKS: Choices = {
   'storage-auto': ['node bench/storage-auto.ts', 'How a storage node adds and removes a process.'],
   cluster: ['node bench/cluster.ts', 'Latency, CPU, failover and graceful stops with real etcd and NATS.'],
   zipf: ['node bench/zipf.ts', 'Whether partitions and leaders settle when hot keys move.'],
+  vectors: ['node bench/vectors.ts', 'Recall, speed and memory of vector search, against pgvector.'],
+  'vector-put': ['node bench/vector-put.ts', 'CPU per PutItem with 768 numbers.'],
   encryption: ['node bench/encryption.ts', 'Throughput with and without a key.'],
   capacity: ['node bench/capacity.ts', 'The cost and accuracy of capacity enforcement, and overload.'],
   scaling: ['node bench/scaling.ts', 'A simulated day of auto scaling for each load pattern.'],

@@ -1,0 +1,145 @@
+/** Loads and searches Tavola over HTTP. */
+import { mkdirSync, readdirSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { vectorRow, vectorRowKey } from '../../server/data/codec/vector-row.ts'
+import type { DistanceFunction } from '../../server/data/model/schema.ts'
+import { itemSize } from '../../server/data/model/size.ts'
+import { SCHEMA } from '../../server/engine/partition/apply.ts'
+import type { PartitionSchema } from '../../server/engine/partition/schema.ts'
+import { Store } from '../../server/engine/store/store.ts'
+import { scrape } from '../../test/helpers/metrics.ts'
+import { ask, Connection, encodeRequest } from '../client.ts'
+import { tavola } from '../contestants.ts'
+import { endServer, freePort, type Server, startServer } from '../process.ts'
+import { percentile } from '../statistics.ts'
+import { CHECKED, type Neighbours, TOP_K } from './dataset.ts'
+
+export type Timing = { rate: number; p50: number; p99: number; max: number }
+
+const TABLE = 'items'
+
+/** Each index is named after its distance function. */
+export function tableInput(TableName: string, Dimensions: number, distances: DistanceFunction[]): object {
+  const filters = distances.length === 0 ? [] : [{ AttributeName: 'part', AttributeType: 'N' }]
+  const VectorIndexes = distances.map(DistanceFunction => ({
+    IndexName: DistanceFunction,
+    VectorAttribute: { AttributeName: 'v' },
+    Dimensions,
+    DistanceFunction,
+    SearchSchema: [{ AttributeName: 'part', SearchSchemaElementType: 'INLINE_FILTER' }],
+    Projection: { ProjectionType: 'KEYS_ONLY' },
+  }))
+  return {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }, ...filters],
+    ...(distances.length > 0 && { VectorIndexes }),
+  }
+}
+
+/** Runs a server on the folder. `use` is called when its vectors are in memory. */
+export async function withTavola<T>(folder: string, use: (server: Server, startMs: number) => Promise<T>): Promise<T> {
+  mkdirSync(folder, { recursive: true })
+  const [port, begin] = [await freePort(), performance.now()]
+  const server = await startServer(port, tavola(['--processes', '1']).command(port, folder), folder)
+  try {
+    while ((await metric(server, 'tavola_vector_partitions_loading')) > 0) await sleep(500)
+    return await use(server, performance.now() - begin)
+  } finally {
+    await endServer(server)
+  }
+}
+
+export async function metric({ port }: Server, name: string): Promise<number> {
+  return (await scrape(`http://127.0.0.1:${port}`)).value(name)!
+}
+
+/** `item` returns the vector with a number below `count`. */
+type Vectors = { count: number; item(number: number): Float32Array }
+
+/** Creates the table, and writes the rows straight into the files of its indexes. No search reads the table's items. */
+export async function load(folder: string, distances: DistanceFunction[], vectors: Vectors): Promise<void> {
+  await withTavola(folder, async ({ port }) => {
+    await ask(port, 'CreateTable', tableInput(TABLE, vectors.item(0).length, distances))
+    for (const index of distances) await ask(port, 'SearchVectors', searchInput(index, vectors.item(0), 1000))
+  })
+  for (const file of readdirSync(join(folder, 'partitions')).filter(name => name.endsWith('.db'))) {
+    const store = new Store(join(folder, 'partitions', file), basename(file, '.db'))
+    const schema = store.reader.document<PartitionSchema>(SCHEMA)
+    if (schema?.index) fill(store, schema, vectors)
+    store.close()
+  }
+}
+
+function fill({ connection, reader, writer }: Store, { table, index }: PartitionSchema, vectors: Vectors): void {
+  const keyOf = (number: number) => vectorRowKey(table.key, index!, itemOf(number))
+  const hashes = Uint32Array.from({ length: vectors.count }, (_, number) => keyOf(number).readUInt32BE(0))
+  const state = { ...reader.state(), items: vectors.count }
+  connection.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF')
+  for (const number of hashes.map((_, i) => i).sort((a, b) => hashes[a]! - hashes[b]!)) {
+    const [item, vector] = [itemOf(number), vectors.item(number)]
+    const image = { json: vectorRow(vector, JSON.stringify(item)), size: itemSize(item) + 1 + vector.byteLength }
+    writer.transaction(() => writer.put(keyOf(number), image))
+    state.bytes += image.size
+  }
+  writer.transaction(() => writer.saveState(state))
+}
+
+export function searches({ port }: Server, index: DistanceFunction, queries: Float32Array[], part: number): Buffer[] {
+  return queries.map(query => encodeRequest(port, 'SearchVectors', searchInput(index, query, part)))
+}
+
+/** Writes an item without a vector, and returns a request that reads it. */
+export async function getItem({ port }: Server): Promise<Buffer> {
+  const Key = { id: { S: 'read' } }
+  await ask(port, 'PutItem', { TableName: TABLE, Item: Key })
+  return encodeRequest(port, 'GetItem', { TableName: TABLE, Key })
+}
+
+export async function neighbours({ port }: Server, requests: Buffer[]): Promise<Neighbours> {
+  const connection = await Connection.open(port)
+  const found: Neighbours = []
+  for (const request of requests.slice(0, CHECKED)) {
+    const { SearchResults } = JSON.parse((await connection.send(request)).toString())
+    found.push(SearchResults.map(({ Item }: { Item: { id: { S: string } } }) => Number(Item.id.S)))
+  }
+  connection.close()
+  return found
+}
+
+/** Each connection sends its next request `pauseMs` after the last answer. */
+export async function time({ port }: Server, requests: Buffer[], connections: number, seconds: number, pauseMs = 0) {
+  const [latencies, begin] = [[] as number[], performance.now()]
+  let next = 0
+  const work = async () => {
+    const connection = await Connection.open(port)
+    while (performance.now() < begin + seconds * 1000) {
+      const sent = performance.now()
+      await connection.send(requests[next++ % requests.length]!)
+      latencies.push(performance.now() - sent)
+      if (pauseMs > 0) await sleep(pauseMs)
+    }
+    connection.close()
+  }
+  await Promise.all(Array.from({ length: connections }, work))
+  return timingOf(latencies, (performance.now() - begin) / 1000)
+}
+
+export function timingOf(latencies: number[], seconds: number): Timing {
+  const sorted = Float64Array.from(latencies).sort()
+  const [p50, p99, max] = [0.5, 0.99, 1].map(share => percentile(sorted, share)) as [number, number, number]
+  return { rate: latencies.length / seconds, p50, p99, max }
+}
+
+function searchInput(IndexName: DistanceFunction, query: Float32Array, part: number): object {
+  const filter = { SearchConditionExpression: 'part < :part', ExpressionAttributeValues: { ':part': { N: `${part}` } } }
+  const SearchVector = Array.from(query, float => ({ N: String(float) }))
+  return { TableName: TABLE, IndexName, TopK: TOP_K, SearchVector, ...(part < 1000 && filter) }
+}
+
+/** The key is as long as a UUID. */
+function itemOf(number: number) {
+  return { id: { S: String(number).padStart(36, '0') }, part: { N: String(number % 1000) } }
+}
