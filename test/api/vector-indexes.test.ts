@@ -16,7 +16,7 @@ import {
   tableRequest,
 } from './api.ts'
 import { backedUp } from './backups.ts'
-import { IndexName, nearest, search, validation, vectorIndex, vectorTable } from './vectors.ts'
+import { IndexName, indexed, nearest, search, validation, vectorIndex, vectorTable } from './vectors.ts'
 
 const { db, docs, node } = await startApi()
 const X = [1, 0, 0]
@@ -35,7 +35,7 @@ test('a description lists vector indexes apart from secondary indexes', async t 
   const index = vectorIndex({}, undefined, ['price'])
   const TableName = await vectorTable(db, [index], 'price:N')
   await fill(docs, TableName, ITEMS)
-  await search(db, TableName, X)
+  await indexed(db, TableName, 2)
   const { VectorIndexes, GlobalSecondaryIndexes, TableArn } = await describe(TableName)
   t.deepEqual(VectorIndexes, [
     { ...index, IndexArn: `${TableArn}/index/nearest`, IndexStatus: 'ACTIVE', ItemCount: 2, IndexSizeBytes: 32 },

@@ -3,8 +3,8 @@ import type { SearchVectorsCommandInput } from '@aws-sdk/client-dynamodb'
 import { marshall } from '@aws-sdk/util-dynamodb'
 import test from 'ava'
 import { randomOf } from '../campaigns/random.ts'
-import { fill, makeTable, projection, refusal, startApi } from './api.ts'
-import { IndexName, nearest, numbers, search, validation, vectorIndex, vectorTable } from './vectors.ts'
+import { eventually, fill, makeTable, projection, refusal, startApi } from './api.ts'
+import { IndexName, indexed, nearest, numbers, search, validation, vectorIndex, vectorTable } from './vectors.ts'
 
 const { db, docs, node } = await startApi({ inMemory: true })
 const X = [1, 0, 0]
@@ -22,6 +22,7 @@ test.serial.before(async () => {
     { pk: 'no tenant', v: [1, 0, 0] },
     { pk: 'no vector', tenant: 't' },
   ])
+  await indexed(db, shop, 5)
 })
 
 /** Supplies the values that the expression uses. */
@@ -46,6 +47,7 @@ test('each distance function has its score and its order', async t => {
     TableName,
     Object.entries(vectors).map(([pk, v]) => ({ pk, v })),
   )
+  await indexed(db, TableName, 4)
   const scores = async (IndexName: string, TopK = 4) =>
     (await search(db, TableName, X, { IndexName, TopK })).SearchResults!.map(({ Item, Score }) => [Item!.pk!.S, Score])
   t.deepEqual(await scores('COSINE'), [
@@ -160,7 +162,8 @@ test('a result has the projected attributes, and the vector only on request', as
 
 test('the index follows puts, updates, transactions, statements and deletes', async t => {
   const TableName = await vectorTable(db, [vectorIndex({}, 'tenant')], 'tenant:S')
-  const found = () => nearest(db, TableName, X, where('tenant = :t'))
+  const finds = async (keys: string[]) =>
+    t.deepEqual(await eventually(() => nearest(db, TableName, X, where('tenant = :t')), keys), keys)
   const set = (pk: string, name: string, value: unknown) => ({
     TableName,
     Key: { pk },
@@ -171,15 +174,15 @@ test('the index follows puts, updates, transactions, statements and deletes', as
   await docs.executeStatement({
     Statement: `INSERT INTO "${TableName}" VALUE {'pk': 'b', 'tenant': 't', 'v': [1, 2, 0]}`,
   })
-  t.deepEqual(await found(), ['a', 'b'])
+  await finds(['a', 'b'])
   await docs.transactWrite({ TransactItems: [{ Update: set('b', 'v', X) }, { Update: set('c', 'tenant', 't') }] })
-  t.deepEqual(await found(), ['b', 'a'])
+  await finds(['b', 'a'])
   await docs.update(set('b', 'tenant', 'u'))
   await docs.update(set('c', 'v', [0, 1, 0]))
-  t.deepEqual(await found(), ['a', 'c'])
+  await finds(['a', 'c'])
   await docs.update({ TableName, Key: { pk: 'a' }, UpdateExpression: 'REMOVE v' })
   await docs.delete({ TableName, Key: { pk: 'c' } })
-  t.deepEqual(await found(), [])
+  await finds([])
 })
 
 test('every write path refuses an invalid vector, HASH value or filter', async t => {
@@ -250,6 +253,7 @@ test('searches and writes are metered in bytes', async t => {
     VectorIndexes: { nearest: { VectorWriteRequestBytes: 1204 } },
   })
   t.is((await put())!.VectorIndexes, undefined)
+  await indexed(db, TableName, 1)
   const report = { ReturnConsumedCapacity: 'TOTAL' as const }
   t.like(await search(db, TableName, Item.v, report), { ConsumedCapacity: { VectorSearchRequestBytes: 1203 } })
   t.like(await search(db, shop, X, { ...where('tenant = :t'), ...report }), {
@@ -266,6 +270,7 @@ test('vectors that are too close for their codes still get exact results', async
   const point = (i: number) => Array.from({ length: 128 }, (_, at) => (at % 2 === i % 2 ? 1000 : 0) + random.below(9))
   const items = Array.from({ length: 1200 }, (_, i) => ({ pk: `${i}`, v: point(i) }))
   await fill(docs, TableName, items)
+  await indexed(db, TableName, items.length)
   const query = point(0)
   const distances = items.map(({ v }) => Math.sqrt(v.reduce((sum, x, at) => sum + (x - query[at]!) ** 2, 0)))
   const { SearchResults } = await search(db, TableName, query, { TopK: 5 })
@@ -278,6 +283,7 @@ test('vectors that are too close for their codes still get exact results', async
 test('results above 16 MB are refused', async t => {
   const TableName = await vectorTable(db, [vectorIndex()])
   for (let i = 0; i < 43; i++) await docs.put({ TableName, Item: { pk: `${i}`, v: X, filler: 'x'.repeat(400_000) } })
+  await indexed(db, TableName, 43)
   t.regex(
     await refusal(search(db, TableName, X, { TopK: 100 })),
     /^ValidationException: The search results exceed 16 MB/,

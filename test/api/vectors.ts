@@ -1,6 +1,7 @@
 /** What the tests of vector search share. */
 import type { DynamoDB, SearchVectorsCommandInput, VectorIndex } from '@aws-sdk/client-dynamodb'
-import { attributeDefinitions, makeTable, projection } from './api.ts'
+import { LOADING } from '../../server/engine/partition/vector-search.ts'
+import { attributeDefinitions, eventually, makeTable, projection } from './api.ts'
 
 export const IndexName = 'nearest'
 
@@ -29,13 +30,20 @@ export function vectorTable(db: DynamoDB, VectorIndexes: VectorIndex[], attribut
 
 export const numbers = (vector: number[]) => vector.map(number => ({ N: String(number) }))
 
-export function search(
+/** Repeats the search while the index is loading, which can take long on a busy machine. */
+export async function search(
   db: DynamoDB,
   TableName: string,
   vector: number[],
   more: Partial<SearchVectorsCommandInput> = {},
 ) {
-  return db.searchVectors({ TableName, IndexName, SearchVector: numbers(vector), TopK: 10, ...more })
+  while (true) {
+    try {
+      return await db.searchVectors({ TableName, IndexName, SearchVector: numbers(vector), TopK: 10, ...more })
+    } catch (error) {
+      if ((error as Error).message !== LOADING) throw error
+    }
+  }
 }
 
 /** Returns the keys of the results. */
@@ -45,3 +53,10 @@ export async function nearest(...parameters: Parameters<typeof search>): Promise
 
 /** Returns what `refusal` reports for a ValidationException. */
 export const validation = (message: string) => `ValidationException: ${message}`
+
+/** Waits until each vector index of the table has so many rows; a search that comes sooner may miss some. */
+export async function indexed(db: DynamoDB, TableName: string, rows: number): Promise<void> {
+  const isDone = async () =>
+    (await db.describeTable({ TableName })).Table!.VectorIndexes!.every(index => index.ItemCount === rows)
+  if (!(await eventually(isDone, true))) throw new Error(`the indexes of ${TableName} do not get ${rows} rows`)
+}

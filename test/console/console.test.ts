@@ -1,10 +1,10 @@
 /** Uses the console in Chromium, against an open embedded server and a cluster that requires keys. */
 
-import { numbers, search, vectorIndex } from '../api/vectors.ts'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
 import { ExportFiles } from '../../server/services/backup/exports/export-files.ts'
+import { numbers, search, vectorIndex } from '../api/vectors.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { Receiver } from '../helpers/receiver.ts'
 import { PHONE, textOf } from './browser.ts'

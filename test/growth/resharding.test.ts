@@ -1,10 +1,11 @@
 /** Partitions that are split and merged under load, by nodes that may die. */
-import { RUNNERS } from '../../server/ports/metadata/keys.ts'
+
 import test, { type ExecutionContext } from 'ava'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
 import { partitionKey } from '../../server/cluster/state/records.ts'
 import type { PartitionSlice, TableRecord } from '../../server/data/model/table.ts'
+import { RUNNERS } from '../../server/ports/metadata/keys.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
 import { Clients, rowsOf } from '../unit/failover/clients.ts'
@@ -159,7 +160,10 @@ test.serial('a vector index is refused until every server knows such indexes', a
   const refusal = { message: /a version without vector indexes/ }
   await t.throwsAsync(nodes.table('T', [index]), refusal)
   await nodes.table('T')
-  await t.throwsAsync(nodes.catalog.change('T', table => ({ ...table, globalIndexes: [index] })), refusal)
+  await t.throwsAsync(
+    nodes.catalog.change('T', table => ({ ...table, globalIndexes: [index] })),
+    refusal,
+  )
   await nodes.metadata.commit({ guards: [], deletes: [`${RUNNERS}earlier`] })
   t.is((await nodes.table('U', [index])).globalIndexes[0]!.status, 'ACTIVE')
 })

@@ -164,7 +164,8 @@ function validateBinarySet(members: string[]): number {
 
 function validateList(list: AttributeValue[], depth: number): number {
   let size = DOCUMENT_SIZE
-  for (const element of list) size += ELEMENT_SIZE + (floatSize(element, depth + 1) || validateValue(element, depth + 1))
+  for (const element of list)
+    size += ELEMENT_SIZE + (floatSize(element, depth + 1) || validateValue(element, depth + 1))
   return size
 }
 

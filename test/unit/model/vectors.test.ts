@@ -13,7 +13,8 @@ test('a fraction takes the shortcut only if it is normalized', t => {
   fc.assert(
     fc.property(fc.stringMatching(/^-?[001-9]{1,3}\.[001-9]{0,37}$/), text => {
       // The exponent forces the general code.
-      if (fractionSize(text) > 0) t.deepEqual([normalizeNumber(`${text}e0`), fractionSize(text)], [text, numberSize(text)])
+      if (fractionSize(text) > 0)
+        t.deepEqual([normalizeNumber(`${text}e0`), fractionSize(text)], [text, numberSize(text)])
     }),
   )
   t.deepEqual(['-0.05', '0.50', '00.5', '.5', '0.0', '0.5\n'].map(fractionSize), [3, 0, 0, 0, 0, 0])
@@ -23,7 +24,11 @@ test('an item with a long list has the usual size and text', t => {
   const other = fc.constantFrom([], [{ S: '"' }])
   fc.assert(
     fc.property(fc.array(float, { minLength: 60, maxLength: 70 }), other, (floats, rest) => {
-      const item = { 'a"': { S: '\n' }, v: { L: [...floats.map(number => ({ N: String(number) })), ...rest] }, 1: { N: '1' } }
+      const item = {
+        'a"': { S: '\n' },
+        v: { L: [...floats.map(number => ({ N: String(number) })), ...rest] },
+        1: { N: '1' },
+      }
       t.is(validateItem(item), itemSize(item))
       t.is(printItem(item), JSON.stringify(item))
     }),

@@ -1,5 +1,5 @@
 /** Controllable fakes of a leader's dependencies. */
-import { ReplicaVectors } from '../../../server/engine/replica/vectors/replica-vectors.ts'
+
 import { randomUUID } from 'node:crypto'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -11,6 +11,7 @@ import { Applier } from '../../../server/engine/replica/applier.ts'
 import type { FeedRow, IndexPartitions } from '../../../server/engine/replica/indexes/rows.ts'
 import { Leader } from '../../../server/engine/replica/leader.ts'
 import type { Peers } from '../../../server/engine/replica/transactions/peers.ts'
+import { ReplicaVectors } from '../../../server/engine/replica/vectors/replica-vectors.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
