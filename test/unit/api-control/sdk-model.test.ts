@@ -6,6 +6,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { enumeration, integer, type Shape, structure } from '../../../server/gateway/shape/shape.ts'
+import { searchShape } from '../../../server/services/dynamodb/items/SearchVectors.ts'
 import { createEventSourceMapping } from '../../../server/services/triggers/api/CreateEventSourceMapping.ts'
 import { deleteEventSourceMapping } from '../../../server/services/triggers/api/DeleteEventSourceMapping.ts'
 import { getEventSourceMapping } from '../../../server/services/triggers/api/GetEventSourceMapping.ts'
@@ -90,7 +91,8 @@ for (const [client, served] of [
     const model = new Model(client)
     t.deepEqual(served.map(({ name }) => name).sort(), model.operations().sort())
     t.deepEqual(
-      served.flatMap(operation => model.gaps(operation)),
+      // SearchVectors has checks of its own in front of its shape.
+      served.flatMap(({ name, input }) => model.gaps({ name, input: name === 'SearchVectors' ? searchShape : input })),
       [],
     )
   })

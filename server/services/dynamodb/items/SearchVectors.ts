@@ -33,10 +33,10 @@ import { singleWork } from './work.ts'
 
 const MAX_TOP_K = 100
 
-const shape = structure({
+export const searchShape = structure({
   TableName: required(tableName),
   IndexName: required(indexName),
-  ReturnConsumedCapacity: string(),
+  ReturnConsumedCapacity: returnConsumedCapacity,
   ExpressionAttributeNames: expressionNames,
   ExpressionAttributeValues: expressionValues,
   ProjectionExpression: string(),
@@ -109,10 +109,9 @@ function readInput(json: JsonObject) {
     const column = compact(json).indexOf(member) + member.length
     throw serialization(`invalid type: null, expected ${type} at line 1 column ${column}`)
   }
-  const input = decode(shape, json)
-  const { ReturnConsumedCapacity: report = 'NONE' } = input
+  const { ReturnConsumedCapacity: report } = json
   const reports: readonly string[] = returnConsumedCapacity.values
-  if (reports.includes(report)) return input
+  if (typeof report !== 'string' || reports.includes(report)) return decode(searchShape, json)
   throw validation(
     `Value '${report}' at 'returnConsumedCapacity' failed to satisfy constraint: Member must satisfy enum value set: [${reports.join(', ')}]`,
   )
