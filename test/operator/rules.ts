@@ -19,6 +19,19 @@ const BY_AT = index('byAt', { keySchema: [hash('at')] })
 const INDEXED = { attributeDefinitions: SORTED.attributeDefinitions, globalSecondaryIndexes: [BY_AT] }
 const NUMERIC_AT = { attributeDefinitions: [defined('id'), { attributeName: 'at', attributeType: 'N' }] }
 
+const vectors = (dimensions: number) => ({
+  vectorIndexes: [
+    {
+      indexName: 'similar',
+      vectorAttribute: { attributeName: 'embedding' },
+      dimensions,
+      distanceFunction: 'COSINE',
+      searchSchema: [{ attributeName: 'id', searchSchemaElementType: 'HASH' }],
+      projection: { projectionType: 'ALL' },
+    },
+  ],
+})
+
 export const PLAIN = KEYS
 
 /** Undefined takes a field away. */
@@ -61,6 +74,7 @@ export const taken: [what: string, spec: Spec][] = [
 ]
 
 export const refused: [what: string, spec: Spec, message: RegExp][] = [
+  ['a vector index with too many dimensions', vectors(4097), /less than or equal to 4096/],
   ['an undefined key of a global index', { globalSecondaryIndexes: [BY_AT] }, /of an index must be defined/],
   [
     'an undefined key of a local index',
@@ -180,6 +194,7 @@ export const refused: [what: string, spec: Spec, message: RegExp][] = [
 ]
 
 export const fixed: [what: string, before: Spec, after: Spec, message: RegExp][] = [
+  ['a vector index', vectors(3), vectors(4), /a vector index cannot be changed/],
   ['the type of a key', SORTED, NUMERIC_AT, /type of a key attribute cannot be changed/],
   ['the type of an index key', INDEXED, NUMERIC_AT, /type of a key attribute cannot be changed/],
   ['an added index with an undefined key', {}, { globalSecondaryIndexes: [BY_AT] }, /of an index must be defined/],
@@ -227,6 +242,7 @@ export const fixed: [what: string, before: Spec, after: Spec, message: RegExp][]
 ]
 
 export const changeable: [what: string, before: Spec, after: Spec][] = [
+  ['a vector index is added', {}, vectors(3)],
   ['the size', { storage: { size: '2Gi' } }, { storage: { size: '2049Mi' } }],
   ['the size, taken back', { storage: { size: '2Gi' } }, { storage: { size: '1900Mi' } }],
   ['the type of a key whose index is removed', INDEXED, { ...NUMERIC_AT, globalSecondaryIndexes: [] }],
