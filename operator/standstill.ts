@@ -20,7 +20,7 @@ type StandstillDeps = { client: KubeClient; clock: Clock; logger: Logger }
 const LOST = {
   status: false,
   reason: METADATA_LOST,
-  message: `etcd is empty or belongs to another installation than the ConfigMap ${MEMORY} names, so the operator changes nothing. Restore etcd from its volumes or a snapshot, and keep the storage volumes. See "When etcd is lost" in docs/operate/kubernetes.md.`,
+  message: `etcd is empty, outdated, or belongs to another installation than the ConfigMap ${MEMORY} names, so the operator changes nothing. Restore etcd with \`kubectl tavola recover\`, and keep the storage volumes. See docs/operate/disaster-recovery.md.`,
 }
 const FINDINGS = readiness(LOST, true)
 const TABLE_FINDINGS = { ...FINDINGS, Available: LOST, Degraded: { ...LOST, status: true }, Progressing: LOST }

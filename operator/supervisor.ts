@@ -4,7 +4,7 @@
  * a restored etcd can be older than the caches.
  */
 import { Periodic } from '../server/base/periodic.ts'
-import { fenceKey, readInstallation } from '../server/cluster/state/installation.ts'
+import { fenceKey, readInstallationRecord } from '../server/cluster/state/installation.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import { Mappings } from './dataplane/mappings.ts'
@@ -22,9 +22,9 @@ export type SupervisorDeps = Pick<WorkDeps, 'client' | 'metadata' | 'record' | '
   apiOf(metadata: Metadata): Api
 }
 
-/** The present activity. `id` is the installation that it was started for. */
+/** The present activity. `fence` is the key of the installation and generation that it was started for. */
 type Shift = {
-  id: string | undefined
+  fence: string | undefined
   duty: Work | Standstill
   state: 'starting' | 'running' | 'over'
   view?: Metadata
@@ -83,17 +83,18 @@ export class Supervisor {
     const { metadata, logger } = this.#deps
     const memory = this.#memory
     await memory.recall()
-    const found = await readInstallation(metadata)
+    const { id: found, generation, isSuspended = false } = (await readInstallationRecord(metadata)) ?? {}
     // Servers of earlier versions create no ID, so the operator works without one until it sees the first.
     memory.id ??= found
-    const isLost = found !== memory.id
+    const isLost = found !== memory.id || isSuspended
+    const fence = memory.id === undefined ? undefined : fenceKey(memory.id, generation)
     const hasChanged = isLost !== this.#isLost
     this.#isLost = isLost
     if (hasChanged && isLost) logger.error({ expected: memory.id, found }, 'the metadata is lost; changing nothing')
     else if (hasChanged) logger.info({ installation: found }, 'the metadata is back; resuming')
-    if (hasChanged || this.#shift?.id !== memory.id || this.#shift?.state === 'over') await this.#endShift()
+    if (hasChanged || this.#shift?.fence !== fence || this.#shift?.state === 'over') await this.#endShift()
     if (!this.#checks.isStarted) return
-    this.#shift ??= this.#beginShift(memory.id)
+    this.#shift ??= this.#beginShift(fence)
     const { duty, state } = this.#shift
     if (!(duty instanceof Work) || state !== 'running') return
     const pool = { namespace: this.#options.defaults.namespace, workload: sharedWorkload(DEFAULT_POOL) }
@@ -101,12 +102,12 @@ export class Supervisor {
     await memory.store(duty.accounts, volumes)
   }
 
-  #beginShift(id: string | undefined): Shift {
+  #beginShift(fence: string | undefined): Shift {
     const { metadata, logger } = this.#deps
     // The fence protects the time between the loss of the metadata and the next check.
-    const view = id === undefined ? undefined : metadata.fenced?.({ key: fenceKey(id), isClosed: () => this.#isLost })
+    const view = fence === undefined ? undefined : metadata.fenced?.({ key: fence, isClosed: () => this.#isLost })
     const duty = this.#isLost ? new Standstill(this.#deps, this.#options) : this.#workOn(view ?? metadata)
-    const shift: Shift = { id, duty, view, state: 'starting' }
+    const shift: Shift = { fence, duty, view, state: 'starting' }
     duty.start().then(
       () => {
         shift.state = 'running'

@@ -71,6 +71,11 @@ export function keyProblem(state: ClusterState, name: string): Problem | undefin
   return problemOf(outages, name, ['EncryptionKeyInaccessible'])
 }
 
+/** Returns the problem of a table that takes no writes because its logs are lost. */
+export function logProblem(state: ClusterState, name: string): Problem | undefined {
+  return problemOf(state.problems, name, ['LogLost'])
+}
+
 function problemOf(problems: ClusterState['problems'], name: string, reasons: string[]): Problem | undefined {
   const found = problems.find(({ reason = '', table = name }) => table === name && reasons.includes(reason))
   return found && { reason: found.reason!, message: `${found.what}; ${found.doing}` }

@@ -64,8 +64,13 @@ export type Server = Common & {
   callOf(context: RequestContext): Call
   streamsOf(account: string): Streams
   bulk: BulkWriter
-  /** `probedStore` is the backup store with few retries, if one was configured. */
-  stores: { objects: ObjectStore; probedStore: ObjectStore | undefined; buckets: Buckets }
+  /** `probedStore` is the backup store with few retries, if one was configured. `storeAt` opens another installation's. */
+  stores: {
+    objects: ObjectStore
+    probedStore: ObjectStore | undefined
+    storeAt(url: string): ObjectStore
+    buckets: Buckets
+  }
   auth: OptionalAuth
   telemetry: Telemetry
   group: MainProcessCalls

@@ -24,6 +24,8 @@ export type RunningNode = {
   endpoint: string
   /** Finishes the requests in progress, makes all files durable and releases the data folder. */
   close(): Promise<void>
+  /** Resolves when a recovery has rewritten the metadata. The node must then be closed and started again. */
+  superseded?: Promise<void>
 }
 
 /** `shutdown` closes the metadata, too. Errors: FatalError, if it can't be reached. */

@@ -20,7 +20,12 @@ export type InstallationOptions = {
   installation?: string
 }
 
-type JoinOptions = ListenOptions & { metricsTokenFile?: string; logger: Logger }
+type JoinOptions = ListenOptions & {
+  metricsTokenFile?: string
+  logger: Logger
+  /** Opens something for the time of the wait, and returns the function that closes it. */
+  whileWaiting?(): Promise<() => Promise<void>>
+}
 
 /**
  * Resolves with the guarded metadata once etcd matches. Until then, the process's port reports the problem, and the
@@ -36,7 +41,9 @@ export async function joinInstallation(
     await guard.start().catch(explainUnreachable)
     if (!guard.isLost()) return guard
     const server = await listen(waitingApp(guard, options), options)
+    const close = await options.whileWaiting?.()
     await guard.found
+    await close?.()
     await server.close(0)
     return guard
   } catch (error) {

@@ -34,6 +34,7 @@ export async function startServer(options: ServerOptions, etcd: Metadata): Promi
       authentication: authMode(options),
     }
     const deps = { routing, controller, reporters: remoteReporters(client) }
-    return { endpoint: await serveApi(base, options, deps, shutdown), close: () => shutdown.run() }
+    const endpoint = await serveApi(base, options, deps, shutdown)
+    return { endpoint, close: () => shutdown.run(), superseded: metadata.superseded }
   })
 }

@@ -5,7 +5,7 @@ import { FatalError } from '../base/fatal-error.ts'
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { AllTables } from '../cluster/router/all-tables.ts'
 import { remoteNodeClient } from '../cluster/rpc/node-client.ts'
-import { startRpcServer } from '../cluster/rpc/server.ts'
+import { type RpcServer, type RpcServerOptions, startRpcServer } from '../cluster/rpc/server.ts'
 import type { Tls } from '../cluster/rpc/tls.ts'
 import { onOneNode } from '../cluster/state/placement.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
@@ -27,6 +27,7 @@ import { toNats } from './adapters/nats.ts'
 import type { PublishOptions } from './adapters/publishers.ts'
 import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
 import { loadReporter } from './load-reporter.ts'
+import type { RecoveryAgent } from './storage/recovery-agent.ts'
 import { createStorageHost, type StorageBackend, type StorageHostOptions } from './storage/storage-host.ts'
 import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
 
@@ -64,19 +65,25 @@ export type RunningStorage = RunningNode & { address: string }
 /** Closing the node also closes the backend and the metadata. Errors: FatalError. */
 export async function startStorage(
   options: StorageOptions,
-  { metadata, ...backend }: StorageBackend & { metadata: Metadata },
+  { metadata, agent, ...backend }: StorageBackend & { metadata: Metadata; agent?: RecoveryAgent },
 ): Promise<RunningStorage> {
-  const { node, zone, rpcHost, rpcPort, logger } = options
+  const { node, zone, logger } = options
   const shutdown = new Shutdown()
   return shutdownOnError(shutdown, async () => {
     const base = await openCommon(options, metadata, shutdown)
-    const storage = await buildStorage(base, options, backend, shutdown)
-    const pool = new StoragePool(base, storage.host, options)
-    const tls = options.rpcTransport === 'plain' ? undefined : options.tls
-    const listening = { host: rpcHost, port: rpcPort, tls, divert: pool.divert }
-    const rpc = await startRpcServer({ ...base, ...listening, node: storage.host, router: pool })
+    shutdown.add(() => agent?.copy.stop())
+    await agent?.opening()
+    const watchPartitions = agent?.copy.watchPartitions.bind(agent.copy)
+    const storage = await buildStorage(base, { ...options, watchPartitions }, backend, shutdown)
+    const onCrash = () => agent && (agent.hasCrashed = true)
+    const pool = new StoragePool(base, storage.host, { ...options, onCrash })
+    const router = {
+      methodFor: (name: string, partition: string) =>
+        (partition === '' && agent?.methodFor(name)) || pool.methodFor(name, partition),
+    }
+    const rpc = await listenForCalls(options, { ...base, divert: pool.divert, node: storage.host, router })
     shutdown.add(() => rpc.close())
-    const address = advertised({ ...options, tls }, rpc.address)
+    const address = rpc.advertised
     const merged = new MergedMetrics(
       [
         ...storage.metrics,
@@ -100,12 +107,29 @@ export async function startStorage(
     await pool.start(merged)
     await shutdown.start(loadReporter(base, merged, { node, folder: backend.folder, calls: () => pool.calls }))
     logger.info({ node, zone, address }, 'this storage node serves')
-    const close = () => {
+    const close = async () => {
       isClosing = true
-      return shutdown.run()
+      const hadLogs = storage.host.isReady && !storage.host.replicas().some(({ isDetached }) => isDetached)
+      await shutdown.run()
+      await agent?.closed(hadLogs)
     }
     return { endpoint: endpointOf(server), address, close }
   })
+}
+
+/** Starts the RPC server. `advertised` is the address under which others reach it. Errors: FatalError. */
+export async function listenForCalls(
+  options: StorageOptions,
+  deps: Omit<RpcServerOptions, 'host' | 'port' | 'tls'>,
+): Promise<RpcServer & { advertised: string }> {
+  const tls = options.rpcTransport === 'plain' ? undefined : options.tls
+  const rpc = await startRpcServer({ ...deps, host: options.rpcHost, port: options.rpcPort, tls })
+  try {
+    return { ...rpc, advertised: advertised({ ...options, tls }, rpc.address) }
+  } catch (error) {
+    await rpc.close()
+    throw error
+  }
 }
 
 export type Storage = {
@@ -120,7 +144,7 @@ export type Storage = {
 /** Builds what every process of a storage node has. */
 export async function buildStorage(
   base: Common,
-  options: StorageOptions,
+  options: StorageOptions & Pick<StorageHostOptions, 'watchPartitions'>,
   backend: StorageBackend,
   shutdown: Shutdown,
 ): Promise<Storage> {
@@ -141,6 +165,7 @@ export async function buildStorage(
     vectorMemoryMb: options.vectorMemoryMb,
     publish: await toNats(base, publish),
     childNumber,
+    watchPartitions: options.watchPartitions,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   await directory.start()

@@ -20,6 +20,7 @@ const LAYERS = [
   ['cluster/jobs'],
   ['cluster/router', 'cluster/controller', 'cluster/storage-node'],
   ['cluster/rpc'],
+  ['cluster/recovery'],
   ['telemetry'],
   ['gateway'],
   ['services/dynamodb'],

@@ -225,11 +225,34 @@ groups:
           severity: critical
         annotations:
           problem: MetadataLost
-          summary: 'etcd is empty or belongs to another installation.'
+          summary: 'etcd is empty, outdated, or belongs to another installation.'
           action: >-
             The affected processes change nothing, and the storage volumes are intact. Do not delete them. Check the
-            etcd URLs and the prefix, or restore etcd from its volumes or a snapshot. The steps are under "When etcd is
-            lost" in docs/operate/cluster.md.
+            etcd URLs and the prefix, or run `tavola recover`, which restores etcd from the copies on the storage nodes.
+            The steps are in docs/operate/disaster-recovery.md.
+
+      - alert: TavolaLogLost
+        expr: max(tavola_problems{reason="LogLost"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: LogLost
+          summary: 'The logs of partitions are gone, so their tables take no writes.'
+          action: >-
+            Do not kill the storage nodes or delete their volumes, because they hold the only copies. Put the volumes of
+            NATS back, or run `tavola recover`. The steps are in docs/operate/disaster-recovery.md.
+
+      - alert: TavolaRecoveryPending
+        expr: max(tavola_problems{reason="RecoveryPending"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          problem: RecoveryPending
+          summary: 'The backup store holds the tables of a lost installation.'
+          action: >-
+            Run `tavola recover` to restore them, or `tavola recover --start-empty --yes` to do without them. Until
+            then, no table can be created under their names. The steps are in docs/operate/disaster-recovery.md.
 
       - alert: TavolaBackupStoreDown
         expr: tavola_backup_store_up == 0
@@ -287,7 +310,7 @@ groups:
           summary: 'A partition has no leader, so its items are unavailable.'
           action: >-
             Run `tavola status` to see which nodes hold its replicas, and start one of them. If they run, check their
-            connections to etcd and NATS.
+            connections to etcd and NATS. If two zones are gone for good, `tavola recover` lets the third continue.
 
       - alert: TavolaNodeDown
         expr: max(tavola_problems{reason="NodeDown"}) > 0

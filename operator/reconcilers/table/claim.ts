@@ -26,7 +26,7 @@ export const claim: TableStep = async (work, context) => {
   if (!holdsName(table, records)) {
     // Without a claim, nothing is created in the table's place, and deleting the resource leaves its volumes alone.
     if (isUnknown(table, records)) {
-      const message = `etcd has no record of the table ${name}. Restore etcd from its volumes or a newer snapshot. To give the table up, delete this resource; its volumes are kept.`
+      const message = `etcd has no record of the table ${name}. Run \`kubectl tavola recover\`. To give the table up, delete this resource; its volumes are kept.`
       return { reason: 'TableUnknown', message, requeueMs: REQUEUE_MS, isFault: true }
     }
     const owner = await otherOwner(present, work, context)

@@ -27,6 +27,8 @@ export const create: TableStep = async (work, context) => {
     await checkSource(table, context)
     await context.api.call(call.operation, call.input)
   } catch (error) {
+    if (isBusy(error) && (error as Error).message.includes('tavola recover'))
+      return { reason: 'RecoveryPending', message: (error as Error).message, requeueMs: SLOW_REQUEUE_MS, isFault: true }
     // Another client created the table first, or the response to an earlier call was lost.
     if (isBusy(error) || (error as ApiError).code === 'TableAlreadyExistsException')
       return { reason: 'Creating', message: (error as Error).message, requeueMs: REQUEUE_MS }

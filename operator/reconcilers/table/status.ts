@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../../../server/base/logger.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { type Answer, isMissing } from '../../dataplane/api.ts'
-import { backupProblem, type ClusterState, keyProblem, liveNodes } from '../../dataplane/state.ts'
+import { backupProblem, type ClusterState, keyProblem, liveNodes, logProblem } from '../../dataplane/state.ts'
 import type { Condition } from '../../kube/objects.ts'
 import { API_VERSION, TABLES, type TableStatus } from '../../resources/table.ts'
 import { delayOf, type Finding, readiness, timeOf, withFindings } from '../../specs/conditions.ts'
@@ -156,11 +156,11 @@ function findings(
   pods: Pause | undefined,
 ): { [type: string]: Finding } {
   const { pause, state } = seen
-  const noKey = state && work.record && keyProblem(state, work.key)
-  const fault = [noKey && { ...noKey, isFault: true }, pause, pods, tooFewNodes(work, shown)].find(
+  const outage = state && work.record && (keyProblem(state, work.key) ?? logProblem(state, work.key))
+  const fault = [outage && { ...outage, isFault: true }, pause, pods, tooFewNodes(work, shown)].find(
     each => each?.isFault,
   )
-  const Available = noKey ? { ...noKey, status: false } : availability(work, seen)
+  const Available = outage ? { ...outage, status: false } : availability(work, seen)
   const Degraded = degradation(fault, shown)
   const found = { Available, Degraded, Progressing: progress(work, fault ?? pause ?? pods) }
   if (!fault && Available.status !== true) return { ...found, ...readiness(Available) }

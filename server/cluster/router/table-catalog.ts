@@ -29,7 +29,15 @@ import { withVersionForAll } from '../state/schema-versions.ts'
 import { createTableKeys } from '../state/table-encryption.ts'
 import { childrenOf, indexPartitionIds, roomForIndexes, slices } from '../state/table-partitions.ts'
 
-export type CatalogDeps = { metadata: Metadata; leaders: Leaders; clock: Clock; random: Random; encryption?: TableKeys }
+export type CatalogDeps = {
+  metadata: Metadata
+  leaders: Leaders
+  clock: Clock
+  random: Random
+  encryption?: TableKeys
+  /** Refuses an empty table by throwing. */
+  checkNew?(name: string): Promise<void>
+}
 
 /** A response waits up to this long for the change to complete, so that most clients need not poll. */
 const SETTLE_MS = 2000
@@ -105,6 +113,7 @@ export class TableCatalog implements Tables {
     const { encryption, metadata } = this.#deps
     const exists = () => dynamo('ResourceInUseException', `Table already exists: ${record.name}`)
     await this.#checkVersions(record)
+    if (this.#deps.checkNew && !record.filling) await this.#deps.checkNew(record.name)
     if (encryption?.isEnabled) {
       // Many programs create their table at every start, and must not leave unused keys behind.
       if (await this.latest(record.name)) throw exists()
@@ -296,7 +305,8 @@ function schemaDiffers(before: TableRecord, after: TableRecord): boolean {
   const { stream: oldStream, timeToLive: oldTime } = schemaOf(before)
   const { stream, timeToLive } = schemaOf(after)
   if (oldStream?.label !== stream?.label || oldTime !== timeToLive) return true
-  if ((before.pointInTimeRecovery === undefined) !== (after.pointInTimeRecovery === undefined)) return true
+  const isArchived = ({ pointInTimeRecovery, filling }: TableRecord) => pointInTimeRecovery !== undefined && !filling
+  if (isArchived(before) !== isArchived(after)) return true
   const live = (table: TableRecord) =>
     table.globalIndexes.filter(index => index.status !== 'DELETING').map(({ id }) => id)
   return live(before).join() !== live(after).join()

@@ -70,19 +70,21 @@ export class PartitionDirectory implements Leaders {
       : remote(this.#leaders, partition, address, this.#deps.client, remoteLeader)
   }
 
-  /** Returns a replica in this process or zone if the leader is in another zone. */
+  /** Returns a replica in this process or zone if the leader is in another zone, and any replica if there is no leader. */
   reader(partition: string): PartitionReader | undefined {
     const { here, zone, client } = this.#deps
     const leader = this.#nodes.get(this.#leaderOf(partition) ?? '')
     if (leader?.zone === zone) return undefined
     const own = here.replica(partition)
     if (own) return own
+    let elsewhere: string | undefined
     for (const node of this.#holding.get(partition) ?? []) {
       const record = this.#nodes.get(node)
-      if (record?.zone === zone && record.address !== undefined && !client.isSlow(record.address))
-        return remote(this.#readers, partition, record.address, client, remoteReader)
+      if (record?.address === undefined || (leader && record.zone !== zone) || client.isSlow(record.address)) continue
+      if (record.zone === zone) return remote(this.#readers, partition, record.address, client, remoteReader)
+      elsewhere ??= record.address
     }
-    return undefined
+    return elsewhere === undefined ? undefined : remote(this.#readers, partition, elsewhere, client, remoteReader)
   }
 
   followers(partition: string): PartitionReader[] {

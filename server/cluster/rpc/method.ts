@@ -5,6 +5,7 @@ import { NotLeading } from '../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import type { ChunkedResponses } from './chunked-responses.ts'
 import type { FrameReader, FrameWriter } from './frames.ts'
@@ -28,6 +29,7 @@ export type Codec<T> = { write(out: FrameWriter, value: T): void; read(fields: F
 
 /** The functions of a storage node that methods call. cluster/storage-node/host.ts implements them. */
 export interface StorageNode {
+  readonly recovery?: ReplicaRecovery
   leader(partition: string): WholeLeader | undefined
   replica(partition: string): PartitionReader | undefined
   standings(partitions: string[]): Map<string, ReplicaProgress>

@@ -1,6 +1,7 @@
 /**
  * The metadata as a process of one installation may use it. An empty or foreign etcd looks like an outage: calls throw
  * MetadataLost, watches report nothing, and caches keep their content. Work resumes when the right etcd is back.
+ * After `tavola recover` has rewritten the metadata, the process must start again, because its caches are void.
  *
  * INV-H3  A process acts only on metadata that holds the ID of its installation.
  *
@@ -21,7 +22,14 @@ import {
   type MetadataEntry,
   MetadataLost,
 } from '../../ports/metadata/metadata.ts'
-import { fenceKey, readInstallation, readStrangers, type Stranger } from './installation.ts'
+import {
+  fenceKey,
+  type Installation,
+  type InstallationRecord,
+  readInstallationRecord,
+  readStrangers,
+  type Stranger,
+} from './installation.ts'
 
 export type InstallationGuardDeps = { metadata: Metadata; clock: Clock; logger: Logger }
 
@@ -31,6 +39,8 @@ export type Member = Stranger & {
    * matched once, and the ID is fixed from then on.
    */
   identify(): Promise<string | undefined>
+  /** Is awaited before each new lease, and rejects if the process must not take one. */
+  verify?(): Promise<void>
 }
 
 /** A watch starts the checks. The intervals are for a lost etcd, and as a fallback. */
@@ -38,14 +48,17 @@ const LOST_CHECK_MS = 1000
 const CHECK_MS = 60_000
 
 export class InstallationGuard implements Metadata {
-  /** Resolves with the ID when etcd has matched for the first time. */
-  readonly found: Promise<string>
-  readonly #found = Promise.withResolvers<string>()
+  /** Resolves when etcd has matched for the first time. */
+  readonly found: Promise<Installation>
+  /** Resolves when etcd holds a later generation. This guard then stays closed. */
+  readonly superseded: Promise<void>
+  readonly #found = Promise.withResolvers<Installation>()
+  readonly #superseded = Promise.withResolvers<void>()
   readonly #deps: InstallationGuardDeps
   readonly #member: Member
   readonly #checks: Periodic
   readonly #leases = new Set<Lease>()
-  #own: { id: string; view: Metadata } | undefined
+  #own: (Installation & { view: Metadata }) | undefined
   #isLost = false
   #noteLease: Lease | undefined
   #unwatch = () => {}
@@ -54,6 +67,7 @@ export class InstallationGuard implements Metadata {
     this.#deps = deps
     this.#member = member
     this.found = this.#found.promise
+    this.superseded = this.#superseded.promise
     this.#checks = new Periodic(
       deps.clock,
       () => (this.#isLost ? LOST_CHECK_MS : CHECK_MS),
@@ -88,11 +102,12 @@ export class InstallationGuard implements Metadata {
     return this.#view().commit(commit)
   }
 
-  async watch(prefix: string, listener: (changes: MetadataChange[]) => void): Promise<() => void> {
+  async watch(prefix: string, listener: (changes: MetadataChange[], revision?: number) => void): Promise<() => void> {
     return this.#view().watch(prefix, listener)
   }
 
   async lease(): Promise<Lease> {
+    await this.#member.verify?.()
     const lease = await this.#view().lease()
     this.#leases.add(lease)
     lease.lost.addEventListener('abort', () => this.#leases.delete(lease))
@@ -120,22 +135,32 @@ export class InstallationGuard implements Metadata {
   async #check(): Promise<void> {
     const { metadata, logger } = this.#deps
     const expected = this.#own?.id ?? (await this.#member.identify())
-    const actual = await readInstallation(metadata)
-    const isStranger = expected === undefined || actual !== expected
+    const record = await readInstallationRecord(metadata)
+    const actual = record?.id
+    const isOtherGeneration = this.#own !== undefined && this.#own.generation !== record?.generation
+    const isStranger =
+      expected === undefined || actual !== expected || isOtherGeneration || record?.isSuspended === true
     const isLost = isStranger || (await this.#isImpostor())
     if (isLost && !this.#isLost) logger.error({ expected, actual }, new MetadataLost().message)
     if (!isLost && this.#isLost) logger.info({ installation: actual }, 'etcd holds the metadata again')
     this.#isLost = isLost
-    if (!isLost) this.#accept(expected)
+    if (!isLost) this.#accept(record!)
     // A lease can outlive the keys that it protected, and a leader must not go on serving by it.
     else await Promise.allSettled([...this.#leases].map(lease => lease.revoke()))
+    if (record && this.#isSupersededBy(record)) return this.#superseded.resolve()
     await (isStranger ? this.#leaveNote() : this.#removeNote())
   }
 
-  #accept(id: string): void {
+  #accept({ id, generation }: Installation): void {
     const { metadata } = this.#deps
-    this.#own ??= { id, view: metadata.fenced?.({ key: fenceKey(id), isClosed: () => this.#isLost }) ?? metadata }
-    this.#found.resolve(id)
+    const fence = { key: fenceKey(id, generation), isClosed: () => this.#isLost }
+    this.#own ??= { id, generation, view: metadata.fenced?.(fence) ?? metadata }
+    this.#found.resolve({ id, generation })
+  }
+
+  #isSupersededBy({ id, generation = 0, isSuspended, replaces }: InstallationRecord): boolean {
+    const own = this.#own
+    return own !== undefined && !isSuspended && [id, replaces].includes(own.id) && generation > (own.generation ?? 0)
   }
 
   /**
@@ -150,12 +175,12 @@ export class InstallationGuard implements Metadata {
 
   async #leaveNote(): Promise<void> {
     const { metadata } = this.#deps
-    const { name, isStorage } = this.#member
+    const { name, isStorage, address } = this.#member
     const key = STRANGERS + name
+    const value = JSON.stringify({ name, isStorage, address } satisfies Stranger)
     const hasLease = this.#noteLease !== undefined && !this.#noteLease.lost.aborted
-    if (hasLease && (await metadata.get(key))) return
+    if (hasLease && (await metadata.get(key))?.value === value) return
     if (!hasLease) this.#noteLease = await metadata.lease()
-    const value = JSON.stringify({ name, isStorage } satisfies Stranger)
     await metadata.commit({ guards: [], puts: [{ key, value, lease: this.#noteLease }] })
   }
 

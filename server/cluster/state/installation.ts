@@ -5,20 +5,43 @@
  * then changes nothing, and only leaves a leased note so that `tavola status` can name it.
  */
 import { FENCES, INSTALLATION, STRANGERS } from '../../ports/metadata/keys.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Commit, Metadata } from '../../ports/metadata/metadata.ts'
 
-/** A process that belongs to another installation than etcd does. */
-export type Stranger = { name: string; isStorage?: boolean }
+/** Each restoration of the metadata starts a generation, whose number is at least its time in epoch milliseconds. */
+export type Installation = { id: string; generation?: number }
 
-/** This key exists only in the etcd of one installation, so a transaction can require it. */
-export function fenceKey(id: string): string {
-  return FENCES + id
+export type InstallationRecord = Installation & {
+  /** No process may use the metadata until `tavola recover` has rewritten it. */
+  isSuspended?: boolean
+  /** The storage node whose copy was newer than etcd. */
+  witness?: string
+  /** The ID that a process had given the emptied etcd. */
+  replaces?: string
+}
+
+/** A process that belongs to another installation than etcd does. A storage node gives its RPC address. */
+export type Stranger = { name: string; isStorage?: boolean; address?: string }
+
+/** This key exists only in the etcd of one generation of one installation, so a transaction can require it. */
+export function fenceKey(id: string, generation?: number): string {
+  return generation === undefined ? FENCES + id : `${FENCES}${id}/${generation}`
+}
+
+/** Errors: MetadataUnavailable. */
+export async function readInstallationRecord(metadata: Pick<Metadata, 'get'>): Promise<InstallationRecord | undefined> {
+  const entry = await metadata.get(INSTALLATION)
+  return entry && (JSON.parse(entry.value) as InstallationRecord)
 }
 
 /** Returns the ID that etcd holds. Errors: MetadataUnavailable. */
 export async function readInstallation(metadata: Pick<Metadata, 'get'>): Promise<string | undefined> {
-  const entry = await metadata.get(INSTALLATION)
-  return entry && (JSON.parse(entry.value) as { id: string }).id
+  return (await readInstallationRecord(metadata))?.id
+}
+
+/** Returns the commit after which no process uses the metadata. */
+export function suspension(record: InstallationRecord): Commit {
+  const value = JSON.stringify({ ...record, isSuspended: true })
+  return { guards: [], puts: [{ key: INSTALLATION, value }], deletes: [fenceKey(record.id, record.generation)] }
 }
 
 /** Gives etcd this ID unless it has one, and returns the one that it has then. Errors: MetadataUnavailable. */

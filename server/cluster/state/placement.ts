@@ -168,7 +168,7 @@ function isKnown(schema: PartitionSchema | undefined, known: { schema?: Partitio
   return isDeepStrictEqual({ ...known.schema, version: schema.version }, schema)
 }
 
-/** Returns the members that placement and rebalancing own. */
-function whereOf({ replicas, move, lead }: PartitionRecord): Pick<PartitionRecord, 'replicas' | 'move' | 'lead'> {
-  return { replicas, ...(move && { move }), ...(lead && { lead }) }
+/** Returns the members that placement, rebalancing and recovery own. */
+function whereOf({ replicas, log, move, lead }: PartitionRecord): Omit<PartitionRecord, 'id' | 'tableId' | 'schema'> {
+  return { replicas, ...(log && { log }), ...(move && { move }), ...(lead && { lead }) }
 }

@@ -14,6 +14,7 @@ const REVISIONS = {
   'filtered exports': 2,
   'bulk operations': 2,
   'vector indexes': 3,
+  'renewed logs': 3,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

@@ -85,6 +85,8 @@ export type PartitionRecord = {
   tableId: string
   /** The nodes that hold a replica. The first is the preferred leader. */
   replicas: string[]
+  /** The name of the log that recovery has put in the place of a lost one. */
+  log?: string
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }
@@ -206,4 +208,18 @@ export function formatOf({ format = 4 }: NodeRecord): number {
 /** Returns the nodes that have the partition's file or are copying it. */
 export function holdersOf({ replicas, move }: PartitionRecord): string[] {
   return move?.joining === undefined ? replicas : [...replicas, move.joining]
+}
+
+/** Returns the name of the partition's log. */
+export function logOf({ id, log = id }: PartitionRecord): string {
+  return log
+}
+
+/** Names the successor of a lost log, so that no process of the old one can append to it. It continues after `base`. */
+export function renewedLogName({ id, log = '' }: PartitionRecord, base: number): string {
+  return `${id}_${Number(log.split('_')[1] ?? 0) + 1}_${base}`
+}
+
+export function isRenewedLog(name: string): boolean {
+  return name.includes('_')
 }

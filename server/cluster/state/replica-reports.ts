@@ -28,6 +28,8 @@ export type ReplicaReport = {
   /** The age of the oldest unpublished change. Only leaders that publish changes report it. */
   publishLagMs?: number
   reason?: string
+  /** The log's service answers, but does not have the partition's log. */
+  lacksLog?: boolean
   /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */
   doubt?: string
   encryption?: EncryptionProgress

@@ -18,6 +18,7 @@ export type ServiceProblem = {
     | 'EtcdAlmostFull'
     | 'EtcdFull'
     | 'MetadataLost'
+    | 'RecoveryPending'
     | 'EncryptionKeyInaccessible'
     | 'EncryptionKeyFailed'
     | 'EncryptionInProgress'
@@ -33,6 +34,7 @@ export type ServiceProblem = {
 export type ProblemRecord = ServiceProblem & { expiresAt?: number }
 
 export const ENCRYPTION_PROBLEMS = `${PROBLEMS}Encryption`
+export const RECOVERY_PROBLEM = `${PROBLEMS}RecoveryPending/`
 const ALMOST_FULL = 0.8
 const LOG_FULL: ServiceProblem = {
   reason: 'EtcdFull',

@@ -148,7 +148,7 @@ function partitionSchema(table: TableRecord, { base }: Pick<PartitionSlice, 'bas
     table: isClosing ? withoutStreamAndTtl(schemaOf(table)) : schemaOf(table),
     routes: Object.fromEntries(live.map(index => [index.id, routeOf(index)])),
     backfill: live.filter(index => index.backfilling !== undefined).map(index => index.id),
-    ...(table.pointInTimeRecovery && !isClosing && { archived: true }),
+    ...(table.pointInTimeRecovery && !table.filling && !isClosing && { archived: true }),
     ...(isClosing && { closing: true }),
     ...(base !== undefined && { base }),
   }

@@ -14,10 +14,11 @@ import { isUnreadablePage } from '../../engine/store/failure.ts'
 import { FIRST_FORMAT, FORMAT } from '../../engine/store/format.ts'
 import { type OpenStore, Store } from '../../engine/store/store.ts'
 import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
-import type { Position } from '../../ports/log/log.ts'
+import { LogLost, type Position } from '../../ports/log/log.ts'
 import { LEADERS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { LeaderRecord } from '../state/records.ts'
+import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import { Assignments } from './assignments.ts'
 import { Compactor } from './compactor.ts'
@@ -33,6 +34,7 @@ import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
 import { COPY_RATE } from './rate-limit.ts'
 import { Reencryption } from './reencryption.ts'
+import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
@@ -56,10 +58,13 @@ export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies
   formats?: () => ReadonlyMap<string, number>
   /** Returns the age of the partition's oldest unpublished change, if changes are published. */
   publishLag?(partition: string): number | undefined
+  /** Replaces the watch of the partition records in the metadata. */
+  watchPartitions?(listener: (changes: MetadataChange[]) => void): Promise<() => void>
 }
 
 export class PartitionHost {
   readonly scrubber: Scrubber
+  readonly recovery: ReplicaRecovery
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
   readonly reencryption: Reencryption | undefined
@@ -68,6 +73,7 @@ export class PartitionHost {
   readonly diskUsage: Periodic
   readonly #deps: HostedDeps
   readonly #publishLag: HostDeps['publishLag']
+  readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
   readonly #hosted: Assignments
   #unwatch: (() => void)[] = []
   #started = false
@@ -83,9 +89,11 @@ export class PartitionHost {
     maxFormat = FORMAT,
     formats,
     publishLag,
+    watchPartitions = listener => this.#deps.metadata.watch(PARTITIONS, listener),
     ...deps
   }: HostDeps) {
     this.#publishLag = publishLag
+    this.#watchPartitions = watchPartitions
     const { node, metadata, nodeClient, clock, logs } = deps
     const files = new PartitionFiles(folder, metadata, node, fileSystem, maxFormat, deps.checkpointer)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
@@ -107,6 +115,7 @@ export class PartitionHost {
     this.#deps = { ...deps, ...own, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
+    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs)
     this.followerProgress = followers
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => files.measure([...this.#hosted].map(({ id }) => id)))
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
@@ -133,7 +142,7 @@ export class PartitionHost {
     this.#unwatch = [
       leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),
       await metadata.watch(LEADERS, changes => this.#leadersChanged(changes)),
-      await metadata.watch(PARTITIONS, changes => this.#hosted.changed(changes)),
+      await this.#watchPartitions(changes => this.#hosted.changed(changes)),
     ]
     await this.#hosted.taken()
     for (const record of own) await this.#hosted.dropMissed(record)
@@ -146,7 +155,8 @@ export class PartitionHost {
   /** Whether every partition is open or stopped. Once true it stays true, even while more replicas are moved here. */
   get isReady(): boolean {
     this.#isReady ||=
-      this.#started && [...this.#hosted].every(each => each.replica || each.isStopped || each.isLockedOut)
+      this.#started &&
+      [...this.#hosted].every(each => each.replica || each.isStopped || each.isLockedOut || each.lacksLog)
     return this.#isReady
   }
 
@@ -333,8 +343,9 @@ export class PartitionHost {
   }
 }
 
-/** An unreadable page or an unavailable key concerns one table, so the process serves the others. */
+/** An unreadable page or an unavailable key concerns one table, so the process serves the others. Recovery needs it too. */
 function preventsStart(failure: Error): boolean {
+  if (failure instanceof LogLost) return false
   return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadablePage(failure)
 }
 

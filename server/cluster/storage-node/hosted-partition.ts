@@ -12,9 +12,9 @@ import type { Replica } from '../../engine/replica/replica.ts'
 import type { TransferState } from '../../engine/replica/replica-progress.ts'
 import { isUnreadablePage } from '../../engine/store/failure.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
-import { PositionConflict } from '../../ports/log/log.ts'
+import { LogLost, PositionConflict } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
-import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
 import { ElectionDelay } from './election-delay.ts'
 import { Leadership } from './leadership.ts'
@@ -34,6 +34,10 @@ const RACE_RETRY_MS = 20
 const REPAIR_MS = 3000
 /** The interval between checks whether the other replicas are back. */
 const CHECK_MS = 100
+/** The interval between searches for a lost log. */
+const FIND_LOG_MS = 5000
+/** An interrupted recovery keeps a replica out of elections for this long. */
+const HOLD_MS = 300_000
 
 export class HostedPartition {
   readonly id: string
@@ -55,10 +59,15 @@ export class HostedPartition {
   #isLedElsewhere = false
   /** Whether a reconciliation is queued. */
   #isDue = false
+  /** The name of the log that the condition refers to. */
+  #log: string
+  /** The monotonic time until which recovery holds the replica. */
+  #heldUntil = Number.NEGATIVE_INFINITY
 
   constructor(record: PartitionRecord, deps: HostedDeps) {
     this.id = record.id
     this.#record = record
+    this.#log = logOf(record)
     this.#deps = deps
     this.#electionDelay = new ElectionDelay(deps.node, deps.clock)
     this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
@@ -104,6 +113,11 @@ export class HostedPartition {
     return this.#deps.encryption?.records.get(this.#record.tableId)?.inaccessible !== undefined
   }
 
+  /** Whether the partition's log is lost, as far as this process knows. */
+  get lacksLog(): boolean {
+    return this.#replica ? this.#replica.lacksLog : this.#failure instanceof LogLost
+  }
+
   /** The nodes that may lead the partition. */
   get replicas(): string[] {
     return this.#record.replicas
@@ -136,7 +150,7 @@ export class HostedPartition {
 
   /** Whether this replica can accept a leadership transfer. */
   get isAble(): boolean {
-    const isWell = this.#condition === 'open' && !this.#replica!.isStale
+    const isWell = this.#condition === 'open' && !this.#replica!.isStale && !this.#isHeld
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
   }
 
@@ -170,6 +184,18 @@ export class HostedPartition {
   leaseLost(): void {
     this.#replica?.stepDown('the lease has run out')
     this.trigger()
+  }
+
+  /** Steps down and stays out of elections until the record names a new log. */
+  hold(): Promise<void> {
+    this.#heldUntil = this.#deps.clock.monotonic() + HOLD_MS
+    this.#replica?.stepDown('the log is lost')
+    this.trigger()
+    return this.settled
+  }
+
+  get #isHeld(): boolean {
+    return this.#heldUntil > Number.NEGATIVE_INFINITY && this.#deps.clock.monotonic() < this.#heldUntil
   }
 
   /** Stops competing for leadership. A current leader serves until `handOver`. */
@@ -285,10 +311,12 @@ export class HostedPartition {
   async #reconcile(): Promise<void> {
     if (this.#hasEnded || (this.#tenure === 'leaving' && (this.leader || !this.#replica))) return
     this.#tasks.cancel()
+    if (this.#log !== logOf(this.#record)) await this.#startOver()
     if (this.isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
     if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
     if (this.#condition === 'unopened') this.#setReplica(await this.#open())
     const replica = this.#replica!
+    if (this.#isHeld || replica.isDetached || (replica.lacksLog && !replica.leader)) return this.#awaitLog(replica)
     const { lease } = this.#deps.leaseKeeper
     if (!lease) return this.#leadership.follow(this.#replica, 'there is no lease')
     const holder = await this.#leadership.key.holder(lease)
@@ -306,6 +334,28 @@ export class HostedPartition {
     if (given === 'now') return
     await this.#leadership.serve(replica, lease)
     this.#failure = undefined
+  }
+
+  /** Without its log, a replica serves eventually consistent reads until the log is back or renewed. */
+  async #awaitLog(replica: Replica): Promise<void> {
+    this.#leadership.follow(replica, 'the log is lost')
+    this.#isLedElsewhere = false
+    await this.#leadership.giveUp()
+    if (!this.#isHeld) await replica.findLog()
+    if (this.#isHeld || replica.lacksLog) return this.#later(FIND_LOG_MS)
+    if (replica.isDetached) await this.#startOver()
+    this.#later(0)
+  }
+
+  /** Closes the file and forgets what was wrong with it, so that it is opened with the record's log. */
+  async #startOver(): Promise<void> {
+    const replica = this.#replica
+    this.#setReplica(undefined)
+    this.#condition = after(CONDITION, this.#condition, 'resume')
+    this.#log = logOf(this.#record)
+    this.#heldUntil = Number.NEGATIVE_INFINITY
+    this.#failure = undefined
+    await replica?.close('it gets a log').catch(() => {})
   }
 
   /** Tries to take the free leader key and returns whether it did. */
@@ -326,7 +376,7 @@ export class HostedPartition {
 
   async #open(): Promise<Replica> {
     // These failures stay visible to the controller during the retry, because they are likely to recur.
-    if (!(this.#failure instanceof NoRoom || this.#failure instanceof KeyUnavailable)) this.#failure = undefined
+    if (![NoRoom, KeyUnavailable, LogLost].some(kind => this.#failure instanceof kind)) this.#failure = undefined
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
     this.#failure = undefined
     replica.onDamage = error => void this.#tasks.add(() => Promise.reject(error))
@@ -370,7 +420,7 @@ export class HostedPartition {
       if (!this.isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
       if (!isLate) await this.#leadership.giveUp()
     }
-    this.#later(this.isStopped ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
+    this.#later(this.isStopped || (!this.#replica && this.lacksLog) ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
   }
 
   /** Tries to rebuild a stopped replica from the leader's file. */

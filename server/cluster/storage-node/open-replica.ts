@@ -7,7 +7,7 @@ import { type NodeClient, noOtherNodes } from '../../engine/replica/node-client.
 import { Replica } from '../../engine/replica/replica.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
-import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
 import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
 import { furthest } from './furthest-replica.ts'
@@ -52,14 +52,20 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   const isAlone = holdersOf(record).length === 1
   // Without the key, no file is created, copied or opened (INV-E4).
   const keyring = encryption && (await encryption.keyring(record.tableId))
+  // Recovery removes the mark of a file that the new log may not continue.
+  if (record.log && (await files.isForgotten(id))) {
+    const path = await files.setAside(id, deps.clock.now())
+    deps.logger.warn({ partition: id, path }, 'a file from before a recovery is replaced, and kept under this name')
+  }
   await files.begin(id)
   if (!replicas.includes(node)) await join(record, deps, signal)
-  else if ((await files.isMissing(id)) && (await logs.open(id, 0)).end() === 0) {
+  else if ((await files.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
     if (isAlone) throw new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
     await copy(id, replicas, deps, signal)
   }
   const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
   const options = {
+    log: record.log,
     savedPosition: hasLocalLog ? await files.savedPosition(id) : 0,
     savePosition: hasLocalLog ? (position: number) => files.savePosition(id, position) : undefined,
     tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
@@ -84,9 +90,13 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
 }
 
 /** A joining replica copies a file, which is less work than replaying the whole log. */
-async function join({ id, replicas }: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
+async function join(
+  { id, replicas, log = id }: PartitionRecord,
+  deps: OpenReplicaDeps,
+  signal: AbortSignal,
+): Promise<void> {
   const { files, logs } = deps
-  if ((await files.isAbsent(id)) && (await logs.open(id, 0)).end() > 0) await copy(id, replicas, deps, signal)
+  if ((await files.isAbsent(id)) && (await logs.open(log, 0)).end() > 0) await copy(id, replicas, deps, signal)
 }
 
 /** Copies the file of the furthest replica. */

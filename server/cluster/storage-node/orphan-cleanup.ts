@@ -10,14 +10,14 @@ import type { Replica } from '../../engine/replica/replica.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { holdersOf, type PartitionRecord, parsePartition } from '../state/records.ts'
+import { holdersOf, isRenewedLog, type PartitionRecord, parsePartition } from '../state/records.ts'
 import type { PartitionFiles } from './partition-files.ts'
 
 type RemovalDeps = { logs: LogStore; files: PartitionFiles; logger: Logger }
 export type OrphanCleanupDeps = RemovalDeps & { node: string; metadata: Metadata }
 
 const FORGOTTEN =
-  'etcd does not know that this node ever had these partitions: their files are left as they are. Is it the right etcd? Was it restored from a backup that is older than they are?'
+  'etcd does not know that this node ever had these partitions: their files are left as they are. Recovery has replaced them, or this is not the right etcd.'
 
 /** Deletes the replica's file, and with `isGone` the log too. Errors: those of the metadata, the log and the disk. */
 export async function removePartition(
@@ -32,7 +32,13 @@ export async function removePartition(
     return
   }
   await (replica?.drop(isGone) ?? (isGone && logs.drop(id)))
+  if (isGone) for (const name of renewedLogs(logs, id)) await logs.drop(name)
   await files.unmark(id)
+}
+
+/** Returns the logs that recovery has created for a partition. */
+function renewedLogs(logs: LogStore, id: string): string[] {
+  return logs.partitions().filter(name => isRenewedLog(name) && name.startsWith(id))
 }
 
 /**
@@ -50,7 +56,8 @@ export async function removeOrphans({
   const kept = logs.isShared ? await files.made() : logs.partitions()
   const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
   const known = new Set(records.map(({ id }) => id))
-  for (const partition of kept) if (!known.has(partition)) await logs.drop(partition)
+  for (const partition of kept.filter(id => !known.has(id)))
+    for (const name of [partition, ...renewedLogs(logs, partition)]) await logs.drop(name)
   const own = records.filter(record => holdersOf(record).includes(node))
   const forgotten = await files.removeOrphans(new Set(own.map(({ id }) => id)))
   if (forgotten.length > 0) logger.error({ partitions: forgotten }, FORGOTTEN)

@@ -134,6 +134,15 @@ export class PartitionFiles {
     await this.fileSystem.rename(path, this.path(partition))
   }
 
+  /** Renames the partition's closed file so that nothing opens or deletes it, and returns the new path. */
+  async setAside(partition: string, time: number): Promise<string> {
+    const path = this.path(partition)
+    const kept = `${path}.replaced-${time}`
+    for (const suffix of ['-wal', '-shm', ''])
+      if (await this.fileSystem.exists(path + suffix)) await this.fileSystem.rename(path + suffix, kept + suffix)
+    return kept
+  }
+
   /** Deletes the partition's closed files. */
   async #remove(partition: string): Promise<void> {
     if (this.#folder === undefined) return

@@ -20,6 +20,7 @@ export function reportOf(
     ...(room !== undefined && { room }),
     ...(publishLagMs !== undefined && { publishLagMs }),
     ...(failure && { reason: failure.message }),
+    ...(hosted.lacksLog && { lacksLog: true }),
     ...(doubt !== undefined && { doubt }),
   }
 }

@@ -133,7 +133,8 @@ export type Filling =
   | ({ kind: 'archive'; tableId: string; archive: string } & RestoredFrom)
   | { kind: 'import'; key: string }
 
-type RestoredFrom = { tableArn: string; time: number }
+/** `store` is the URL of another installation's backup store, which is only read. */
+type RestoredFrom = { tableArn: string; time: number; store?: string }
 
 export type TableRecord = {
   /** The UUID identifies the table. A new table with the same name inherits nothing. */
@@ -173,8 +174,8 @@ export type TableRecord = {
   /** Disabled streams, oldest first. Expired ones are removed when the next stream is disabled. */
   pastStreams?: PastStream[]
   tags: Tag[]
-  /** This is present while recovery is enabled. `id` identifies the archive, and `days` is the recovery period. */
-  pointInTimeRecovery?: { id: string; since: number; days: number }
+  /** This is present while recovery is enabled. `id` identifies the archive, and `days` is the recovery period. `earlier` has the archives from before a disaster. */
+  pointInTimeRecovery?: { id: string; since: number; days: number; earlier?: string[] }
   /** The source of the items, until the restore or import is complete. */
   filling?: Filling
   /** Whether a restored table had exactly the items of its source. Earlier versions did not compare them. */
@@ -242,6 +243,8 @@ export function schemaOf(table: TableRecord): TableSchema {
   if (table.keySalt !== undefined)
     for (const attribute of [schema, ...indexes].flatMap(({ key }) => key.hash))
       if (attribute.type !== 'N') attribute.salt = table.keySalt
+  // A recovered table has its settings already, but restoring an item is not a change of it.
+  if (table.filling) return schema
   if (table.stream) schema.stream = { label: table.latestStreamLabel!, viewType: table.stream.viewType }
   if (table.timeToLive?.enabled) schema.timeToLive = table.timeToLive.attribute
   return schema

@@ -1,5 +1,5 @@
 import type { EncryptionProgress } from '../../ports/encryption/records.ts'
-import type { PartitionLog, Position } from '../../ports/log/log.ts'
+import { LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
@@ -23,6 +23,7 @@ import {
   replaysTo,
   transferEntriesOf,
 } from './log-recovery.ts'
+import { MissingLog, type RecentTransactions, recentTransactions, refill, type Salvage, salvageOf } from './lost-log.ts'
 import { checkServing } from './read-guard.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
 import { ReplicaVectors } from './vectors/replica-vectors.ts'
@@ -53,7 +54,7 @@ export class Replica {
   #heldAt: Position | undefined
   #runningCopies = 0
 
-  /** Opens the file and replays the log. Errors: Behind; FatalError if either is damaged; LogUnavailable. */
+  /** Opens the file and replays the log. Errors: Behind; FatalError if either is damaged; LogLost if the file is empty; LogUnavailable. */
   static async open(
     partition: string,
     path: string,
@@ -63,7 +64,15 @@ export class Replica {
     const store = await openFile(partition, path, deps, options)
     try {
       const applier = new Applier(store, deps.clock, deps.checkpointer)
-      const log = await deps.logs.open(partition, Math.max(applier.state.position, options.savedPosition ?? 0))
+      const { position } = applier.state
+      const openLog = () => deps.logs.open(options.log ?? partition, Math.max(position, options.savedPosition ?? 0))
+      let log: PartitionLog
+      try {
+        log = await openLog()
+      } catch (error) {
+        if (!(error instanceof LogLost) || position === 0) throw error
+        log = new MissingLog(position, openLog)
+      }
       await checkLogMatches(store, log, applier)
       await replay(store, log, applier, { waitsForDisk: true })
       return new Replica(partition, store, log, applier, deps, options)
@@ -153,6 +162,35 @@ export class Replica {
   /** Whether this follower may be far behind, because its log is silent, its file is locked or it lacks a key. */
   get isStale(): boolean {
     return !this.#leader && (this.#log.isSilent || this.#applier.isStalled || this.#follower?.lacksKey === true)
+  }
+
+  /** Whether the log was missing when it was last asked for. */
+  get lacksLog(): boolean {
+    return this.#log.isMissing === true
+  }
+
+  /** Whether the file was opened without its log. */
+  get isDetached(): boolean {
+    return this.#log instanceof MissingLog
+  }
+
+  /** Asks for the log again, which updates `lacksLog`. */
+  async findLog(): Promise<void> {
+    await this.#log.refresh().catch(() => {})
+  }
+
+  /** `hasRolledBack` means that a failed commit has undone entries. */
+  salvage(): Salvage & { hasRolledBack: boolean } {
+    return { ...salvageOf(this.#store, this.#applier), hasRolledBack: this.#losses > 0 }
+  }
+
+  /** See lost-log.ts. */
+  refill(log: PartitionLog): Promise<boolean> {
+    return refill(this.#store, log, this.#applier, this.#deps.clock)
+  }
+
+  recentTransactions(): Promise<RecentTransactions> {
+    return recentTransactions(this.#store, this.#applier)
   }
 
   /** Whether a checkpoint would let the log be trimmed. Otherwise a follower, index or archive is holding it. */

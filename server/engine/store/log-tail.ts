@@ -41,6 +41,16 @@ export class LogTail {
     this.reload()
   }
 
+  /** The position of the oldest entry, if there is one. */
+  get first(): number | undefined {
+    return this.#sizes.keys().next().value
+  }
+
+  /** Whether entries may have been removed to make room. That leaves about three quarters of the limit. */
+  get isFull(): boolean {
+    return this.#bytes > this.#maxBytes / 2
+  }
+
   /** Call this within the transaction that applies the entry. */
   add(position: number, bytes: Uint8Array): void {
     this.#add.run(position, this.#encryption.encrypt(bytes, ['tail', 'bytes', position]))

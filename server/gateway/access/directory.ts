@@ -95,6 +95,7 @@ export class IdentityDirectory {
   #compile<R, T extends Identity>({ key, value }: MetadataEntry, compile: (record: R) => T): T | undefined {
     try {
       const identity = compile(JSON.parse(value))
+      if (identity.description.isUnconfirmed) return undefined
       this.#review(identity, identity.description.owner ?? key)
       return identity
     } catch (error) {

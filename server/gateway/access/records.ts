@@ -26,6 +26,8 @@ export type IdentityRecord = {
   administrator?: boolean
   /** Names the resource that the record was made for. Servers ignore it. */
   owner?: string
+  /** Recovery has put the record back. It grants nothing until the operator has written it again. */
+  isUnconfirmed?: boolean
 }
 
 export type UserRecord = IdentityRecord & { keys: AccessKey[] }

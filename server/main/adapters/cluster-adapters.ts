@@ -8,7 +8,7 @@ import { Periodic } from '../../base/periodic.ts'
 import { readPem } from '../../base/text-file.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
-import { FILE_MADE } from '../../cluster/state/records.ts'
+import { FILE_MADE, isRenewedLog } from '../../cluster/state/records.ts'
 import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
@@ -99,7 +99,7 @@ export async function openMetadata(options: ClusterOptions, tls: Tls | undefined
     if (!(error instanceof MetadataUnavailable)) throw error
     const reason = (await refused(endpoints, 'https:', tls)) ?? error.message
     throw new FatalError(
-      `etcd cannot be reached at ${endpoints.join(', ')} (${reason}). See that it runs, that most of its members do, and that --etcd says where.`,
+      `etcd cannot be reached at ${endpoints.join(', ')} (${reason}). See that it runs, that most of its members do, and that --etcd says where. If most are gone for good, replace it with an empty one and run \`tavola recover\`.`,
     )
   }
 }
@@ -115,14 +115,15 @@ export async function openStorageBackend(
   return { logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics: { folder: options.dataDir } }
 }
 
-async function openLogs(
+/** Errors: FatalError, if the log can't be reached. */
+export async function openLogs(
   options: ClusterOptions & LogOptions,
   metadata: Metadata,
   tls: Tls | undefined,
 ): Promise<LogStore> {
   const { log, prefix, nats = [], logReplicas: replicas, tls: files, logEtcd: etcd = options.etcd } = options
   const made = async (partition: string) =>
-    (await metadata.list(CREATED_FILES + partition)).some(({ value }) => value === FILE_MADE)
+    isRenewedLog(partition) || (await metadata.list(CREATED_FILES + partition)).some(({ value }) => value === FILE_MADE)
   try {
     if (log === 'etcd')
       return await EtcdLogStore.open({

@@ -31,23 +31,31 @@ export type OpenedObjects = {
   objects: ObjectStore
   /** The store named by `backupStore`, with few retries so that a probe reports the cause quickly. */
   probedStore: ObjectStore | undefined
+  /** Opens the store of another installation. */
+  storeAt(url: string): ObjectStore
   buckets: Buckets
   connection: { close(): Promise<void> }
 }
 
 const PROBE_ATTEMPTS = 2
 
-/** No connection is made before its first use. */
-export function openObjects(options: ObjectOptions, keys?: TableKeys): OpenedObjects {
+/** No connection is made before its first use. `fenced` wraps the store that `backupStore` names. */
+export function openObjects(
+  options: ObjectOptions,
+  keys?: TableKeys,
+  fenced = (store: ObjectStore) => store,
+): OpenedObjects {
   const { backupStore, s3Endpoint: endpoint, s3Region: region = options.region } = options
   const connection = new S3Connection({ endpoint, region })
   const probeConnection = new S3Connection({ endpoint, region, attempts: PROBE_ATTEMPTS })
   const close = async () => {
     await Promise.all([connection.close(), probeConnection.close()])
   }
-  const store = backupStore === undefined ? defaultStore(options) : storeAt(backupStore, connection)
+  const store = backupStore === undefined ? defaultStore(options) : fenced(storeAt(backupStore, connection))
+  const decrypted = (raw: ObjectStore) => (keys && raw !== NO_STORE ? new EncryptedObjects(raw, keys) : raw)
   return {
-    objects: keys && store !== NO_STORE ? new EncryptedObjects(store, keys) : store,
+    objects: decrypted(store),
+    storeAt: url => decrypted(storeAt(url, connection)),
     probedStore: backupStore === undefined ? undefined : storeAt(backupStore, probeConnection),
     buckets: openBuckets(options, connection),
     connection: { close },

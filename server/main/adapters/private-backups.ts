@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { BucketDenied, type Buckets, type ObjectStore } from '../../ports/objects/objects.ts'
 import type { ObjectOptions } from './objects.ts'
 
-/** Matches the objects of a table ID, so that users' own folders named `backups` stay usable. */
-const BACKUP_OBJECT = /^(backups|archives)\/[0-9a-f-]{36}\//
+/** Matches the objects of a table or installation ID, so that users' own folders named `backups` stay usable. */
+const BACKUP_OBJECT = /^(backups|archives|installations)\/[0-9a-f-]{36}\//
 
 export function withoutBackups(buckets: Buckets, options: ObjectOptions): Buckets {
   const store = locationOf(options.backupStore, options.dataDir, 'backups')

@@ -32,6 +32,8 @@ import {
 } from '../../gateway/service.ts'
 import { MetadataLost } from '../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { refuseRecoverable } from '../../services/backup/installations/predecessors.ts'
+import { fencedStore } from '../../services/backup/installations/stored-copy.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { type Step, StepSampler } from '../../telemetry/history/sampler.ts'
 import { serverMetrics } from '../../telemetry/node-metrics.ts'
@@ -84,8 +86,14 @@ export async function assembleApi(
   const { leaders, peers, placement, indexWaitMs } = routing
   const { region } = realm
 
+  const { objects, probedStore, storeAt, buckets, connection } = openObjects(options, encryption, store =>
+    fencedStore(store, base),
+  )
+  const checkNew =
+    probedStore && !options.adoptBackups ? (name: string) => refuseRecoverable(name, probedStore, base) : undefined
+
   // All accounts share the catalog and the routers, because a table's record names its account.
-  const tables = await shutdown.start(new AllTables({ ...base, leaders }, region, placement))
+  const tables = await shutdown.start(new AllTables({ ...base, leaders, checkNew }, region, placement))
   const deletedTables = await shutdown.start(new DeletedTables(metadata, realm, clock, logger))
   const tokens = new IdempotencyTokens({ ...base, leaders }, realm, placement)
   const items = new ItemRouter(tables, leaders, clock, indexWaitMs)
@@ -128,8 +136,7 @@ export async function assembleApi(
   const telemetry = new Telemetry(tables, logger, base.requests, arnOf)
   telemetry.sampler = new StepSampler(clock, group.recordHistory)
   shutdown.add(() => telemetry.sampler?.flush())
-  const { objects, probedStore, buckets, connection } = openObjects(options, encryption)
-  const stores = { objects: group.objects ?? objects, probedStore, buckets: withoutBackups(buckets, options) }
+  const stores = { objects: group.objects ?? objects, probedStore, storeAt, buckets: withoutBackups(buckets, options) }
 
   const { bulk, queue } = admission
   const server = { ...base, tables, leaders, callOf, streamsOf, bulk, stores, auth, telemetry, group, shutdown }

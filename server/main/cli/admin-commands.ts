@@ -1,8 +1,10 @@
 /** Defines the commands that inspect or change a cluster. admin.ts and usage.ts run them. */
 import type { Command } from 'commander'
 import type { Credentials } from '../../gateway/signing/sign.ts'
-import { flagOnly } from './options/declaration.ts'
-import { apiOptions, clusterOptions, commonOptions } from './options/options.ts'
+import { flagOnly, group } from './options/declaration.ts'
+import { encryptionOptions } from './options/features.ts'
+import { apiOptions, clusterOptions, commonOptions, storeOptions } from './options/options.ts'
+import { isoTime, store, uuid, words } from './options/parsers.ts'
 import { addSettings } from './options/settings.ts'
 
 /** Without --etcd, a command calls the API with `credentials`. */
@@ -14,12 +16,14 @@ export type InspectConfig = ConfigOf<typeof defineStatus> | ConfigOf<ReturnType<
 export type DrainConfig = ConfigOf<typeof defineDrain>
 export type AdminConfig = InspectConfig | DrainConfig | ConfigOf<typeof defineUndrain>
 export type UsageConfig = ConfigOf<typeof defineUsage>
+export type RecoverConfig = ConfigOf<typeof defineRecover>
 export type ToolName = 'top' | 'sql' | 'support'
 
 const COMMANDS = {
   status: defineStatus,
   drain: defineDrain,
   undrain: defineUndrain,
+  recover: defineRecover,
   top: defineTool('top', 'Shows the largest tables and the hottest keys.'),
   sql: defineTool('sql', 'Runs PartiQL statements from the standard input, one per line.'),
   support: defineTool('support', 'Prints diagnostics for a bug report as JSON, without items or secrets.'),
@@ -30,7 +34,7 @@ export function addAdminCommands(
   program: Command,
   version: string,
   credentials: Credentials,
-  accept: (config: AdminConfig | UsageConfig) => void,
+  accept: (config: AdminConfig | UsageConfig | RecoverConfig) => void,
 ): void {
   for (const [name, define] of Object.entries(COMMANDS)) {
     const command = program.command(name)
@@ -60,6 +64,25 @@ function defineUndrain(command: Command) {
   command.description('Lets a drained storage node hold replicas again.').argument('<node>', 'name of the storage node')
   const read = addSettings(command, sharedOptions(), ['etcd'])
   return () => ({ ...read(), role: 'undrain' as const, target: command.args[0]! })
+}
+
+function defineRecover(command: Command) {
+  command.description('Finds out what a disaster has destroyed, and prints or carries out the way back.')
+  const own = [
+    flagOnly('--yes', 'carry out the plan; otherwise nothing is changed').default(false),
+    flagOnly('--without <nodes>', 'comma-separated storage nodes that are gone for good', words),
+    flagOnly(
+      '--time <time>',
+      'time to which tables in the backup store are restored, such as 2027-01-15T09:30:00Z',
+      isoTime,
+    ),
+    flagOnly('--from-store <url>', 'restore from the backup store of another installation, and only read it', store),
+    flagOnly('--from-installation <id>', 'installation to recover, if there are several', uuid),
+    flagOnly('--start-empty', 'do without the tables that another installation has left in the backup store'),
+  ]
+  const declared = [...own, ...sharedOptions(), ...storeOptions(), ...group('Encryption at rest:', encryptionOptions())]
+  const read = addSettings(command, declared, ['etcd'])
+  return () => ({ ...read(), role: 'recover' as const })
 }
 
 function defineTool(tool: ToolName, description: string) {

@@ -1,10 +1,12 @@
 /** The command: it reads the settings, starts the process in its role, prints its address and handles signals. */
 
+import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
-import type { AdminConfig, UsageConfig } from './admin-commands.ts'
+import type { AdminConfig, RecoverConfig, UsageConfig } from './admin-commands.ts'
 import { type Config, readConfig } from './config.ts'
 import { consoleGreeting, firstRequest } from './first-request.ts'
 import { createLogger, logProcessEvents } from './logger.ts'
@@ -12,6 +14,7 @@ import type { EmbeddedConfig, NodeConfig, OperatorConfig, ServerConfig, StorageC
 
 const STDOUT = 1
 const SAME_SIGNAL_MS = 500
+const CLOSE_MS = 120_000
 
 /** Resolves once the process serves. */
 export async function run(argv: string[]): Promise<void> {
@@ -36,6 +39,24 @@ export async function run(argv: string[]): Promise<void> {
     if (onlyJson)
       createLogger('info', STDOUT).info({ role: config.role }, `Tavola serves on ${node.endpoint} as ${config.role}`)
     else console.log(greeting(node, config))
+    const restart = async (old: RunningNode) => {
+      logger.warn({}, 'the metadata has been recovered; starting again')
+      // Nothing listens for a moment, and the timers of the clock do not keep the process alive.
+      const keepAlive = setInterval(() => {}, CLOSE_MS)
+      await withTimeout(systemClock, CLOSE_MS, old.close())
+      node = undefined
+      node = await start(config, logger)
+      clearInterval(keepAlive)
+      follow(node)
+    }
+    const follow = (running: RunningNode) =>
+      void running.superseded
+        ?.then(() => restart(running))
+        .catch(err => {
+          logger.error({ err }, 'cannot start again after the recovery')
+          process.exit(1)
+        })
+    follow(node)
   } catch (error) {
     if (!(error instanceof FatalError)) throw error
     if (onlyJson) createLogger('error').error({}, error.message)
@@ -44,8 +65,8 @@ export async function run(argv: string[]): Promise<void> {
   }
 }
 
-function isAdmin(config: Config): config is AdminConfig | UsageConfig {
-  return ['status', 'drain', 'undrain', 'tool', 'usage'].includes(config.role)
+function isAdmin(config: Config): config is AdminConfig | UsageConfig | RecoverConfig {
+  return ['status', 'drain', 'undrain', 'tool', 'usage', 'recover'].includes(config.role)
 }
 
 async function start(config: NodeConfig, logger: Logger): Promise<RunningNode> {
@@ -103,7 +124,8 @@ function explainMissingClient(error: NodeJS.ErrnoException): never {
   )
 }
 
-async function runAdminCommand(config: AdminConfig | UsageConfig, logger: Logger): Promise<void> {
+async function runAdminCommand(config: AdminConfig | UsageConfig | RecoverConfig, logger: Logger): Promise<void> {
+  if (config.role === 'recover') return (await import('./recover.ts')).runRecovery(config, logger)
   const text =
     config.role === 'usage'
       ? (await import('./usage.ts')).usageText(config, logger)

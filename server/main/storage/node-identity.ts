@@ -23,8 +23,7 @@ type NodeOptions = InstallationOptions & { node: string; dataDir: string; logger
  */
 export async function storageMember(metadata: Metadata, options: NodeOptions): Promise<Member> {
   const { node, dataDir, installation } = options
-  const files = await readdir(await partitionsFolder(dataDir))
-  const partitions = new Set(files.flatMap(file => /^([0-9a-f-]{36})\.db$/.exec(file)?.[1] ?? []))
+  const partitions = new Set(await partitionFilesIn(dataDir))
   const remembered = await readRemembered(dataDir)
   const identify = async () => {
     if (partitions.size === 0) return installation ?? identifyAsNew(metadata)
@@ -33,6 +32,12 @@ export async function storageMember(metadata: Metadata, options: NodeOptions): P
     return installation ?? actual
   }
   return { name: node, isStorage: true, identify }
+}
+
+/** Returns the IDs of the partitions that have a file. Errors: FatalError. */
+export async function partitionFilesIn(dataDir: string): Promise<string[]> {
+  const files = await readdir(await partitionsFolder(dataDir))
+  return files.flatMap(file => /^([0-9a-f-]{36})\.db$/.exec(file)?.[1] ?? [])
 }
 
 /** A full disk does not stop the node, because its files also identify the installation. */

@@ -8,7 +8,7 @@ import { indexPartitions } from '../../cluster/state/leaders.ts'
 import type { NodeRecord } from '../../cluster/state/records.ts'
 import { CheckpointScheduler } from '../../cluster/storage-node/checkpoint-scheduler.ts'
 import type { Grace } from '../../cluster/storage-node/follower-progress.ts'
-import { PartitionHost } from '../../cluster/storage-node/host.ts'
+import { type HostDeps, PartitionHost } from '../../cluster/storage-node/host.ts'
 import { NodeRegistration } from '../../cluster/storage-node/node-registration.ts'
 import type { ScrubSettings } from '../../cluster/storage-node/scrub/scrubber.ts'
 import { storageNodeTasks } from '../../cluster/storage-node/tasks.ts'
@@ -69,6 +69,7 @@ export type StorageHostOptions = VectorSettings & {
   grace?: Grace
   /** The additional processes of a node are numbered from 1. */
   childNumber?: number
+  watchPartitions?: HostDeps['watchPartitions']
 }
 
 const SWEEP_MS = 5000
@@ -115,6 +116,7 @@ export function createStorageHost(
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
     formats,
+    watchPartitions: options.watchPartitions,
     publishLag: partition => published?.publishing.lag(partition),
     // Without a lease, this node's view of the leaders may be outdated.
     isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,

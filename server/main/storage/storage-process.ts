@@ -2,28 +2,40 @@
 
 import type { Socket } from 'node:net'
 import { systemClock } from '../../base/clock.ts'
+import { untraced } from '../../base/tracer.ts'
+import type { StorageNode } from '../../cluster/rpc/method.ts'
 import { METHODS } from '../../cluster/rpc/methods.ts'
 import { createChildRpcServer } from '../../cluster/rpc/server.ts'
 import { servePipe } from '../../cluster/rpc/server-connection.ts'
 import { InstallationGuard } from '../../cluster/state/installation-guard.ts'
 import { nodeKey } from '../../cluster/state/records.ts'
+import { NotLeading } from '../../engine/replica/errors.ts'
 import { type Lease, type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { snapshotOf } from '../../telemetry/merged-metrics.ts'
 import { rpcServerMetrics } from '../../telemetry/node-metrics.ts'
 import {
   type ClusterOptions,
   type LogOptions,
+  openLogs,
   openMetadata,
   openStorageBackend,
   readTls,
 } from '../adapters/cluster-adapters.ts'
-import { openCommon } from '../common.ts'
+import { openTableKeys } from '../adapters/encryption.ts'
+import { explainUnreachable, openCommon } from '../common.ts'
 import { type InstallationOptions, joinInstallation } from '../installation.ts'
-import { buildStorage, type RunningStorage, type StorageOptions, startStorage } from '../storage-node.ts'
+import {
+  buildStorage,
+  listenForCalls,
+  type RunningStorage,
+  type StorageOptions,
+  startStorage,
+} from '../storage-node.ts'
 import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
 import { cpuMeter } from '../workers/load.ts'
 import { CallCounts } from '../workers/partition-balance.ts'
 import { rememberInstallation, storageMember } from './node-identity.ts'
+import { RecoveryAgent } from './recovery-agent.ts'
 
 type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & InstallationOptions
 
@@ -31,12 +43,37 @@ type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & Insta
 export async function startStorageNode(options: Options): Promise<RunningStorage> {
   const tls = await readTls(options.tls, options.logger)
   const etcd = await openMetadata(options, tls)
-  const metadata = await joinInstallation(etcd, await storageMember(etcd, options), options)
-  const installation = await metadata.found
-  await rememberInstallation(installation, options)
+  const encryption = await openTableKeys({ metadata: etcd, clock: systemClock, logger: options.logger }, options)
+  const agent = new RecoveryAgent({ ...options, encryption, openLogs: () => openLogs(options, etcd, tls) })
+  await agent.load()
+  const member = { ...(await storageMember(etcd, options)), verify: () => agent.copy.verify() }
+  const whileWaiting = async () => {
+    const deps = { clock: systemClock, tracer: untraced, logger: options.logger, node: NO_PARTITIONS, router: agent }
+    const rpc = await listenForCalls({ ...options, tls }, deps)
+    member.address = rpc.advertised
+    return rpc.close
+  }
+  const metadata = await joinInstallation(etcd, member, { ...options, whileWaiting })
+  const found = await metadata.found
+  if (!(await agent.copy.start(metadata, found).catch(explainUnreachable))) {
+    // etcd is suspended now, so the next attempt waits for the recovery.
+    await metadata.close()
+    return startStorageNode(options)
+  }
+  await rememberInstallation(found.id, options)
   const backend = await openStorageBackend(options, metadata, tls)
-  return startStorage({ ...options, tls, childOptions: { ...options, installation } }, { ...backend, metadata })
+  const childOptions = { ...options, installation: found.id }
+  const node = await startStorage({ ...options, tls, childOptions }, { ...backend, metadata, agent })
+  member.address = node.address
+  return { ...node, superseded: metadata.superseded }
 }
+
+/** A node that waits for its metadata refuses every call about a partition. */
+const NO_PARTITIONS = new Proxy({} as StorageNode, {
+  get: (_, name) => () => {
+    if (name !== 'successor' && name !== 'arrival') throw new NotLeading('this node waits for its metadata')
+  },
+})
 
 export async function startStorageProcess(main: MainProcess): Promise<void> {
   const { channel, pipe, shutdown } = main

@@ -7,11 +7,12 @@ import type { Commit, Lease, Metadata, MetadataChange, MetadataEntry } from '../
 import type { Child } from './child.ts'
 import type { ChannelToMain } from './protocol.ts'
 
-type Listener = (changes: MetadataChange[]) => void
+type Listener = (changes: MetadataChange[], revision?: number) => void
 type SharedWatch = {
   entries: Map<string, MetadataEntry>
   listeners: Set<Listener>
   users: number
+  revision?: number
   started: Promise<() => void>
 }
 
@@ -47,9 +48,12 @@ export class SharedMetadata implements Metadata {
     const watch = this.#watches.get(prefix) ?? this.#startWatch(prefix)
     watch.users += 1
     const cancel = await watch.started
-    const own: Listener = changes => listener(changes)
+    const own: Listener = (changes, revision) => listener(changes, revision)
     watch.listeners.add(own)
-    own([...watch.entries.keys()].sort().map(key => ({ key, entry: watch.entries.get(key) })))
+    own(
+      [...watch.entries.keys()].sort().map(key => ({ key, entry: watch.entries.get(key) })),
+      watch.revision,
+    )
     return () => {
       if (!watch.listeners.delete(own) || --watch.users > 0) return
       this.#watches.delete(prefix)
@@ -110,15 +114,17 @@ export class SharedMetadata implements Metadata {
   #startWatch(prefix: string): SharedWatch {
     const entries = new Map<string, MetadataEntry>()
     const listeners = new Set<Listener>()
-    const started = this.#source.watch(prefix, changes => {
+    const latest: { revision?: number } = {}
+    const started = this.#source.watch(prefix, (changes, revision) => {
+      latest.revision = revision
       for (const { key, entry } of changes) {
         if (entry) entries.set(key, entry)
         else entries.delete(key)
       }
-      for (const listener of listeners) listener(changes)
+      for (const listener of listeners) listener(changes, revision)
     })
     started.catch(() => this.#watches.delete(prefix))
-    const watch = { entries, listeners, users: 0, started }
+    const watch = Object.assign(latest, { entries, listeners, users: 0, started })
     this.#watches.set(prefix, watch)
     return watch
   }

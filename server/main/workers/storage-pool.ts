@@ -18,7 +18,7 @@ import { RESTART_MS, SAMPLE_MS, ScalingPolicy } from './scaling.ts'
 const BALANCE_MS = 10_000
 
 /** `childOptions` are the options that the other processes start with. */
-export type StoragePoolOptions = { processes?: ProcessCount; childOptions?: object }
+export type StoragePoolOptions = { processes?: ProcessCount; childOptions?: object; onCrash?(): void }
 
 /** A draining process gives up its partitions and then stops. */
 type Member = Owner & { child: Child; number: number; state: 'starting' | 'serving' | 'draining' | 'stopping' }
@@ -29,6 +29,7 @@ export class StoragePool {
   readonly #base: Common
   readonly #host: PartitionHost
   readonly #childOptions: object
+  readonly #onCrash: (() => void) | undefined
   readonly #limit: number
   readonly #policy: ScalingPolicy | undefined
   readonly #members = new Set<Member>()
@@ -42,10 +43,11 @@ export class StoragePool {
   #nextBalance = 0
   #nextStart = 0
 
-  constructor(base: Common, host: PartitionHost, { processes = 1, childOptions }: StoragePoolOptions) {
+  constructor(base: Common, host: PartitionHost, { processes = 1, childOptions, onCrash }: StoragePoolOptions) {
     const { clock, logger } = base
     this.#base = base
     this.#host = host
+    this.#onCrash = onCrash
     this.#childOptions = childOptions ?? {}
     this.#limit = childOptions ? processLimit(processes) : 1
     this.#policy = processes === 'auto' ? new ScalingPolicy(this.#limit) : undefined
@@ -204,7 +206,9 @@ export class StoragePool {
     const { child, state } = member
     this.#members.delete(member)
     this.#metrics!.remove(child)
-    if (state === 'serving' || state === 'draining')
+    const hasCrashed = state === 'serving' || state === 'draining'
+    if (hasCrashed) this.#onCrash?.()
+    if (hasCrashed)
       logger.error({ child: child.pid, how }, 'a storage process has crashed; the main process takes its partitions')
     else logger.info({ child: child.pid }, 'a storage process has stopped')
     await this.#owners.remove(member)

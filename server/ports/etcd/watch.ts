@@ -11,6 +11,9 @@ import { listPrefix, prefixEnd, type ReadRange, rangeReader } from './range.ts'
 /** Without `entry`, the key is gone. */
 export type KeyChange = { key: string; entry: IKeyValue | undefined }
 
+/** `revision` is that of the listing, or of the last change. */
+type Listener = (changes: KeyChange[], revision: number) => void
+
 /** Keeps a watch from reporting the keys of another store. Both functions reject if the store is not the expected one. */
 export type WatchFence = { read: ReadRange; verify(): Promise<void> }
 
@@ -25,7 +28,7 @@ type Stream = Awaited<ReturnType<Etcd3['watchClient']['watch']>>
 export class PrefixWatch {
   readonly #client: EtcdClient
   readonly #prefix: string
-  readonly #listener: (changes: KeyChange[]) => void
+  readonly #listener: Listener
   readonly #fence: WatchFence | undefined
   /** The last reported revision of each key. */
   readonly #revisions = new Map<string, string>()
@@ -37,24 +40,14 @@ export class PrefixWatch {
    * Calls `listener` with the current keys, then with every change, in order per key. Resolves after the first call.
    * Errors: EtcdUnavailable.
    */
-  static async begin(
-    client: EtcdClient,
-    prefix: string,
-    listener: (changes: KeyChange[]) => void,
-    fence?: WatchFence,
-  ): Promise<PrefixWatch> {
+  static async begin(client: EtcdClient, prefix: string, listener: Listener, fence?: WatchFence): Promise<PrefixWatch> {
     const watch = new PrefixWatch(client, prefix, listener, fence)
     await watch.#list(true)
     void watch.#follow()
     return watch
   }
 
-  private constructor(
-    client: EtcdClient,
-    prefix: string,
-    listener: (changes: KeyChange[]) => void,
-    fence?: WatchFence,
-  ) {
+  private constructor(client: EtcdClient, prefix: string, listener: Listener, fence?: WatchFence) {
     this.#fence = fence
     this.#client = client
     this.#prefix = prefix
@@ -87,16 +80,16 @@ export class PrefixWatch {
     const present = new Set(found.map(entry => entry.key.toString()))
     const gone = [...this.#revisions.keys()].filter(key => !present.has(key))
     this.#seen = revision
-    this.#notify([...changes, ...gone.map(key => ({ key, entry: undefined }))], isFirst)
+    this.#notify([...changes, ...gone.map(key => ({ key, entry: undefined }))], revision, isFirst)
   }
 
-  #notify(changes: KeyChange[], isFirst = false): void {
+  #notify(changes: KeyChange[], revision: number, isFirst = false): void {
     if (this.#stop.signal.aborted) return
     for (const { key, entry } of changes) {
       if (entry) this.#revisions.set(key, entry.mod_revision)
       else this.#revisions.delete(key)
     }
-    if (isFirst || changes.length > 0) this.#listener(changes)
+    if (isFirst || changes.length > 0) this.#listener(changes, revision)
   }
 
   /** Follows one stream, and rejects when it ends or stalls. */
@@ -154,7 +147,7 @@ export class PrefixWatch {
     }))
     // The creation response has the member's revision, although no events up to it have been delivered.
     if (!response.created) this.#seen = Math.max(this.#seen, Number(response.header.revision))
-    this.#notify(changes)
+    this.#notify(changes, Number(response.events.at(-1)?.kv.mod_revision))
   }
 
   /** Calls `lags` if the stream has not reached the revision of the previous check. Returns a cancel function. */

@@ -18,6 +18,8 @@ export interface PartitionLog {
   readonly depth: number
   /** True if the last request to the log failed, so `end()` may be stale. The log is polled while a reader waits. */
   readonly isSilent: boolean
+  /** True if the log's service answered the last request, and did not have the log. */
+  readonly isMissing?: boolean
   /** True while a remote log may still store entries that `trim` has hidden in this process. */
   readonly isTrimming?: boolean
   /**
@@ -53,8 +55,11 @@ export interface PartitionLog {
 export interface LogStore {
   /** True if other nodes use the same store. Unknown partitions must then not be dropped. */
   readonly isShared: boolean
-  /** Opens a partition's log. An empty log continues after `base`, the position that the caller has applied durably. */
-  open(partition: string, base: Position): Promise<PartitionLog>
+  /**
+   * Opens a partition's log. An empty log continues after `base`, the position that the caller has applied durably.
+   * A cluster's log that should exist is created only with `isRenewal`. Errors: LogLost; LogUnavailable.
+   */
+  open(partition: string, base: Position, isRenewal?: boolean): Promise<PartitionLog>
   /** Forgets a partition and all its entries. */
   drop(partition: string): Promise<void>
   /** Returns the partitions that existed when the store was opened, and those opened since. */
@@ -77,4 +82,13 @@ export class PositionConflict extends Error {
 
 export class LogUnavailable extends Error {
   override name = 'LogUnavailable'
+}
+
+/** The service answers, but it does not have a log that was created earlier. */
+export class LogLost extends LogUnavailable {
+  override name = 'LogLost'
+
+  constructor(what: string) {
+    super(`${what}; \`tavola recover\` continues the partition from its replicas`)
+  }
 }

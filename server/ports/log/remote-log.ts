@@ -2,7 +2,7 @@
 
 import { sleep, systemClock } from '../../base/clock.ts'
 import { EntrySizes } from './entry-sizes.ts'
-import { LogUnavailable, type Position } from './log.ts'
+import { LogLost, LogUnavailable, type Position } from './log.ts'
 import { Waiters } from './waiters.ts'
 
 const TRIM_RETRY_MS = 1000
@@ -17,6 +17,7 @@ export abstract class RemoteLog {
   readonly waiters = new Waiters()
   /** See `PartitionLog`. */
   isSilent = false
+  isMissing = false
   /** The highest position observed during each pending query. */
   readonly #queries = new Set<{ end: Position }>()
   /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
@@ -65,6 +66,7 @@ export abstract class RemoteLog {
       return extent
     } catch (error) {
       this.isSilent = true
+      this.isMissing = error instanceof LogLost
       throw error
     } finally {
       this.#queries.delete(observed)
@@ -73,7 +75,7 @@ export abstract class RemoteLog {
 
   /** Records the extent that the log reported. */
   found(first: Position, end: Position): void {
-    this.isSilent = false
+    this.isSilent = this.isMissing = false
     this.#end = end
     this.#first = Math.max(first, Math.min(this.#trimmed, end) + 1)
     this.sizes.trim(this.#first - 1)
@@ -88,7 +90,7 @@ export abstract class RemoteLog {
 
   /** Records that the log reaches at least to `end`. */
   reaches(end: Position): void {
-    this.isSilent = false
+    this.isSilent = this.isMissing = false
     for (const observed of this.#queries) observed.end = Math.max(observed.end, end)
     if (end <= this.#end) return
     this.#end = end

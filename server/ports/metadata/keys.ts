@@ -12,9 +12,11 @@ function key(pattern: string, meaning: string): string {
 }
 
 // The installation
-export const INSTALLATION = key('installation', 'The ID of the installation.')
+export const INSTALLATION = key('installation', 'The ID of the installation, and its generation after a recovery.')
 export const FENCES = key('installation/id/<id>', 'Every call requires this key, which no other etcd has.')
 export const STRANGERS = key('installation/strangers/<process>', 'Leased. A process of another installation.')
+export const COPY_MARKS = key('copies/<node>', 'Rewritten after changes, so that the node notices an older snapshot.')
+export const PREDECESSORS = key('predecessors', 'The tables that lost installations have left in the backup store.')
 export const SEED = key('seed', 'Whether the seeding of a new embedded database is `started` or `finished`.')
 export const LOG_FULL = key('log-full', 'When the etcd of the logs last refused a write for lack of space.')
 export const PROBLEMS = key('problems/<reason>/<table>', 'A problem of a service, for `tavola status`.')

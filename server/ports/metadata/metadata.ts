@@ -48,9 +48,10 @@ export interface Metadata {
   commit(commit: Commit): Promise<boolean>
   /**
    * Calls `listener` with what is there now, then with every change. The promise resolves after the first call.
-   * Returns a function that ends the watch.
+   * Returns a function that ends the watch. An adapter that can have a fence also passes `revision`, the version of the
+   * latest commit that the listener knows about after the call.
    */
-  watch(prefix: string, listener: (changes: MetadataChange[]) => void): Promise<() => void>
+  watch(prefix: string, listener: (changes: MetadataChange[], revision?: number) => void): Promise<() => void>
   /** Grants a lease and renews it until it is revoked or lost. */
   lease(): Promise<Lease>
   /** Reports how full etcd is, or undefined if it does not answer. Only the etcd adapter has this method. */
@@ -82,9 +83,9 @@ export class MetadataFull extends MetadataUnavailable {
 }
 
 export const RESTORE_METADATA =
-  'check --etcd and --prefix, or restore etcd from its volumes or a snapshot (see "When etcd is lost" in docs/operate/cluster.md)'
+  'check --etcd and --prefix, or restore etcd with `tavola recover` (see docs/operate/disaster-recovery.md)'
 
-/** The store answers, but it is empty or belongs to another installation. The call has changed nothing. */
+/** The store answers, but it is empty, outdated or belongs to another installation. The call has changed nothing. */
 export class MetadataLost extends MetadataUnavailable {
   override name = 'MetadataLost'
 

@@ -18,6 +18,8 @@ export type BackupDeps = {
   objects: ObjectStore
   /** The store is probed only if it was configured explicitly. */
   probedStore?: ObjectStore
+  /** Opens the backup store of another installation. */
+  storeAt?(url: string): ObjectStore
   buckets: Buckets
   encryption?: TableKeys
   clock: Clock

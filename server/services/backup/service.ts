@@ -8,6 +8,7 @@ import { convertImportedItem } from '../../gateway/shape/attribute-value.ts'
 import { jobMetrics } from '../../telemetry/node-metrics.ts'
 import { exportProgress } from './api/export-progress.ts'
 import * as operations from './api/operations.ts'
+import { CopyTask } from './installations/copy-task.ts'
 import { backupServices } from './services.ts'
 
 export function backup(server: Server, { adoptBackups }: { adoptBackups?: boolean }): StartedService {
@@ -24,12 +25,15 @@ export function backup(server: Server, { adoptBackups }: { adoptBackups?: boolea
   shutdown.add(() => runner.stop())
   const backupOf = perAccount(servicesOf)
   const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
+  const { probedStore: store } = stores
+  const { encryption } = server
+  const copying = store && encryption ? [new CopyTask({ ...server, encryption, store, adoptBackups })] : []
   return {
     apis: [
       api({ protocol: DYNAMODB_JSON, operations: Object.values(operations), callOf }),
       api({ protocol: TABLE_PAGES, operations: [exportProgress], callOf }),
     ],
-    controllerTasks: [runner],
+    controllerTasks: [runner, ...copying],
     metrics: [...jobMetrics(() => runner.jobs()), ...metrics],
   }
 }

@@ -2,9 +2,8 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { EtcdCluster } from '../../../scripts/cluster/etcd.ts'
 import { systemClock } from '../../../server/base/clock.ts'
-import { FatalError } from '../../../server/base/fatal-error.ts'
 import { type EtcdLogOptions, EtcdLogStore } from '../../../server/ports/log/etcd/etcd.ts'
-import { PositionConflict } from '../../../server/ports/log/log.ts'
+import { LogLost, PositionConflict } from '../../../server/ports/log/log.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { startEtcd, type TestCluster } from '../../helpers/cluster.ts'
 import { onClusters } from '../../helpers/on-clusters.ts'
@@ -74,6 +73,6 @@ onClusters(() => {
 
   test('a lost log is not recreated', async t => {
     const store = await open(t, { prefix: `/${randomUUID()}/`, made: async () => true })
-    await t.throwsAsync(store.open(randomUUID(), 7), { instanceOf: FatalError, message: /gone/ })
+    await t.throwsAsync(store.open(randomUUID(), 7), { instanceOf: LogLost, message: /gone/ })
   })
 })

@@ -2,9 +2,8 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import { systemClock } from '../../../server/base/clock.ts'
-import { FatalError } from '../../../server/base/fatal-error.ts'
 import { type JetStreamLogOptions, JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
-import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { LogLost, LogUnavailable } from '../../../server/ports/log/log.ts'
 import { startNats, type TestCluster } from '../../helpers/cluster.ts'
 import { onClusters } from '../../helpers/on-clusters.ts'
 import { logContract } from './contract.ts'
@@ -50,7 +49,7 @@ onClusters(() => {
 
   test('a lost stream is not recreated', async t => {
     const store = await open(t, { prefix: randomUUID(), made: async () => true })
-    await t.throwsAsync(store.open(randomUUID(), 7), { instanceOf: FatalError, message: /gone/ })
+    await t.throwsAsync(store.open(randomUUID(), 7), { instanceOf: LogLost, message: /gone/ })
   })
 
   test('large entries are stored, compressed, or refused immediately', async t => {

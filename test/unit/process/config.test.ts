@@ -178,7 +178,10 @@ test('a process that waits for etcd handles SIGTERM itself', async t => {
 test('an unreachable etcd is reported with its address, as JSON', async t => {
   const text = await refusal('server', '--etcd=http://127.0.0.1:1')
   t.true(text.startsWith('1 '))
-  t.regex(JSON.parse(text.slice(2)).msg, /^etcd cannot be reached at http:\/\/127.0.0.1:1 .*that --etcd says where\.$/)
+  t.regex(
+    JSON.parse(text.slice(2)).msg,
+    /^etcd cannot be reached at http:\/\/127.0.0.1:1 .*that --etcd says where\. .*tavola recover`\.$/,
+  )
 })
 
 test('AWS_ENDPOINT_URL selects the S3 server unless it points at Tavola', t => {

@@ -24,15 +24,30 @@ const RANK = { down: 0, risk: 1, note: 2 }
 
 export function problemsOf(view: ClusterView, reports: Reports, controller: ControllerRecord | undefined): Problem[] {
   const { nodes, partitions } = view
+  const lacksLog = ({ record }: PartitionState) =>
+    record.replicas.some(node => reports.get(node)?.get(record.id)?.lacksLog)
   const problems = [
+    ...lostLogProblems(partitions.filter(lacksLog)),
     ...(controller ? [] : [NO_CONTROLLER]),
     ...[...nodes.values()].flatMap(node => nodeProblems(node, view, reports, controller)),
     ...formatProblems(view, reports),
-    ...partitions.flatMap(partition => partitionProblems(partition, view, reports)),
+    ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
     ...publicPolicyProblems(partitions.map(({ table }) => table)),
   ]
   return problems.sort(bySeverity)
+}
+
+/** Reports each table whose partitions have lost their logs. */
+function lostLogProblems(partitions: PartitionState[]): Problem[] {
+  const byTable = Map.groupBy(partitions, ({ table, name }) => (table ? qualifiedName(table) : name))
+  return [...byTable].map(([table, own]) => ({
+    reason: 'LogLost',
+    level: 'down',
+    table,
+    what: `${table} has lost the logs of ${count(own.length, 'partition')}, and serves only eventually consistent reads`,
+    doing: 'put the volumes of NATS back, or run `tavola recover` to continue from the replicas',
+  }))
 }
 
 export function bySeverity(a: Problem, b: Problem): number {
@@ -76,7 +91,7 @@ function nodeProblems(
 
 /** Reports problems with a node's log connection and disk. */
 function infrastructureProblems(name: string, replicas: ReplicaReport[]): Problem[] {
-  const stale = replicas.filter(({ state }) => state === 'stale').length
+  const stale = replicas.filter(({ state, lacksLog }) => state === 'stale' && !lacksLog).length
   const unreachable: Problem = {
     reason: 'LogUnreachable',
     level: 'risk',

@@ -64,6 +64,15 @@ export const embeddedOptions = () => [
   vectorMemoryOption(),
 ]
 
+export const storeOptions = () => [
+  option('--backup-store <url>', 'where backups are kept: file:///folder or s3://bucket/prefix', store).default(
+    undefined,
+    'backups/ in the data folder',
+  ),
+  option('--s3-endpoint <url>', 'URL of an S3-compatible server to use instead of AWS', httpUrl),
+  option('--s3-region <region>', 'region of the S3 buckets, if it differs from --region'),
+]
+
 /** The options of the embedded server and of API servers. `splitRate` is the default of --split-rate. */
 export const servingOptions = (splitRate: number) => [
   option(
@@ -82,17 +91,12 @@ export const servingOptions = (splitRate: number) => [
     'split a partition that gets more requests per second than this; 0 disables it',
     integer(0, 1_000_000),
   ).default(splitRate),
-  option('--backup-store <url>', 'where backups are kept: file:///folder or s3://bucket/prefix', store).default(
-    undefined,
-    'backups/ in the data folder',
-  ),
+  ...storeOptions(),
   option('--adopt-backups [yes]', 'take over the backups that a lost installation left in the store', flag),
   option('--buckets <url>', 'buckets of exports and imports: file:///folder, or s3: for real ones', buckets).default(
     undefined,
     'buckets/ in the data folder',
   ),
-  option('--s3-endpoint <url>', 'URL of an S3-compatible server to use instead of AWS', httpUrl),
-  option('--s3-region <region>', 'region of the S3 buckets, if it differs from --region'),
 ]
 
 export const replicationOptions = () => [

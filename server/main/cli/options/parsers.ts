@@ -128,3 +128,10 @@ export function bucketOwners(text: string): [string, string][] {
 export function repeated(text: string, earlier: string[] = []): string[] {
   return [...earlier, text]
 }
+
+/** Returns epoch milliseconds. The zone is required, because the command often runs in a pod. */
+export function isoTime(text: string): number {
+  const time = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
+  if (Number.isNaN(time)) throw new InvalidArgumentError('It must be a time with a zone, such as 2027-01-15T09:30:00Z.')
+  return time
+}

@@ -2,12 +2,11 @@
 
 import { randomUUID } from 'node:crypto'
 import { systemClock } from '../../../base/clock.ts'
-import { FatalError } from '../../../base/fatal-error.ts'
 import { EtcdClient, type EtcdOptions } from '../../etcd/client.ts'
 import { listPrefix, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'
 import { PrefixWatch } from '../../etcd/watch.ts'
-import type { LogStore, Position } from '../log.ts'
+import { LogLost, type LogStore, type Position } from '../log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
 import { LogKeys } from './keys.ts'
 import { available, type EtcdGuard, EtcdLog } from './partition.ts'
@@ -57,11 +56,11 @@ export class EtcdLogStore extends RemoteLogs<EtcdLog> implements LogStore {
     })
   }
 
-  /** Errors: FatalError if the log was there before, and is gone; LogUnavailable. */
-  async open(partition: string, base: Position): Promise<EtcdLog> {
+  /** Errors: LogLost if the log was there before, and is gone; LogUnavailable. */
+  async open(partition: string, base: Position, isRenewal = false): Promise<EtcdLog> {
     let log = this.logs.get(partition)
     if (!log) {
-      await available(this.#ensureExists(partition, base))
+      await available(this.#ensureExists(partition, base, isRenewal))
       const guard = () => this.#options.guard?.(partition)
       log = this.add(partition, () => new EtcdLog(this.#client, this.#keys, partition, guard))
     }
@@ -91,13 +90,13 @@ export class EtcdLogStore extends RemoteLogs<EtcdLog> implements LogStore {
     this.#client.close()
   }
 
-  async #ensureExists(partition: string, base: Position): Promise<void> {
+  async #ensureExists(partition: string, base: Position, isRenewal: boolean): Promise<void> {
     const key = this.#keys.end(partition)
     // This is read first, because another process may create and record the log during the lookup.
-    const isMade = await this.#options.made?.(partition)
+    const isMade = !isRenewal && (await this.#options.made?.(partition))
     const { kvs } = await this.#client.repeat(member => member.kv.range({ key }))
     if (kvs.length > 0) return
-    if (isMade) throw new FatalError(`The log of partition ${partition} is gone from etcd. Restore etcd from a backup.`)
+    if (isMade) throw new LogLost(`the log of partition ${partition} is gone from etcd`)
     const mark = `${base} ${randomUUID()}`
     const request = {
       compare: [{ key, target: 'Version' as const, result: 'Equal' as const, version: 0 }],

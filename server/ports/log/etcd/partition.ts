@@ -9,7 +9,14 @@ import { keepAliveClock } from '../../../base/clock.ts'
 import { retry } from '../../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable, isTransient } from '../../etcd/client.ts'
 import { pack, unpack } from '../compression.ts'
-import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
+import {
+  type LoggedEntry,
+  LogLost,
+  LogUnavailable,
+  type PartitionLog,
+  type Position,
+  PositionConflict,
+} from '../log.ts'
 import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
 import { type LogKeys, placeOf, positionOf } from './keys.ts'
 
@@ -127,7 +134,7 @@ export class EtcdLog extends RemoteLog implements PartitionLog {
     const request = { compare: [], success: [{ request_range: last }, { request_range: first }], failure: [] }
     const { responses } = await available(this.#client.repeat(member => member.kv.txn(request)))
     const mark = responses[0]!.response_range.kvs[0]?.value.toString()
-    if (mark === undefined) throw new LogUnavailable(`partition ${this.#partition} has no log`)
+    if (mark === undefined) throw new LogLost(`partition ${this.#partition} has no log`)
     const entry = responses[1]!.response_range.kvs[0]
     const end = positionOf(mark)
     return { mark, first: entry ? placeOf(entry.key).position : end + 1, end }

@@ -4,9 +4,8 @@
  */
 
 import type { Clock } from '../../../base/clock.ts'
-import { FatalError } from '../../../base/fatal-error.ts'
 import { poll } from '../../../base/retry.ts'
-import type { LogStore, Position } from '../log.ts'
+import { LogLost, type LogStore, type Position } from '../log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { JetStreamLog } from './partition.ts'
@@ -27,6 +26,8 @@ const GONE_CHECK_MS = 200
 export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogStore {
   readonly #jetstream: JetStream
   readonly #options: JetStreamLogOptions
+  /** These streams were not found in time, so later attempts look only once. */
+  readonly #gone = new Set<string>()
 
   /** Errors: LogUnavailable. */
   static async open(options: JetStreamLogOptions): Promise<JetStreamLogStore> {
@@ -49,11 +50,11 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     this.polling.start()
   }
 
-  /** Errors: FatalError if the log was there before, and is gone; LogUnavailable. */
-  async open(partition: string, base: Position): Promise<JetStreamLog> {
+  /** Errors: LogLost if the log was there before, and is gone; LogUnavailable. */
+  async open(partition: string, base: Position, isRenewal = false): Promise<JetStreamLog> {
     let log = this.logs.get(partition)
     if (!log) {
-      await this.#ensureExists(partition, base)
+      await this.#ensureExists(partition, base, isRenewal)
       log = this.add(partition, () => this.#log(partition))
       await log.poll(base)
     }
@@ -63,6 +64,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   async drop(partition: string): Promise<void> {
     await this.forget(partition)
+    this.#gone.delete(this.#stream(partition))
     await this.#jetstream.delete(this.#stream(partition))
   }
 
@@ -90,12 +92,16 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     return new JetStreamLog(this.#jetstream, names, clock)
   }
 
-  async #ensureExists(partition: string, base: Position): Promise<void> {
+  async #ensureExists(partition: string, base: Position, isRenewal: boolean): Promise<void> {
     const stream = this.#stream(partition)
     // This is read first, because another process may create and record the log during the lookup.
-    const isMade = (await this.#options.made?.(partition)) ?? false
-    if (await this.#exists(stream, isMade)) return
-    if (isMade) throw new FatalError(`The stream ${stream} is gone from NATS, and with it the log of the partition.`)
+    const wasGone = this.#gone.has(stream)
+    const isMade = wasGone || (!isRenewal && ((await this.#options.made?.(partition)) ?? false))
+    if (await this.#exists(stream, isMade && !wasGone)) return
+    if (isMade) {
+      this.#gone.add(stream)
+      throw new LogLost(`the stream ${stream} is gone from NATS`)
+    }
     await this.#jetstream.create(stream, this.#subject(partition), this.#options.replicas, base + 1)
     // Other NATS servers may not know the new stream yet.
     await this.#exists(stream, true)
@@ -103,7 +109,10 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   /** With `isMade`, the lookup is retried, because a restarted server may not know the stream yet. */
   async #exists(stream: string, isMade: boolean): Promise<boolean> {
-    const schedule = { pauseMs: GONE_CHECK_MS, ...(isMade ? { limitMs: GONE_MS } : { attempts: 1 }) }
+    const schedule = {
+      pauseMs: (attempts: number) => attempts * GONE_CHECK_MS,
+      ...(isMade ? { limitMs: GONE_MS } : { attempts: 1 }),
+    }
     return (await poll(this.#options.clock, schedule, () => this.#jetstream.state(stream))) !== undefined
   }
 

@@ -1,7 +1,14 @@
 /** One partition's log: a stream of its own, whose sequence numbers are the positions. */
 import type { Subscription } from '@nats-io/transport-node'
 import { type Clock, keepAliveClock, sleep } from '../../../base/clock.ts'
-import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
+import {
+  type LoggedEntry,
+  LogLost,
+  LogUnavailable,
+  type PartitionLog,
+  type Position,
+  PositionConflict,
+} from '../log.ts'
 import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
 import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
 import { Appender } from './appender.ts'
@@ -138,7 +145,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     const deadline = performance.now() + CATCH_UP_MS
     while (true) {
       const state = await this.#jetstream.state(this.#stream)
-      if (!state) throw new LogUnavailable(`there is no stream ${this.#stream}`)
+      if (!state) throw new LogLost(`there is no stream ${this.#stream}`)
       const { messages, first_seq, last_seq } = state
       if (last_seq >= least || performance.now() > deadline)
         return { first: messages === 0 ? last_seq + 1 : first_seq, end: last_seq }

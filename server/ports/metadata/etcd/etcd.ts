@@ -87,13 +87,14 @@ export class EtcdMetadata implements Metadata {
     return succeeded
   }
 
-  async watch(prefix: string, listener: (changes: MetadataChange[]) => void): Promise<() => void> {
-    const onChanges = (changes: KeyChange[]) =>
+  async watch(prefix: string, listener: (changes: MetadataChange[], revision: number) => void): Promise<() => void> {
+    const onChanges = (changes: KeyChange[], revision: number) =>
       listener(
         changes.map(({ key, entry }) => ({
           key: key.slice(this.#prefix.length),
           entry: entry && this.#entryOf(entry),
         })),
+        revision,
       )
     const fence = this.#fence && { read: this.#read, verify: () => this.#verifyFence() }
     const watch = await available(PrefixWatch.begin(this.#client, this.#prefix + prefix, onChanges, fence))

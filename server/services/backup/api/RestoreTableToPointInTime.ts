@@ -37,9 +37,11 @@ export const restoreTableToPointInTime = operation({
     const source = findForBackup(call, (SourceTableArn ?? SourceTableName)!)
     checkRecovery(source)
     call.backup.backups.requireStore()
-    const time = await restoreTime(source, request, call)
+    const requested = request.RestoreDateTime && Math.round(request.RestoreDateTime * SECOND)
+    const earlier = requested ? await call.backup.archives.earlierAt(source, requested) : undefined
+    const time = earlier ? requested! : await restoreTime(source, request, call)
     checkTarget(call, TargetTableName)
-    const archive = source.pointInTimeRecovery!.id
+    const archive = earlier ?? source.pointInTimeRecovery!.id
     const filling = {
       kind: 'archive' as const,
       tableId: source.id,

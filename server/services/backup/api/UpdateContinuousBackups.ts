@@ -36,8 +36,8 @@ export const updateContinuousBackups = operation({
       checkBackable(current)
       if (!enabled) return current
       // Disabling discards the history, so enabling again starts a new archive.
-      const { id, since } = before ?? { id: call.database.uuid(), since: now }
-      return { ...current, pointInTimeRecovery: { id, since, days: days ?? MAX_DAYS } }
+      const archive = before ?? { id: call.database.uuid(), since: now }
+      return { ...current, pointInTimeRecovery: { ...archive, days: days ?? MAX_DAYS } }
     })
     return { ContinuousBackupsDescription: await describeContinuous(changed, call) }
   },

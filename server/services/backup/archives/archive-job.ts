@@ -70,8 +70,12 @@ export class ArchiveJob implements JobSource {
     const { metadata } = this.#deps
     const unusedBy = async (tables: TableRecord[], archives: MetadataEntry[]) => {
       const kept = await this.#archivesInUse(tables)
-      for (const { id, pointInTimeRecovery } of tables)
-        if (pointInTimeRecovery) kept.add(archiveKey(id, pointInTimeRecovery.id))
+      for (const { id, pointInTimeRecovery } of tables) {
+        if (!pointInTimeRecovery) continue
+        const { since, days, earlier = [] } = pointInTimeRecovery
+        const isRecent = this.#deps.clock.now() < since + days * DAY_MS
+        for (const archive of [pointInTimeRecovery.id, ...(isRecent ? earlier : [])]) kept.add(archiveKey(id, archive))
+      }
       return archives.filter(({ key }) => !kept.has(key))
     }
     const candidates = await unusedBy(cached, await metadata.list(ARCHIVES))

@@ -42,6 +42,17 @@ export class Archives {
     return this.#window(table, Math.min(time, this.#deps.clock.now()), REACH_MS)
   }
 
+  /** Returns the archive from before a disaster that covers `time`, if there is one. */
+  async earlierAt({ id, pointInTimeRecovery }: TableRecord, time: number): Promise<string | undefined> {
+    const { earlier = [], days } = pointInTimeRecovery!
+    for (const archive of time < this.#deps.clock.now() - days * DAY_MS ? [] : earlier) {
+      const entry = await this.#deps.metadata.get(archiveKey(id, archive))
+      const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
+      if (record?.bases.some(base => base.time <= time) && time <= record.latest) return archive
+    }
+    return undefined
+  }
+
   async #window(table: TableRecord, time: number, timeoutMs: number): Promise<Window | undefined> {
     const { metadata, clock, archive } = this.#deps
     const { id, days } = table.pointInTimeRecovery!

@@ -4,7 +4,12 @@ import type { Signal } from '../../../base/signal.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { causeOf, type JobSource, type Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
-import { ENCRYPTION_PROBLEMS, type ProblemRecord, problemEntry } from '../../../cluster/state/service-problems.ts'
+import {
+  ENCRYPTION_PROBLEMS,
+  type ProblemRecord,
+  problemEntry,
+  RECOVERY_PROBLEM,
+} from '../../../cluster/state/service-problems.ts'
 import { ARCHIVES, PROBLEMS } from '../../../ports/metadata/keys.ts'
 import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
@@ -83,7 +88,7 @@ export class HealthJob implements JobSource {
     const unsaved = new Map(problems.map(problemEntry).map(entry => [entry.key, entry]))
     const failed = new Set<string | undefined>()
     for (const { key, value, version } of await metadata.list(PROBLEMS)) {
-      if (key.startsWith(ENCRYPTION_PROBLEMS)) continue
+      if (key.startsWith(ENCRYPTION_PROBLEMS) || key === RECOVERY_PROBLEM) continue
       const { expiresAt = 0, table } = JSON.parse(value) as ProblemRecord
       if (expiresAt > clock.now()) failed.add(table)
       else if (!unsaved.has(key)) await metadata.commit({ guards: [{ key, version }], deletes: [key] })

@@ -18,7 +18,7 @@ import { Damaged } from '../snapshots/verified-objects.ts'
 import { itemDigest, tableDigest } from './digest.ts'
 import { untilIndexed } from './readiness.ts'
 
-type RestoreJobDeps = DepsWith<'tables' | 'items' | 'objects' | 'encryption' | 'logger'>
+type RestoreJobDeps = DepsWith<'tables' | 'items' | 'objects' | 'storeAt' | 'encryption' | 'logger'>
 
 export class RestoreJob implements JobSource {
   readonly watched = [TABLES]
@@ -90,7 +90,7 @@ export class RestoreJob implements JobSource {
 
   async #moment(filling: Exclude<Filling, { kind: 'import' }>, signal: Signal): Promise<Moment> {
     const { metadata } = this.#deps
-    const objects = cancellableStore(this.#deps.objects, signal)
+    const objects = cancellableStore(filling.store ? this.#deps.storeAt!(filling.store) : this.#deps.objects, signal)
     if (filling.kind === 'archive') return momentOfArchive({ metadata, objects }, filling, filling.time)
     const entry = await metadata.get(filling.key)
     const record = entry && (JSON.parse(entry.value) as BackupRecord)

@@ -1,0 +1,103 @@
+/** Which records a copy of the metadata holds, how it hides secrets, and how it is compared with others. */
+
+import type { DataKey } from '../../ports/encryption/data-key.ts'
+import type { KeyRecord, WrappedKeys } from '../../ports/encryption/records.ts'
+import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import * as keys from '../../ports/metadata/keys.ts'
+import type { MetadataChange } from '../../ports/metadata/metadata.ts'
+import type { MetadataCopy } from '../state/recovery-calls.ts'
+
+const LEASED = keys.METADATA_KEYS.filter(({ meaning }) => meaning.startsWith('Leased.'))
+
+/** These describe running processes, or are written again by them. Any other kind of key is copied. */
+const PASSING = [
+  ...LEASED.map(({ pattern }) => pattern.split('<')[0]!),
+  ...[keys.INSTALLATION, keys.LOG_FULL, keys.NEXT_LEADERS, keys.DOWN_NODES, keys.RECENT_AUDIT, keys.QUOTA_CLAIMS],
+  ...[keys.PROBLEMS, keys.LOAD_REQUEST, keys.ACTIVITY_DEMAND, keys.SCALING_PLANS],
+]
+
+/** These change often, and an older value only repeats work. */
+const PROGRESS = [
+  ...[keys.CHECKPOINTS, keys.PUBLISHING, keys.ARCHIVES, keys.USAGE],
+  ...[keys.SCALING_ACTIVITIES, keys.SCALING_REPORTED, keys.COPY_MARKS],
+]
+
+/** Every version copies these, so a copy that lacks one has seen its deletion. */
+const ALWAYS_COPIED = [keys.TABLES, keys.USERS, keys.ROLES]
+
+export const isAny = (prefixes: string[], key: string) => prefixes.some(prefix => key.startsWith(prefix))
+export const isCopied = (key: string) => !isAny(PASSING, key)
+export const isProgress = (key: string) => isAny(PROGRESS, key)
+
+/**
+ * Returns what may be stored of a value in clear text. A trigger without its secret is disabled, because it would
+ * otherwise sign with the server's own key. Checkpoints hold the answers of functions, which may quote items.
+ */
+export function withoutSecrets(key: string, value: string, isEncrypted: boolean): string | undefined {
+  if (isAny([keys.USERS, keys.SECRETS], key) || (isEncrypted && key.startsWith(keys.CHECKPOINTS))) return undefined
+  if (!key.startsWith(keys.TRIGGERS)) return value
+  const trigger = JSON.parse(value) as { state: string; settings: { signing?: unknown } }
+  const { signing, ...settings } = trigger.settings
+  if (!signing) return value
+  const state = ['Creating', 'Deleting'].includes(trigger.state) ? trigger.state : 'Disabled'
+  return JSON.stringify({ ...trigger, enabled: false, state, settings })
+}
+
+/** Whether a key with this version, or its absence, shows a state from before the copy (INV-M2). */
+export function predates({ records, revision }: MetadataCopy, key: string, version: number | undefined): boolean {
+  const known = records[key]?.version
+  if (version === undefined) return known !== undefined && key.startsWith(keys.COPY_MARKS)
+  return known === undefined ? version <= revision && isAny(ALWAYS_COPIED, key) : version < known
+}
+
+/** Whether `later` has everything that happened up to `copy`. A copy of a restored snapshot has not. */
+export function continues(later: MetadataCopy, copy: MetadataCopy): boolean {
+  const all = [...Object.keys(copy.records), ...Object.keys(later.records)]
+  return later.revision > copy.revision && !all.some(key => predates(copy, key, later.records[key]?.version))
+}
+
+/** A key provider binds each wrapped key to a table's ID. This takes its place. */
+export const COPY_CONTEXT = 'metadata'
+
+export type Encryption = Pick<TableKeys, 'isEnabled' | 'wrapper'>
+
+/** The data key of one process's copies. It follows the rotations of the key that wraps it. */
+export class CopyKey {
+  current: { key: DataKey; wrapped: WrappedKeys } | undefined
+  readonly #encryption: Encryption
+  #mayBeOld = true
+
+  constructor(encryption: Encryption) {
+    this.#encryption = encryption
+  }
+
+  get isDue(): boolean {
+    return this.#encryption.isEnabled && this.#mayBeOld
+  }
+
+  /** The controller rotates the keys of tables, which saves asking the provider periodically. */
+  notice({ key, entry }: MetadataChange): void {
+    if (!entry || !this.current || !key.startsWith(keys.TABLE_KEYS)) return
+    const { keys: wrapped, requestedKey } = JSON.parse(entry.value) as KeyRecord
+    if (requestedKey === undefined && !this.#wrapsWith(wrapped.master)) this.#mayBeOld = true
+  }
+
+  /** Returns whether there is a new key. Errors: KeyUnavailable. */
+  async renew(): Promise<boolean> {
+    if (!this.isDue) return false
+    const { wrapper } = this.#encryption
+    const master = await wrapper.describe(undefined)
+    const isNew = !this.#wrapsWith(master)
+    if (isNew) {
+      const wrapped = await wrapper.addKey(COPY_CONTEXT, master, [])
+      this.current = { key: (await wrapper.unwrap(COPY_CONTEXT, wrapped))[0]!, wrapped }
+    }
+    this.#mayBeOld = false
+    return isNew
+  }
+
+  #wrapsWith({ provider, name, version }: WrappedKeys['master']): boolean {
+    const own = this.current?.wrapped.master
+    return own?.provider === provider && own.name === name && own.version === version
+  }
+}

@@ -1,0 +1,256 @@
+/**
+ * A storage node's copy of the metadata, from which `tavola recover` restores a lost etcd.
+ *
+ * INV-D1  A node learns of a partition record only after its copy has that change and all earlier ones.
+ * INV-D2  A copy never goes back. Metadata that is older than a copy is suspended for all processes.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import { COPY_MARKS, PARTITIONS } from '../../ports/metadata/keys.ts'
+import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } from '../../ports/metadata/metadata.ts'
+import { type Installation, suspension } from '../state/installation.ts'
+import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
+import { CopyKey, type Encryption, isCopied, isProgress, predates, withoutSecrets } from './copies.ts'
+import { type JournalFile, journalLine, parseJournal } from './copy-journal.ts'
+
+export type NodeCopyDeps = { node: string; file: JournalFile; encryption: Encryption; clock: Clock; logger: Logger }
+
+type Listener = (changes: MetadataChange[]) => void
+
+/** The delay of progress records, and of another attempt after a failure. */
+const LATER_MS = 5000
+/** A node whose disk is stalled must still follow its partition records. */
+const SAVE_WAIT_MS = 1000
+const MARK_PAUSE_MS = 1000
+const RETRY_MS = 200
+/** The file is rewritten when it has grown by its first line's size and this much. */
+const SLACK_BYTES = 1024 * 1024
+
+export class NodeCopy {
+  /** This is undefined until the node has followed the metadata once. */
+  copy: MetadataCopy | undefined
+  readonly #deps: NodeCopyDeps
+  readonly #key: CopyKey
+  readonly #markKey: string
+  /** The whole entries of the records that have secrets. */
+  readonly #secrets = new Map<string, MetadataEntry>()
+  readonly #unsaved = new Set<string>()
+  readonly #saving = new SingleFlight(() => this.#write())
+  readonly #sealing = new SingleFlight(() => this.#seal())
+  readonly #later: Periodic
+  readonly #marking: Periodic
+  #source: { metadata: Metadata; installation: Installation } | undefined
+  /** The bytes that may be appended before the file is rewritten. */
+  #room = -1
+  #isForeign = false
+  #isFailing = false
+  #isMarkDue = false
+  #isStopped = false
+  #suspending: Promise<unknown> | undefined
+  #listener: Listener | undefined
+  #delivered: Promise<unknown> = Promise.resolve()
+  #unwatch = () => {}
+
+  constructor(deps: NodeCopyDeps) {
+    this.#deps = deps
+    this.#key = new CopyKey(deps.encryption)
+    this.#markKey = COPY_MARKS + deps.node
+    this.#later = new Periodic(deps.clock, LATER_MS, () => this.#catchUp())
+    this.#marking = new Periodic(deps.clock, MARK_PAUSE_MS, () => this.#mark())
+  }
+
+  async load(): Promise<void> {
+    this.copy = parseJournal(await this.#deps.file.read())
+  }
+
+  /** Follows the metadata. Returns false if that is older than the copy, and was suspended. Errors: MetadataUnavailable. */
+  async start(metadata: Metadata, installation: Installation): Promise<boolean> {
+    this.#source = { metadata, installation }
+    let isFirst = true
+    this.#unwatch = await metadata.watch('', (changes, revision) => {
+      const copied = changes.filter(({ key }) => isCopied(key))
+      if (isFirst) this.#begin(copied, revision!)
+      else this.#take(copied, revision!)
+      isFirst = false
+    })
+    await this.#suspending
+    return !this.#suspending
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#unwatch()
+    this.#later.stop()
+    this.#marking.stop()
+    await this.#saving.run()
+  }
+
+  /** Keeps a node from leading on older metadata that its watch has not delivered yet. Errors: MetadataUnavailable. */
+  async verify(): Promise<void> {
+    const known = this.copy?.records[this.#markKey]?.version ?? 0
+    const mark = await this.#source?.metadata.get(this.#markKey)
+    if (this.#source && (mark?.version ?? 0) < known) this.#suspend()
+    if (this.#suspending) throw new MetadataLost()
+  }
+
+  /** Works like a watch of the partition records (INV-D1). */
+  async watchPartitions(listener: Listener): Promise<() => void> {
+    const records = Object.entries(this.copy!.records).filter(([key]) => key.startsWith(PARTITIONS))
+    this.#listener = listener
+    await this.#deliver(records.map(([key, { value, version }]) => ({ key, entry: { key, value: value!, version } })))
+    return () => (this.#listener = undefined)
+  }
+
+  #deliver(changes: MetadataChange[]): Promise<unknown> {
+    const saved = withTimeout(this.#deps.clock, SAVE_WAIT_MS, this.#saving.run()).catch(() => {})
+    this.#delivered = Promise.all([this.#delivered, saved]).then(() => this.#listener?.(changes))
+    return this.#delivered
+  }
+
+  #begin(listed: MetadataChange[], revision: number): void {
+    const { id, generation = 0 } = this.#source!.installation
+    const kept = this.copy?.id === id ? (this.copy.generation ?? 0) : -1
+    if (kept > generation) {
+      this.#suspend()
+      return
+    }
+    if (kept < generation) {
+      this.#isForeign = this.copy !== undefined
+      this.copy = { ...this.#source!.installation, revision: 0, time: this.#deps.clock.now(), records: {} }
+    }
+    const present = new Set(listed.map(({ key }) => key))
+    const gone = Object.keys(this.copy!.records).filter(key => !present.has(key))
+    this.#take([...listed, ...gone.map(key => ({ key, entry: undefined }))], revision)
+  }
+
+  #take(changes: MetadataChange[], revision: number): void {
+    if (this.#suspending) return
+    const copy = this.copy!
+    if (revision < copy.revision || changes.some(({ key, entry }) => predates(copy, key, entry?.version))) {
+      this.#suspend()
+      return
+    }
+    copy.revision = revision
+    const changed = changes.filter(change => this.#apply(change))
+    if (changed.length > 0 || this.#key.isDue) this.#later.start()
+    if (this.#key.isDue && this.#secrets.size > 0 && this.#sealing.isIdle && !this.#isFailing) void this.#sealing.run()
+    if (changed.every(({ key }) => isProgress(key))) return
+    copy.time = this.#deps.clock.now()
+    const partitions = changed.filter(({ key }) => key.startsWith(PARTITIONS))
+    void (this.#listener && partitions.length > 0 ? this.#deliver(partitions) : this.#saving.run())
+    this.#isMarkDue = true
+    if (this.#marking.isStarted) return
+    this.#marking.start()
+    this.#marking.runAfter(0)
+  }
+
+  /** Returns whether the copy has changed. */
+  #apply(change: MetadataChange): boolean {
+    const { key, entry } = change
+    const { records } = this.copy!
+    this.#key.notice(change)
+    const value = entry && withoutSecrets(key, entry.value, this.#deps.encryption.isEnabled)
+    if (entry && value !== entry.value) this.#secrets.set(key, entry)
+    else this.#secrets.delete(key)
+    if (records[key]?.version === entry?.version) return false
+    if (entry) records[key] = this.#sealed(key, { version: entry.version, value })
+    else delete records[key]
+    this.#unsaved.add(key)
+    return true
+  }
+
+  /** While there is no key, a secret is left out. Its earlier value must not stay, because it may have been revoked. */
+  #sealed(key: string, record: CopiedRecord): CopiedRecord {
+    const { current } = this.#key
+    const secret = this.#secrets.get(key)
+    if (!secret || !current || current.wrapped !== this.copy!.keys) return record
+    return { ...record, sealed: current.key.encrypt(secret.value, key).toString('base64') }
+  }
+
+  async #seal(): Promise<void> {
+    try {
+      if (!(await this.#key.renew()) || this.#isStopped) return
+    } catch (error) {
+      return this.#failed(error, 'cannot encrypt the secrets in the copy of the metadata; retrying')
+    }
+    const copy = this.copy!
+    copy.keys = this.#key.current!.wrapped
+    for (const [key, { version, value }] of Object.entries(copy.records))
+      copy.records[key] = this.#sealed(key, { version, value })
+    for (const key of this.#secrets.keys()) this.#unsaved.add(key)
+    this.#room = -1
+    await this.#saving.run()
+  }
+
+  async #catchUp(): Promise<void> {
+    const lacksKey = () => this.#key.isDue && this.#secrets.size > 0
+    if (lacksKey()) await this.#sealing.run()
+    await this.#saving.run()
+    if (lacksKey() || this.#unsaved.size > 0) return
+    this.#isFailing = false
+    this.#later.stop()
+  }
+
+  async #write(): Promise<void> {
+    if (this.#unsaved.size === 0) return
+    const { file } = this.#deps
+    const copy = this.copy!
+    const keys = [...this.#unsaved]
+    const isWhole = this.#room < 0
+    const line = journalLine(copy, isWhole ? Object.keys(copy.records) : keys)
+    this.#unsaved.clear()
+    this.#room = isWhole ? line.length + SLACK_BYTES : this.#room - line.length
+    try {
+      if (this.#isForeign) await file.setAside()
+      this.#isForeign = false
+      await (isWhole ? file.replace(line) : file.append(line))
+    } catch (error) {
+      // The file may end within a line.
+      this.#room = -1
+      for (const key of keys) this.#unsaved.add(key)
+      this.#failed(error, 'cannot write the copy of the metadata; retrying')
+    }
+  }
+
+  #failed(err: unknown, message: string): void {
+    if (!this.#isFailing) this.#deps.logger.warn({ err }, message)
+    this.#isFailing = true
+    if (!this.#isStopped) this.#later.start()
+  }
+
+  /**
+   * A snapshot that only lacks newer keys looks like their deletion. This key is rewritten after every change, so such a
+   * snapshot has an older version of it. The guard keeps the write from hiding that.
+   */
+  async #mark(): Promise<void> {
+    if (!this.#isMarkDue || this.#suspending) return this.#marking.stop()
+    this.#isMarkDue = false
+    const key = this.#markKey
+    const commit = { guards: [{ key, version: this.copy!.records[key]?.version ?? 0 }], puts: [{ key, value: '{}' }] }
+    if (!(await this.#source!.metadata.commit(commit).catch(() => false))) this.#isMarkDue = true
+  }
+
+  /** INV-D2 */
+  #suspend(): void {
+    if (this.#suspending) return
+    const { node, clock, logger } = this.#deps
+    const { metadata, installation } = this.#source!
+    logger.error({}, "etcd is older than this node's copy of the metadata, and is suspended; run `tavola recover`")
+    // A closed fence means that etcd is suspended or lost already.
+    const suspend = () =>
+      metadata.commit(suspension({ ...installation, witness: node })).catch(error => {
+        if (!(error instanceof MetadataLost)) throw error
+      })
+    this.#suspending = retryUntilAborted(
+      clock,
+      { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#isStopped) },
+      suspend,
+    )
+  }
+}

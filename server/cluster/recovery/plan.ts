@@ -1,0 +1,39 @@
+/** A step of a recovery: what it will do, for a person to read, and the function that does it. */
+
+export type PlannedTable = { name: string; source: string; missing: string }
+
+export type Plan = {
+  /** What was lost, and what the step does about it. */
+  finding: string
+  tables: PlannedTable[]
+  notes: string[]
+  /** The storage nodes that should have data and do not answer. The administrator must give them up by name. */
+  silent: string[]
+  /** It can be interrupted at any point. The next plan then covers the rest. */
+  apply(): Promise<void>
+}
+
+export const NOTHING = 'nothing'
+
+export function planText({ finding, tables, notes }: Plan): string {
+  const rows = [['TABLE', 'SOURCE', 'MAY BE MISSING'], ...tables.map(row => [row.name, row.source, row.missing]).sort()]
+  const [names, sources] = [0, 1].map(column => Math.max(...rows.map(row => row[column]!.length)) + 2)
+  const table = rows.map(([name, source, missing]) => name!.padEnd(names!) + source!.padEnd(sources!) + missing)
+  return [finding, ...(tables.length > 0 ? [table.join('\n')] : []), ...notes].join('\n\n')
+}
+
+export const timeText = (ms: number) => new Date(ms).toISOString()
+
+/** Runs `work` for each item, a few at a time. After a failure it starts no more, and rejects when all have ended. */
+export async function forEachAtOnce<T>(items: Iterable<T>, limit: number, work: (item: T) => Promise<unknown>) {
+  const remaining = [...items].reverse()
+  const worker = async () => {
+    while (remaining.length > 0)
+      await work(remaining.pop()!).catch(error => {
+        remaining.length = 0
+        throw error
+      })
+  }
+  for (const result of await Promise.allSettled(Array.from({ length: limit }, worker)))
+    if (result.status === 'rejected') throw result.reason
+}

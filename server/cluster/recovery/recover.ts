@@ -1,0 +1,61 @@
+/** The course of `tavola recover`: the metadata first, then the logs, then the tables in the backup store. */
+
+import { FatalError } from '../../base/fatal-error.ts'
+import { poll } from '../../base/retry.ts'
+import { ClusterState } from '../state/cluster-state.ts'
+import { type Plan, planText } from './plan.ts'
+import { planLogs } from './renew-logs.ts'
+import { planMetadata } from './restore-metadata.ts'
+import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
+
+export type RecoverOptions = RecoveryOptions & {
+  yes: boolean
+  say(text: string): void
+  /** Plans the restoration of tables from the backup store. */
+  planStore?(): Promise<Plan | undefined>
+}
+
+/** The time that nodes get to start again, and that partitions may go without any new leader. */
+const START_MS = 120_000
+const CHECK_MS = 1000
+
+/** Errors: FatalError; MetadataUnavailable. */
+export async function recover(deps: RecoveryDeps, options: RecoverOptions): Promise<void> {
+  const { yes, without, say, planStore } = options
+  let patienceMs = options.patienceMs
+  let isDone = false
+  const planners = [() => planMetadata(deps, options), () => planLogs(deps, { ...options, patienceMs }), planStore]
+  for (const planner of planners) {
+    const plan = await planner?.()
+    if (!plan) continue
+    say(planText(plan))
+    const unconfirmed = plan.silent.filter(node => !without.includes(node))
+    const doubt =
+      `These storage nodes do not answer: ${unconfirmed.join(', ')}. Start them if you can. If they are gone for good, ` +
+      `make sure that they stay stopped, and add --without ${[...without, ...unconfirmed].join(',')}.`
+    if (unconfirmed.length > 0 && yes) throw new FatalError(doubt)
+    if (unconfirmed.length > 0) say(doubt)
+    // The later steps can be planned only when this one is done.
+    if (!yes) return say('Nothing was changed. Add --yes to carry out this plan.')
+    await plan.apply()
+    patienceMs = START_MS
+    isDone = true
+  }
+  if (!isDone) return say('Nothing needs recovery: etcd holds the metadata, and no log is lost.')
+  await awaitLeaders(deps)
+  say('The recovery is complete. `tavola status` shows replicas that are still being rebuilt.')
+}
+
+async function awaitLeaders({ metadata, clock }: RecoveryDeps): Promise<void> {
+  let unled = Number.POSITIVE_INFINITY
+  const hasProgressed = async () => {
+    const { partitions, leaders } = await ClusterState.read(metadata)
+    const now = [...partitions.keys()].filter(id => !leaders.has(id)).length
+    const isFewer = now < unled
+    unled = Math.min(unled, now)
+    return isFewer
+  }
+  while (unled > 0)
+    if (!(await poll(clock, { pauseMs: CHECK_MS, limitMs: START_MS }, hasProgressed)))
+      throw new FatalError(`${unled} partitions have no leader. \`tavola status\` says why.`)
+}

@@ -1,0 +1,218 @@
+/**
+ * Continues partitions whose logs are lost from their most advanced replicas. README.md explains the steps.
+ *
+ * INV-D3  A record names a new log only when that log ends with the last entry of the most advanced replica.
+ */
+
+import { FatalError } from '../../base/fatal-error.ts'
+import { qualifiedName } from '../../data/model/account.ts'
+import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
+import type { Position } from '../../ports/log/log.ts'
+import { ARCHIVES, CONTROLLER, TABLES } from '../../ports/metadata/keys.ts'
+import { renew } from '../rpc/methods/recovery.ts'
+import { overNodes, tableChanges } from '../state/placement.ts'
+import { isKnownEverywhere } from '../state/protocol.ts'
+import * as records from '../state/records.ts'
+import { withVersionForAll } from '../state/schema-versions.ts'
+import { partitionIds } from '../state/table-partitions.ts'
+import { type Damage, examine, findDamage, type Remnant, type Torn, tornTransactions } from './lost-logs.ts'
+import { forEachAtOnce, NOTHING, type Plan, type PlannedTable, timeText } from './plan.ts'
+import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
+
+type DamagedTable = Damage['tables'][number]
+
+/** `blocked` says why the table cannot continue. `next` is its new record, if it needs one. */
+type Decision = { blocked?: string; next?: TableRecord; isSure: boolean }
+
+const TABLES_AT_ONCE = 8
+const ROUNDS = 5
+/** Consumers may have seen sequence numbers of lost entries, so later records skip this many positions. */
+const SKIPPED_POSITIONS = 2 ** 24
+
+/** Returns undefined if no log is lost. Errors: FatalError; MetadataUnavailable. */
+export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Promise<Plan | undefined> {
+  const damage = await findDamage(deps, options)
+  if (!damage) return undefined
+  await examine(
+    damage.tables.flatMap(({ remnants }) => remnants),
+    damage,
+    deps,
+    false,
+  )
+  const torn = await tornTransactions(damage, deps)
+  const shown = damage.tables.filter(({ entry }) => entry.key.startsWith(TABLES))
+  const lost = damage.tables.flatMap(({ remnants }) => remnants).filter(({ isLost }) => isLost)
+  const causes = [...new Set(lost.flatMap(remnant => doubtsOf(remnant, damage)))].sort()
+  return {
+    finding: `The logs of ${lost.length} partitions are lost. Each continues from its most advanced replica.`,
+    tables: shown.map(table => plannedTable(table, decide(table, deps), torn)),
+    notes: [
+      ...(causes.length > 0 ? [`Acknowledged writes may be lost, because ${causes.join(', and ')}.`] : []),
+      ...torn.map(({ transaction, time }) => `The transaction ${transaction} of ${timeText(time)} is incomplete.`),
+    ],
+    silent: damage.silent,
+    apply: () => renewAll(damage, deps, options),
+  }
+}
+
+function doubtsOf({ record, replicas, isSure }: Remnant, { survivors }: Damage): string[] {
+  if (isSure) return []
+  return record.replicas.flatMap(node => {
+    const facts = replicas.get(node)
+    if (!facts) return `${node} does not answer`
+    if (facts.state !== 'open' || facts.hasRolledBack) return `${node} lacks intact files`
+    return facts.isDetached && survivors.get(node)!.hasCrashed ? `${node} has crashed` : []
+  })
+}
+
+function plannedTable(
+  { table, remnants }: DamagedTable,
+  { blocked, next, isSure }: Decision,
+  torn: Torn[],
+): PlannedTable {
+  const nodes = [...new Set(remnants.flatMap(({ best, isLost }) => (isLost && best ? best.node : [])))].sort()
+  const name = qualifiedName(table)
+  if (blocked) return { name, source: 'none', missing: `whole partitions: ${blocked}` }
+  if (table.status === 'CREATING') return { name, source: 'its creation starts again', missing: NOTHING }
+  const incomplete = torn.filter(({ tableIds }) => tableIds.includes(table.id)).length
+  const losses = [
+    isSure ? NOTHING : 'the last writes',
+    ...(incomplete > 0 ? [`parts of ${incomplete} transactions`] : []),
+    ...(next && next.globalIndexes.length > 0 ? ['its global indexes are rebuilt'] : []),
+  ]
+  return { name, source: `files on ${nodes.join(', ')}`, missing: losses.join('; ') }
+}
+
+function decide({ entry, table, remnants }: DamagedTable, { random, clock }: RecoveryDeps): Decision {
+  const isSure = remnants.every(({ isSure }) => isSure)
+  const lost = remnants.filter(({ isLost }) => isLost)
+  if (lost.some(({ replicas }) => [...replicas.values()].some(({ state }) => state === 'opening')))
+    return { isSure, blocked: 'a replica does not open; see `tavola status`' }
+  // The table of client tokens and deleted tables may start empty.
+  if (!entry.key.startsWith(TABLES) || (table.status === 'DELETING' && !table.farewell)) return { isSure }
+  const anew = (slices: PartitionSlice[]) => slices.map(({ from, to }) => ({ id: random.uuid(), from, to }))
+  if (table.status === 'CREATING') {
+    const globalIndexes = table.globalIndexes.map(index => ({ ...index, partitions: anew(index.partitions) }))
+    return { isSure, next: { ...table, partitions: anew(table.partitions), globalIndexes } }
+  }
+  const find = (id: string) => remnants.find(({ record }) => record.id === id)
+  if (table.partitions.some(({ id }) => find(id)?.isLost && !find(id)!.best))
+    return { isSure, blocked: 'no replica is left; restore a backup' }
+  const lacksRows = lost.some(
+    remnant => remnant.best?.isTailFull && receivedFrom(remnant, remnants) < remnant.best.keptAfter,
+  )
+  if ((isSure && !lacksRows) || table.status === 'DELETING') return { isSure }
+
+  // Whatever was derived from the partitions may be ahead of them, or lack rows that no log has any more.
+  const { resharding, ...next } = table
+  const isSealed = resharding?.index === undefined && resharding?.parents.some(id => find(id)?.best?.isSealed)
+  const rebuilt = (index: GlobalIndexRecord): GlobalIndexRecord =>
+    index.status === 'DELETING'
+      ? index
+      : { ...index, id: random.uuid(), status: 'CREATING', backfilling: false, partitions: anew(index.partitions) }
+  next.globalIndexes = table.globalIndexes.map(rebuilt)
+  if (!isSure) {
+    next.partitions = table.partitions.map(slice => ({ ...slice, base: (slice.base ?? 0) + SKIPPED_POSITIONS }))
+    const { id, days, earlier = [] } = table.pointInTimeRecovery ?? {}
+    if (id) next.pointInTimeRecovery = { id: random.uuid(), since: clock.now(), days: days!, earlier: [...earlier, id] }
+  }
+  return { isSure, next: isSealed ? { ...next, resharding } : next }
+}
+
+/** Returns the position up to which every index partition and child has received the partition's entries. */
+function receivedFrom({ record }: Remnant, remnants: Remnant[]): Position {
+  const receivers = new Set(Object.values(record.schema?.routes ?? {}).flatMap(slices => slices.map(({ id }) => id)))
+  const others = remnants.filter(other => receivers.has(other.record.id))
+  return Math.min(...others.map(({ best }) => best?.consumed[record.id] ?? 0))
+}
+
+/** A table fails if one of its records changes meanwhile, and is then examined again. */
+async function renewAll(first: Damage, deps: RecoveryDeps, options: RecoveryOptions): Promise<void> {
+  if (!(await isKnownEverywhere(deps.metadata, 'renewed logs')))
+    throw new FatalError('Some processes run a version that cannot renew logs. Upgrade or stop them first.')
+  let damage: Damage | undefined = first
+  for (let round = 1; damage; round++) {
+    const current: Damage = damage
+    let failure: Error | undefined
+    await forEachAtOnce(current.tables, TABLES_AT_ONCE, table =>
+      renewTable(table, current, deps).catch(error => (failure = error)),
+    )
+    if (!failure) return
+    damage = round < ROUNDS ? await findDamage(deps, options) : current
+    if (round === ROUNDS || damage?.silent.some(node => !options.without.includes(node)))
+      throw new FatalError(`Not all logs were renewed: ${failure.message}. Run the command again.`)
+  }
+}
+
+async function renewTable(damaged: DamagedTable, damage: Damage, deps: RecoveryDeps): Promise<void> {
+  const { metadata, client } = deps
+  const { entry, table, remnants } = damaged
+  await examine(remnants, damage, deps, true)
+  const lost = remnants.filter(({ isLost }) => isLost)
+  if (lost.some(({ replicas }) => [...replicas.values()].some(facts => facts.state === 'open' && !facts.lacksLog)))
+    throw new Error(`a log of ${table.name} is back`)
+  const { blocked, next } = decide(damaged, deps)
+  if (blocked) return
+  const at = { key: entry.key, version: entry.version }
+  const changes = next
+    ? await tableChanges(metadata, await placementOf(deps), at, withVersionForAll(next), table)
+    : { guards: [at], puts: [] }
+  const puts = new Map(changes.puts.map(({ key, value }) => [key, value]))
+  const kept = new Set(partitionIds(next ?? table))
+  // A file without its mark is never deleted (INV-H2), and is set aside before it is replaced.
+  const deletes = remnants
+    .filter(({ record }) => !kept.has(record.id))
+    .flatMap(({ record }) => [
+      records.partitionKey(record.id),
+      ...(table.status === 'CREATING' ? [] : marksOf(record, records.holdersOf(record))),
+    ])
+  const archive =
+    table.pointInTimeRecovery && (await metadata.get(`${ARCHIVES}${table.id}/${table.pointInTimeRecovery.id}`))
+  const archived: Record<string, Position> = archive ? JSON.parse(archive.value).archived : {}
+
+  for (const remnant of lost.filter(({ record }) => kept.has(record.id))) {
+    const { record, version, best, replicas } = remnant
+    const live = record.replicas.filter(node => replicas.has(node))
+    const source = best?.node ?? live[0] ?? [...damage.survivors.keys()][0]!
+    // The log starts early enough for all who read it, so that nothing has to be copied.
+    const positions = [...replicas.values()].flatMap(facts => (facts.state === 'open' ? facts.position : []))
+    const needed = Math.min(
+      ...positions,
+      receivedFrom(remnant, remnants),
+      archived[record.id] ?? Number.POSITIVE_INFINITY,
+    )
+    const base = best ? Math.max(best.keptAfter, Math.min(needed, best.position - 1)) : 0
+    const log = { name: records.renewedLogName(record, base), base }
+    while (!(await client.ask(damage.survivors.get(source)!.address, renew, record.id, log)));
+
+    const key = records.partitionKey(record.id)
+    const { move: _, lead: __, ...current } = puts.has(key) ? records.parsePartition(puts.get(key)!) : record
+    puts.set(key, JSON.stringify({ ...current, replicas: live.length > 0 ? live : [source], log: log.name }))
+    changes.guards.push({ key, version }, { key: records.leaderKey(record.id), version: 0 })
+    const continues = (node: string) => {
+      const facts = replicas.get(node)
+      return facts?.state === 'open' && facts.position >= base
+    }
+    deletes.push(
+      ...marksOf(
+        record,
+        records.holdersOf(record).filter(node => !continues(node)),
+      ),
+    )
+  }
+  const commit = { guards: changes.guards, puts: [...puts].map(([key, value]) => ({ key, value })), deletes }
+  if (!(await metadata.commit(commit))) throw new Error(`the records of ${table.name} have changed`)
+}
+
+function marksOf({ id }: records.PartitionRecord, nodes: string[]): string[] {
+  return nodes.map(node => records.madeKey(id, node))
+}
+
+/** Returns the placement that the controller would use. */
+export async function placementOf({ metadata }: Pick<RecoveryDeps, 'metadata'>) {
+  const controller = await metadata.get(CONTROLLER)
+  const { replicas = 3, partitions = 1 } = controller
+    ? (JSON.parse(controller.value) as records.ControllerRecord).placement
+    : {}
+  return overNodes(metadata, replicas, partitions)
+}

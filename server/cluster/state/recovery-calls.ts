@@ -1,0 +1,44 @@
+/** What `tavola recover` asks storage nodes. The member names are a wire and file format. */
+
+import type { RecentTransactions, Salvage } from '../../engine/replica/lost-log.ts'
+import type { WrappedKeys } from '../../ports/encryption/records.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { Installation } from './installation.ts'
+
+/** `value` has no secrets, and is absent if nothing else is left. `sealed` is the encrypted whole value, in base64. */
+export type CopiedRecord = { version: number; value?: string; sealed?: string }
+
+/** The durable records of the metadata after the commit `revision`. */
+export type MetadataCopy = Installation & {
+  revision: number
+  /** The time of the last change, in epoch milliseconds. */
+  time: number
+  /** The key of the sealed values. */
+  keys?: WrappedKeys
+  records: Record<string, CopiedRecord>
+}
+
+export type NodeFacts = {
+  copy?: MetadataCopy
+  /** The partitions that have a file on the node. */
+  files: string[]
+  /** The names of all logs. It is absent if their service does not answer. */
+  logs?: string[]
+  /** A process of the node has ended without closing its files, and not all have met their logs since. */
+  hasCrashed: boolean
+}
+
+export type ReplicaFacts =
+  /** `empty` means that the node has no data of the partition, and `stopped` that its file cannot be trusted. */
+  | { state: 'opening' | 'empty' | 'stopped' }
+  | ({ state: 'open'; lacksLog: boolean; isDetached: boolean; hasRolledBack: boolean } & Salvage)
+
+export type NewLog = { name: string; base: Position }
+
+export interface ReplicaRecovery {
+  /** With `holds`, a replica without a log stays out of elections for some minutes, so that its position is final. */
+  inspect(partition: string, holds: boolean): Promise<ReplicaFacts>
+  /** Creates a log and fills it from the replica's file. Returns false if it must be called again. */
+  renew(partition: string, log: NewLog): Promise<boolean>
+  transactions(partition: string): Promise<RecentTransactions | undefined>
+}

@@ -1,0 +1,128 @@
+import test from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { COPY_CONTEXT } from '../../../server/cluster/recovery/copies.ts'
+import { parseJournal } from '../../../server/cluster/recovery/copy-journal.ts'
+import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
+import { newest } from '../../../server/cluster/recovery/restore-metadata.ts'
+import { createInstallation, fenceKey, readInstallationRecord } from '../../../server/cluster/state/installation.ts'
+import { DataKey } from '../../../server/ports/encryption/data-key.ts'
+import { FileKeyProvider } from '../../../server/ports/encryption/providers/file.ts'
+import { TableKeys } from '../../../server/ports/encryption/table-keys.ts'
+import { COPY_MARKS, TABLES, USERS } from '../../../server/ports/metadata/keys.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import type { Metadata, MetadataChange } from '../../../server/ports/metadata/metadata.ts'
+import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
+import { fencedStore, putFence } from '../../../server/services/backup/installations/stored-copy.ts'
+import { until } from '../replica/fakes.ts'
+
+const ID = 'installation'
+const USER = `${USERS}app`
+const TABLE = `${TABLES}orders`
+const MARK = `${COPY_MARKS}node`
+const SECRET = '{"secret":"do not show"}'
+
+const master = new DataKey()
+const stillClock = (now = () => 0) => ({ now, monotonic: now, after: () => () => {}, soon() {} })
+const put = (key: string, version: number, value = '{}'): MetadataChange => ({ key, entry: { key, version, value } })
+
+/** Starts a node's copy on `disk`. etcd lists `listed` at `revision`, and `tell` delivers later changes. */
+async function startCopy(disk: { text: string }, listed: MetadataChange[], revision: number, hasKey = true) {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  await createInstallation(metadata, ID)
+  const deps = { clock: stillClock(), logger: silent }
+  const providers = [new FileKeyProvider(async () => [{ name: 'default', key: master }])]
+  const { wrapper } = new TableKeys({ ...deps, metadata }, { providers, bytesPerSecond: 1, checkMs: 1 })
+  const file = {
+    read: async () => disk.text,
+    append: async (text: string) => void (disk.text += text),
+    replace: async (text: string) => void (disk.text = text),
+    setAside: async () => {},
+  }
+  const copy = new NodeCopy({ ...deps, node: 'node', file, encryption: { isEnabled: hasKey, wrapper } })
+  let tell: (changes: MetadataChange[], revision: number) => void
+  const watch = async (_: string, listener: typeof tell) => {
+    tell = listener
+    tell(listed, revision)
+    return () => {}
+  }
+  const source = { watch, commit: metadata.commit.bind(metadata) } as unknown as Metadata
+  await copy.load()
+  const isCurrent = await copy.start(source, { id: ID })
+  return { copy, metadata, wrapper, isCurrent, tell: tell! }
+}
+
+test('a secret is copied only in encrypted form, and leaves the copy when it is revoked', async t => {
+  const disk = { text: '' }
+  const { copy, wrapper, tell } = await startCopy(disk, [put(USER, 1, SECRET)], 1)
+  await until(() => parseJournal(disk.text)?.records[USER]?.sealed !== undefined)
+  t.false(disk.text.includes('do not show'))
+  const { keys, records } = parseJournal(disk.text)!
+  const [key] = await wrapper.unwrap(COPY_CONTEXT, keys!)
+  t.is(String(key!.decrypt(Buffer.from(records[USER]!.sealed!, 'base64'), USER)), SECRET)
+  tell([{ key: USER, entry: undefined }], 2)
+  await copy.stop()
+  t.deepEqual(parseJournal(disk.text)!.records, {})
+})
+
+test('without a key, a secret is not copied', async t => {
+  const disk = { text: '' }
+  await (await startCopy(disk, [put(USER, 1, SECRET)], 1, false)).copy.stop()
+  t.deepEqual(parseJournal(disk.text)!.records, { [USER]: { version: 1 } })
+})
+
+test('a file that ends within a line holds the state before that line', async t => {
+  const disk = { text: '' }
+  const { copy, tell } = await startCopy(disk, [put(TABLE, 1)], 1, false)
+  await until(() => disk.text !== '')
+  tell([put(TABLE, 2)], 2)
+  await copy.stop()
+  t.is(parseJournal(disk.text)!.records[TABLE]!.version, 2)
+  t.is(parseJournal(disk.text.slice(0, -5))!.records[TABLE]!.version, 1)
+})
+
+const STATES: [string, MetadataChange[], boolean][] = [
+  ['a later deletion', [put(MARK, 6)], true],
+  ['an older record', [put(TABLE, 4), put(MARK, 6)], false],
+  ['a revoked key', [put(USER, 2), put(TABLE, 5), put(MARK, 6)], false],
+  ['an older mark', [put(MARK, 3)], false],
+]
+
+for (const [name, listed, isCurrent] of STATES)
+  test(`etcd with a higher revision and ${name} is ${isCurrent ? 'followed' : 'suspended'}`, async t => {
+    const disk = { text: '' }
+    await (await startCopy(disk, [put(TABLE, 5), put(MARK, 6)], 6, false)).copy.stop()
+    const before = disk.text
+    const second = await startCopy(disk, listed, 1000, false)
+    await second.copy.stop()
+    t.is(second.isCurrent, isCurrent)
+    t.is(disk.text === before, !isCurrent)
+    t.is((await second.metadata.get(fenceKey(ID))) !== undefined, isCurrent)
+    t.is((await readInstallationRecord(second.metadata))!.witness, isCurrent ? undefined : 'node')
+  })
+
+test('recovery prefers neither a copy that has followed a snapshot nor one of an earlier generation', t => {
+  const source = (place: string, revision: number, version: number, generation?: number) => ({
+    place,
+    copy: { id: ID, generation, revision, time: 0, records: { [TABLE]: { version } } },
+  })
+  const sources = [source('misled', 1000, 3), source('current', 9, 8), source('behind', 6, 5)]
+  t.is(newest(sources, undefined)!.place, 'current')
+  t.is(newest([...sources, source('recovered', 2, 1, 77)], undefined)!.place, 'recovered')
+})
+
+test('an installation whose store was taken over can only read it', async t => {
+  let now = 0
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  await createInstallation(metadata, ID)
+  const store = new MemoryObjectStore()
+  const fenced = fencedStore(store, { metadata, clock: stillClock(() => now) })
+  await fenced.put('backups/one', Buffer.from('data'))
+  await putFence(store, ID, { successor: 'another' })
+  now += 10_000
+  await t.throwsAsync(fenced.put('backups/two', Buffer.from('data')), { message: /has replaced this installation/ })
+  await t.throwsAsync(fenced.delete('backups/one'), { message: /has replaced this installation/ })
+  const names: string[] = []
+  for await (const { name } of fenced.list('backups/')) names.push(name)
+  t.deepEqual(names, ['backups/one'])
+})
