@@ -1,5 +1,6 @@
 /** Generates a script from a seed. Each run has its own mix of requests and faults, so rare mixes occur too. */
 import { type Random, randomOf } from '../campaigns/random.ts'
+import type { DisasterSetup } from './disaster.ts'
 import type { FaultStep } from './fault.ts'
 import { FAULT_KINDS, type FaultKind, faultOf, WITH_A_LOSS } from './faults.ts'
 import { drawMix } from './mix.ts'
@@ -87,7 +88,8 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const plain = { seed, setup, steps, faults }
   const script = seed % 5 === 0 ? withConsumers(plain, randomOf(seed, 2)) : plain
   const converted = seed % 7 === 0 ? withConversion(script, randomOf(seed, 3)) : script
-  return seed % 13 === 0 ? withVectors(converted, randomOf(seed, 13)) : converted
+  const whole = seed % 13 === 0 ? withVectors(converted, randomOf(seed, 13)) : converted
+  return seed % 11 === 0 ? withDisaster(whole, randomOf(seed, 5)) : whole
 }
 
 /** Gives most puts a vector, and adds a client that searches throughout the run. */
@@ -112,6 +114,18 @@ function withVectors(script: Script, choices: Random): Script {
     return { ...timing(), op: 'search', point: point(), owner, below: choices.pick([undefined, 2, 50]) }
   })
   return { ...script, setup: { ...script.setup, vectors }, steps: [...steps, ...added] }
+}
+
+/** Adds the loss of the metadata or the logs. The nodes then have the only copies, so their own faults are left out. */
+function withDisaster({ seed, setup, steps, faults }: Script, choices: Random): Script {
+  const disaster: DisasterSetup = {
+    loses: choices.pick<DisasterSetup['loses']>([['metadata'], ['logs'], ['metadata', 'logs']]),
+    at: choices.below(spanOf(steps)),
+    noticedMs: choices.between(100, 4000),
+    killedMs: choices.below(choices.pick([50, 500, 3000])),
+  }
+  const bearable = faults.filter(({ kind }) => WITH_A_LOSS.has(kind) && kind !== 'log loses its end')
+  return { seed, setup: { ...setup, disaster }, steps, faults: bearable }
 }
 
 /** Nodes look for work every few seconds, and the replicas of a partition convert one after the other. */

@@ -10,6 +10,7 @@ import { checkConsumers } from './checks/consumers.ts'
 import { Clients, isTrouble } from './clients.ts'
 import { Consumers } from './consumers.ts'
 import { type Coverage, met } from './coverage.ts'
+import { strike } from './disaster.ts'
 import { seedKeys, watchNonces } from './encryption.ts'
 import { inject } from './faults.ts'
 import { History } from './history.ts'
@@ -166,7 +167,10 @@ class Run {
         if (this.#coverage) met(this.#coverage, this.#world, fault)
         inject(this.#world, fault, (ms, task) => void time.after(ms, task))
       })
+    const { disaster } = this.#script.setup
+    const recovered = disaster && strike(this.#world, disaster)
     this.#wait('the clients are done', Promise.all([...byClient.values()].map(list => clients.run(list))), WORK_MS)
+    if (recovered) this.#wait('the recovery is complete', recovered, 3 * RECOVERY_MS)
   }
 
   /** Ends all faults and waits for the cluster to recover. */

@@ -1,6 +1,7 @@
 /** A script is a run as plain data. It is generated from a seed, can be shrunk, and can be saved as a regression. */
 
 import type { ConsumerSetup } from './consumers.ts'
+import type { DisasterSetup } from './disaster.ts'
 import type { EncryptionSetup } from './encryption.ts'
 import type { FaultStep } from './fault.ts'
 import type { Search, VectorSetup } from './vectors.ts'
@@ -34,6 +35,7 @@ export type Setup = {
   convertsAt?: number
   consumers?: ConsumerSetup
   vectors?: VectorSetup
+  disaster?: DisasterSetup
 }
 
 export type Request =

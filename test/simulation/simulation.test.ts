@@ -67,3 +67,13 @@ test.serial('searches stay correct during faults', async t => {
   }
   t.true(searches > 0)
 })
+
+test.serial('all checks pass after the loss of the metadata, of the logs, and of both', async t => {
+  const scripts = Array.from({ length: 20 }, (_, i) => drawScript(11 * (i + 1), { size: 'short' }))
+  for (const loses of ['metadata', 'logs', 'metadata,logs']) {
+    const script = scripts.find(({ setup }) => setup.disaster!.loses.join() === loses && setup.nodes > 1)!
+    const { failures, lines } = await runSoon(script, { keeps: true })
+    t.deepEqual(failures, [], `seed ${script.seed}`)
+    t.regex(lines.join('\n'), loses === 'metadata' ? /recover: etcd does not/ : /recover: The logs of/)
+  }
+})

@@ -3,12 +3,13 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
+import { fenceKey } from '../../server/cluster/state/installation.ts'
 import { drainKey, nodeKey, parsePartition } from '../../server/cluster/state/records.ts'
 import type { Grace } from '../../server/cluster/storage-node/follower-progress.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
 import { FIRST_FORMAT } from '../../server/engine/store/format.ts'
-import { PARTITIONS } from '../../server/ports/metadata/keys.ts'
+import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'
 import { type Random, randomOf } from '../campaigns/random.ts'
 import { type EncryptionSetup, SimKeys } from './encryption.ts'
 import { type DiskFate, NodeDisk } from './environment/disk.ts'
@@ -21,6 +22,7 @@ import { VirtualTime } from './environment/time.ts'
 export type { Json } from './roles/server.ts'
 
 import type { State } from './coverage.ts'
+import { INSTALLATION_ID } from './roles/base.ts'
 import { type Json, type ServerRole, startServer } from './roles/server.ts'
 import { type StorageRole, startStorage } from './roles/storage.ts'
 import { Trace } from './trace.ts'
@@ -47,6 +49,8 @@ export type WorldOptions = {
   slowDisks?: boolean
   encryption?: EncryptionSetup
   convertsAt?: number
+  /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
+  disaster?: object
   loud?: boolean
 }
 
@@ -86,6 +90,8 @@ export class World {
   readonly servers = new Map<string, ServerRole>()
   /** The RPC methods in progress, by address. */
   readonly asked = new Map<string, string[]>()
+  /** The nodes' copies of the metadata. */
+  readonly journals = new Map<string, string>()
   readonly #disks = new Map<string, NodeDisk>()
   readonly #folder: string
   readonly #skews = new Map<string, number>()
@@ -105,6 +111,11 @@ export class World {
     for (let i = 0; i < options.nodes; i++)
       this.#skews.set(`n${i}`, (this.random(100 + i).next() * 2 - 1) * options.skew)
     this.#slowWays()
+    const puts = [
+      { key: INSTALLATION, value: JSON.stringify({ id: INSTALLATION_ID }) },
+      { key: fenceKey(INSTALLATION_ID), value: '{}' },
+    ]
+    if (options.disaster) this.metadata.commit({ guards: [], puts })
   }
 
   #slowWays(): void {
@@ -134,6 +145,7 @@ export class World {
     const role = startStorage(process, this)
     this.nodes.set(name, role)
     role.started.catch(error => this.#endedItself(name, process, error, () => this.startNode(name)))
+    void role.superseded?.then(() => this.stopNode(name)).then(() => this.startNode(name))
   }
 
   startServer(name: string): void {
@@ -142,6 +154,7 @@ export class World {
     const role = startServer(process, this)
     this.servers.set(name, role)
     role.started.catch(error => this.#endedItself(name, process, error, () => this.startServer(name)))
+    void role.superseded?.then(() => this.killServer(name)).then(() => this.startServer(name))
   }
 
   /** Kills a node. With `tells`, its machine survives and resets its connections. */

@@ -41,8 +41,8 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
   }
   const late = () => {
     const records = world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))
-    return records.flatMap(({ id, replicas }) => {
-      const end = world.logs.logs.get(id)?.end
+    return records.flatMap(({ id, replicas, log = id }) => {
+      const end = world.logs.logs.get(log)?.end
       const appliedOn = (node: string) => world.nodes.get(node)?.host.replica(id)?.progress.applied
       return replicas.filter(node => appliedOn(node) !== end).map(node => ({ id, node, applied: appliedOn(node), end }))
     })

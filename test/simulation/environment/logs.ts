@@ -2,6 +2,7 @@
 
 import {
   type LoggedEntry,
+  LogLost,
   type LogStore,
   LogUnavailable,
   type PartitionLog,
@@ -59,10 +60,24 @@ export class LogGround {
   /** Decides whether an append fails. */
   trouble: (partition: string) => LogTrouble | undefined = () => undefined
   readonly detours = new Set<Detour>()
+  readonly lost = new Set<string>()
   #marks = 0
 
   newMark(): string {
     return `mark ${++this.#marks}`
+  }
+
+  /** Destroys logs without telling their readers. */
+  lose(names: string[]): void {
+    for (const name of names) {
+      this.logs.delete(name)
+      this.lost.add(name)
+    }
+  }
+
+  /** Errors: LogLost. */
+  require(name: string): void {
+    if (this.lost.has(name)) throw new LogLost(`the log ${name} is gone`)
   }
 
   drop(partition: string): void {
@@ -99,6 +114,7 @@ export class SimLogs implements LogStore {
       this.#line,
       PATIENCE_MS,
       () => {
+        this.#ground.require(partition)
         const log = this.#ground.logs.get(partition) ?? new TrueLog(base)
         this.#ground.logs.set(partition, log)
         return log
@@ -164,6 +180,10 @@ export class SimLog implements PartitionLog {
     return this.known.isSilent
   }
 
+  get isMissing(): boolean {
+    return this.known.isMissing
+  }
+
   get isTrimming(): boolean {
     return this.known.isTrimming
   }
@@ -224,7 +244,7 @@ export class SimLog implements PartitionLog {
   }
 
   async #purge(upTo: Position): Promise<void> {
-    while (!this.known.over && !(await this.#isPurged(upTo)));
+    while (!this.known.over && !this.#ground.lost.has(this.#partition) && !(await this.#isPurged(upTo)));
   }
 
   #isPurged(upTo: Position): Promise<boolean> {
@@ -310,7 +330,11 @@ export class SimLog implements PartitionLog {
   }
 
   #ask<T>(ask: (log: TrueLog) => T, detour?: (go: () => void) => boolean): Promise<T> {
-    return asked(this.#line, PATIENCE_MS, () => ask(this.#log), away, detour)
+    const answer = () => {
+      this.#ground.require(this.#partition)
+      return ask(this.#log)
+    }
+    return asked(this.#line, PATIENCE_MS, answer, away, detour)
   }
 
   #conflict(expected: Position): PositionConflict {

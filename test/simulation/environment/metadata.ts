@@ -3,11 +3,13 @@ import type { Clock } from '../../../server/base/clock.ts'
 import { sleep } from '../../../server/base/clock.ts'
 import {
   type Commit,
+  type Fence,
   type Lease,
   LeaseLost,
   type Metadata,
   type MetadataChange,
   type MetadataEntry,
+  MetadataLost,
   MetadataUnavailable,
 } from '../../../server/ports/metadata/metadata.ts'
 import type { Random } from '../../campaigns/random.ts'
@@ -31,6 +33,8 @@ export class TrueMetadata {
   readonly #choices: Random
   /** A lease expires up to this much too late, and never too early. */
   slackMs: number
+  /** No call is answered. Changes that were committed before still reach the watchers. */
+  isAway = false
   #version = 0
   #leasesMade = 0
 
@@ -79,7 +83,7 @@ export class TrueMetadata {
   /** Returns whether the lease still exists, and throws if it is doomed. */
   renew(id: string): boolean {
     const lease = this.#leases.get(id)
-    if (lease?.isDoomed) throw away()
+    if (lease?.isDoomed || this.isAway) throw away()
     if (lease) lease.expires = this.#now() + lease.ms
     return lease !== undefined
   }
@@ -100,6 +104,20 @@ export class TrueMetadata {
   /** Ends all leases, as a long outage does. */
   revokeAll(): void {
     for (const id of [...this.#leases.keys()]) this.revoke(id)
+  }
+
+  get version(): number {
+    return this.#version
+  }
+
+  /** An empty store takes this one's place. */
+  replace(): void {
+    const keys = [...this.entries.keys()]
+    this.entries.clear()
+    this.#leases.clear()
+    this.#version = 0
+    this.isAway = false
+    this.#changed(keys)
   }
 
   #expireLater(id: string, ms: number): void {
@@ -129,6 +147,7 @@ export type SimMetadataOptions = {
   line: Line
   clock: Clock
   leaseMs: number
+  fence?: Fence
 }
 
 /** One process's view of the metadata. */
@@ -137,6 +156,15 @@ export class SimMetadata implements Metadata {
 
   constructor(options: SimMetadataOptions) {
     this.#options = options
+  }
+
+  fenced(fence: Fence): Metadata {
+    return new SimMetadata({ ...this.#options, fence })
+  }
+
+  #isFencedOff(): boolean {
+    const { ground, fence } = this.#options
+    return fence !== undefined && !ground.entries.has(fence.key)
   }
 
   get(key: string): Promise<MetadataEntry | undefined> {
@@ -152,7 +180,7 @@ export class SimMetadata implements Metadata {
   }
 
   /** Delivers the latest states in order, and may skip intermediate ones. */
-  async watch(prefix: string, listener: (changes: MetadataChange[]) => void): Promise<() => void> {
+  async watch(prefix: string, listener: (changes: MetadataChange[], revision: number) => void): Promise<() => void> {
     const { ground, line } = this.#options
     const told = new Map<string, number>()
     let isDue = false
@@ -160,9 +188,9 @@ export class SimMetadata implements Metadata {
     let isTelling = false
     const tell = () => {
       isDue = false
-      if (isOver) return
+      if (isOver || this.#isFencedOff()) return
       const changes = differences(ground.list(prefix), told)
-      if (changes.length > 0) listener(changes)
+      if (changes.length > 0) listener(changes, ground.version)
     }
     const later = () => {
       const delay = line.delay()
@@ -175,8 +203,9 @@ export class SimMetadata implements Metadata {
     }
     const end = ground.watch({ prefix, changed })
     await this.#ask(() => undefined)
+    if (this.#isFencedOff()) throw new MetadataLost()
     isTelling = true
-    listener(differences(ground.list(prefix), told))
+    listener(differences(ground.list(prefix), told), ground.version)
     return () => {
       isOver = true
       end()
@@ -193,8 +222,14 @@ export class SimMetadata implements Metadata {
   async close(): Promise<void> {}
 
   #ask<T>(ask: (ground: TrueMetadata) => T): Promise<T> {
-    const { ground, line } = this.#options
-    return asked(line, PATIENCE_MS, () => ask(ground), away)
+    const { ground, line, fence } = this.#options
+    if (fence?.isClosed()) return Promise.reject(new MetadataLost())
+    const answer = () => {
+      if (ground.isAway) throw away()
+      if (this.#isFencedOff()) throw new MetadataLost()
+      return ask(ground)
+    }
+    return asked(line, PATIENCE_MS, answer, away)
   }
 }
 

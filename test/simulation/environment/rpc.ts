@@ -7,7 +7,7 @@ import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { Connection } from '../../../server/cluster/rpc/connection.ts'
 import { LIMITS } from '../../../server/cluster/rpc/limits.ts'
 import type { StorageNode } from '../../../server/cluster/rpc/method.ts'
-import { ServerConnection } from '../../../server/cluster/rpc/server-connection.ts'
+import { ServerConnection, type ServerConnectionDeps } from '../../../server/cluster/rpc/server-connection.ts'
 import type { Network } from './network.ts'
 import type { Process } from './process.ts'
 
@@ -65,10 +65,11 @@ export function answer(
   address: string,
   node: StorageNode,
   logger: Logger,
+  router?: ServerConnectionDeps['router'],
 ): () => void {
   const { clock } = process
   const sendings = new ChunkedResponses(clock)
-  const ports = { node, sendings, limits: LIMITS, clock, tracer: untraced, logger }
+  const ports = { node, sendings, limits: LIMITS, clock, tracer: untraced, logger, router }
   const connections = new Set<ServerConnection>()
   network.listen(address, process, socket => {
     const connection = new ServerConnection(ports, socket, NOTHING)

@@ -2,6 +2,7 @@
 
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
+import { InstallationGuard, type Member } from '../../../server/cluster/state/installation-guard.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { Common } from '../../../server/gateway/service.ts'
@@ -11,6 +12,7 @@ import type { Process } from '../environment/process.ts'
 import type { World } from '../world.ts'
 
 export const REALM = { account: DEFAULT_ACCOUNT, region: 'test' }
+export const INSTALLATION_ID = 'simulated'
 
 /** Returns the process's link to the metadata or the log. */
 export function lineOf(process: Process, world: World, place: 'metadata' | 'log'): Line {
@@ -24,14 +26,27 @@ export function lineOf(process: Process, world: World, place: 'metadata' | 'log'
   }
 }
 
-export function baseOf(process: Process, world: World): Common {
-  const { clock } = process
+export function metadataOf(process: Process, world: World): SimMetadata {
   const line = lineOf(process, world, 'metadata')
-  const metadata = new SimMetadata({ ground: world.metadata, line, clock, leaseMs: world.options.leaseMs })
-  const logger = world.options.loud ? loud(process.name, world) : silent
+  return new SimMetadata({ ground: world.metadata, line, clock: process.clock, leaseMs: world.options.leaseMs })
+}
+
+/** `guard` is the metadata in runs with a disaster. */
+export function baseOf(
+  process: Process,
+  world: World,
+  member?: Partial<Member>,
+): Common & { guard?: InstallationGuard } {
+  const { name, clock } = process
+  const logger = world.options.loud ? loud(name, world) : silent
+  const unguarded = metadataOf(process, world)
+  const identity = { name, identify: async () => INSTALLATION_ID, ...member }
+  const guard = world.options.disaster && new InstallationGuard({ metadata: unguarded, clock, logger }, identity)
+  const metadata = guard ?? unguarded
   const leaseKeeper = new LeaseKeeper(metadata, clock, logger)
   const encryption = world.keys?.forProcess({ metadata, clock, logger })
   return {
+    guard,
     metadata,
     leaseKeeper,
     encryption,

@@ -32,6 +32,7 @@ export type Json = any
 export type ServerRole = {
   process: Process
   started: Promise<void>
+  superseded?: Promise<void>
   isUp(): boolean
   /** Handles one request, from JSON to JSON. */
   request(operation: string, input: object): Promise<Json>
@@ -85,6 +86,7 @@ export function startServer(process: Process, world: World): ServerRole {
   let api: AssembledApi
   let requests = 0
   const start = async () => {
+    if (base.guard) await base.guard.start().then(() => base.guard!.found)
     await base.leaseKeeper.start()
     await base.encryption?.start()
     await leaders.start()
@@ -122,7 +124,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const started = start().then(() => {
     isUp = true
   })
-  return { process, started, isUp: () => isUp, request, reshard }
+  return { process, started, superseded: base.guard?.superseded, isUp: () => isUp, request, reshard }
 }
 
 /** Clients get the error that was thrown, so that they can tell a bug from the effect of a fault. */

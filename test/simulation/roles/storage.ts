@@ -1,10 +1,16 @@
 /** A simulated storage node, assembled like server/main/storage-node.ts. */
 
+import { readdirSync } from 'node:fs'
 import { Shutdown } from '../../../server/base/shutdown.ts'
+import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
+import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
+import type { AnyMethod } from '../../../server/cluster/rpc/methods.ts'
 import { remoteNodeClient } from '../../../server/cluster/rpc/node-client.ts'
+import type { NodeFacts } from '../../../server/cluster/state/recovery-calls.ts'
 import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
 import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
+import { journalOf, NO_KEY } from '../disaster.ts'
 import { SimLogs } from '../environment/logs.ts'
 import type { Process } from '../environment/process.ts'
 import { answer, askerOf } from '../environment/rpc.ts'
@@ -19,6 +25,7 @@ export type StorageRole = {
   started: Promise<void>
   /** Stops the node gracefully, as SIGTERM does. */
   stop(): Promise<void>
+  superseded?: Promise<void>
   isUp(): boolean
   isLeaving(): boolean
 }
@@ -26,10 +33,11 @@ export type StorageRole = {
 export function startStorage(process: Process, world: World): StorageRole {
   const shutdown = new Shutdown()
   const { name } = process
-  const base = baseOf(process, world)
-  const { metadata, logger } = base
-  const disk = world.disk(name)
   const address = `sim://${name}`
+  const base = baseOf(process, world, { isStorage: true, address, verify: () => copy.verify() })
+  const { metadata, guard, logger } = base
+  const copy: NodeCopy = new NodeCopy({ ...base, node: name, file: journalOf(process, world), encryption: NO_KEY })
+  const disk = world.disk(name)
   const client = askerOf(process, world.network, world.asked)
   const here = { leader: (id: string) => storage.host.leader(id), replica: (id: string) => storage.host.replica(id) }
   const directory = new PartitionDirectory({ metadata, client, zone: `zone of ${name}`, here })
@@ -48,13 +56,28 @@ export function startStorage(process: Process, world: World): StorageRole {
   const { grace, sweepMs, convertsAt } = world.options
   const formats = () => new Map([...directory.formats().keys()].map(node => [node, world.format]))
   const options = { node: name, find, nodeClient, sweepMs, grace, ...(convertsAt !== undefined && { formats }) }
-  const storage = createStorageHost(base, backend, options, shutdown)
+  const watchPartitions = guard && copy.watchPartitions.bind(copy)
+  shutdown.add(() => copy.stop())
+  const storage = createStorageHost(base, backend, { ...options, watchPartitions }, shutdown)
+  const facts = (): NodeFacts => {
+    const files = readdirSync(disk.folder).flatMap(file => (file.endsWith('.db') ? file.slice(0, -3) : []))
+    return { copy: copy.copy, files, logs: [...world.logs.logs.keys()], hasCrashed: false }
+  }
+  const router = {
+    methodFor: (method: string) =>
+      method === nodeFacts.name ? ({ ...nodeFacts, call: facts } as AnyMethod) : undefined,
+  }
   const start = async () => {
+    if (guard) {
+      await copy.load()
+      await guard.start()
+      if (!(await copy.start(guard, await guard.found))) world.defects.push('current metadata was taken for a snapshot')
+    }
     shutdown.add(() => base.leaseKeeper.stop())
     await base.leaseKeeper.start()
     if (base.encryption) await shutdown.start(base.encryption)
     shutdown.add(() => directory.stop())
-    shutdown.add(answer(process, world.network, address, storage.host, logger))
+    shutdown.add(answer(process, world.network, address, storage.host, logger, router))
     await directory.start()
     await storage.start({ node: name, address, zone: `zone of ${name}`, pool: 'default', role: 'storage' })
   }
@@ -66,5 +89,13 @@ export function startStorage(process: Process, world: World): StorageRole {
     isLeaving = true
     return shutdown.run()
   }
-  return { process, host: storage.host, started, stop, isUp: () => isUp, isLeaving: () => isLeaving }
+  return {
+    process,
+    host: storage.host,
+    started,
+    superseded: guard?.superseded,
+    stop,
+    isUp: () => isUp,
+    isLeaving: () => isLeaving,
+  }
 }
