@@ -46,7 +46,7 @@ export async function runInPod(tavola: Installation, id: string, script: string,
 /** Runs a `tavola` command with the environment and volumes of a server pod, in place of `kubectl exec`. */
 export async function runAsServer(tavola: Installation, podName: string, ...args: string[]): Promise<string> {
   const [server] = await tavola.kubernetes.pods(NAMESPACE, 'app.kubernetes.io/component=server')
-  const { env, volumeMounts } = server!.spec.containers[0]!
-  const container = { image: 'tavola', command: ['node', 'bin/tavola.js', ...args], env, volumeMounts }
+  const { env, envFrom, volumeMounts } = server!.spec.containers[0]!
+  const container = { image: 'tavola', command: ['node', 'bin/tavola.js', ...args], env, envFrom, volumeMounts }
   return runInPod(tavola, `${NAMESPACE}/${podName}`, '', { container, pod: { volumes: server!.spec.volumes } })
 }

@@ -1,0 +1,92 @@
+/** Strikes one cluster with one disaster after the other, and compares all acknowledged writes after each. */
+import { randomBytes } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { freePorts } from '../../../scripts/cluster/ports.ts'
+import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { forEachAtOnce } from '../../../server/cluster/recovery/plan.ts'
+import { makeTempFolder } from '../../helpers/temp.ts'
+import { randomOf } from '../random.ts'
+import { ofCommit, own } from '../upgrade/builds.ts'
+import { DISASTERS } from './disasters.ts'
+import { Load } from './load.ts'
+import { Site, type SiteOptions } from './site.ts'
+import { makeTable, until } from './tables.ts'
+
+export type DisasterOptions = SiteOptions & {
+  names: string[]
+  /** The commit that creates the tables. */
+  from?: string
+  /** The number of additional tables, each with one partition and one item. */
+  tables: number
+  megabytes: number
+  log: 'jetstream' | 'etcd'
+  seed: number
+}
+
+export async function runDisasters(options: DisasterOptions): Promise<void> {
+  const { names, from, tables, megabytes, log, seed, report } = options
+  const { path: folder, remove } = await makeTempFolder()
+  report(`the files and logs are in ${folder}, which stays after a failure`)
+  const keyFile = join(folder, 'key')
+  await writeFile(keyFile, randomBytes(32).toString('base64'))
+  const store = pathToFileURL(join(folder, 'store')).href
+  const environment = { TAVOLA_ENCRYPTION_KEY_FILE: keyFile, TAVOLA_BACKUP_STORE: store, TAVOLA_PROCESSES: '1' }
+  const first = from ? await ofCommit(from) : own
+  let { main } = first
+  const layout = { servers: 1, partitions: tables > 0 ? 1 : 2, log, patienceMs: 120_000 }
+  const cluster = await TavolaCluster.prepare({
+    ...layout,
+    port: await freePorts(60),
+    folder,
+    environment,
+    main: () => main,
+  })
+  const load = new Load(cluster.endpoints[0]!, randomOf(seed, 0))
+  const site = new Site({ cluster, folder, load, environment }, options)
+  const { db, docs } = load.api
+  const idle = Array.from({ length: tables }, (_, i) => `idle-${i}`)
+  const writeIdle = () =>
+    forEachAtOnce(idle, 8, TableName =>
+      until(`${TableName} serves`, () => docs.put({ TableName, Item: { id: 'one' } })),
+    )
+  try {
+    await cluster.start()
+    await load.create()
+    await forEachAtOnce(idle, 8, name => makeTable(db, name))
+    await writeIdle()
+    if (megabytes > 0) await makeTable(db, 'large')
+    await forEachAtOnce(Array(megabytes * 10).keys(), 4, id =>
+      until('the data is written', () =>
+        docs.put({ TableName: 'large', Item: { id: String(id), data: randomBytes(100_000) } }),
+      ),
+    )
+    load.start()
+    main = own.main
+    for (const each of from ? [...cluster.storage, ...cluster.servers] : []) {
+      await load.progress(30)
+      await each.stop()
+      await each.start()
+    }
+    for (const name of names) {
+      await load.progress(150)
+      report(`${name}:`)
+      const allowance = await DISASTERS[name]!(site)
+      const begin = performance.now()
+      await writeIdle()
+      if (tables > 0)
+        report(`  ${tables} tables took a write within ${((performance.now() - begin) / 1000).toFixed(1)} s more`)
+      await load.progress(50)
+      await load.stop()
+      report(`  ${await load.check(allowance)}; ${allowance.torn} transactions reported as incomplete`)
+      load.start()
+    }
+  } finally {
+    await load.stop()
+    const { servers, storage, etcd, nats } = cluster
+    await Promise.all([...servers, ...storage, ...etcd.members, ...(nats?.servers ?? [])].map(each => each.kill()))
+    await first.remove()
+  }
+  await remove()
+}

@@ -1,0 +1,109 @@
+/** A cluster with encryption and a backup store, and its administrator's commands. */
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import type { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { keepAliveClock } from '../../../server/base/clock.ts'
+import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import { own } from '../upgrade/builds.ts'
+import type { Load } from './load.ts'
+
+export type SiteOptions = { interrupts: boolean; report(line: string): void }
+
+export class Site {
+  readonly cluster: TavolaCluster
+  readonly folder: string
+  readonly load: Load
+  /** The variables of all processes. A change takes effect at their next start. */
+  readonly environment: NodeJS.ProcessEnv
+  readonly #options: SiteOptions
+
+  constructor(parts: Pick<Site, 'cluster' | 'folder' | 'load' | 'environment'>, options: SiteOptions) {
+    this.cluster = parts.cluster
+    this.folder = parts.folder
+    this.load = parts.load
+    this.environment = parts.environment
+    this.#options = options
+  }
+
+  /** Runs a command and returns what it prints. `killed` ends it. */
+  async tavola(words: string[], killed?: Promise<unknown>): Promise<{ code: number | null; output: string }> {
+    const command = [own.main, ...words, `--etcd=${this.cluster.etcd.urls}`]
+    const child = spawn(process.execPath, command, { env: { ...process.env, ...this.environment } })
+    void killed?.then(() => child.kill('SIGKILL'))
+    const [output, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
+    return { code, output: output + errors }
+  }
+
+  async succeeds(...words: string[]): Promise<string> {
+    const { code, output } = await this.tavola(words)
+    assert.equal(code, 0, output)
+    return output
+  }
+
+  /** Prints the plan, kills the command at its first change, repeats it, and returns all that it has printed. */
+  async recover(...flags: string[]): Promise<string> {
+    const { interrupts, report } = this.#options
+    const endpoints = this.cluster.etcd.urls
+    const metadata = new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: keepAliveClock })
+    const isRecord = (key: string) => key === 'installation' || /^(tables|partitions)\//.test(key)
+    const records = async () => (await metadata.list('')).filter(({ key }) => isRecord(key))
+    let printed = ''
+    if (interrupts) {
+      const before = await records()
+      assert.match(await this.succeeds('recover', ...flags), /Nothing was changed/)
+      assert.deepEqual(await records(), before)
+      const changed = Promise.withResolvers<void>()
+      let isFirst = true
+      await metadata.watch('', changes => {
+        if (!isFirst && changes.some(({ key }) => isRecord(key))) changed.resolve()
+        isFirst = false
+      })
+      const { code, output } = await this.tavola(['recover', '--yes', ...flags], changed.promise)
+      assert.equal(code, null, `the command was not interrupted: ${output}`)
+      printed = output
+    }
+    await metadata.close()
+    const begin = performance.now()
+    printed += await this.succeeds('recover', '--yes', ...flags)
+    report(
+      printed
+        .replaceAll(/^idle-\d+ .*\n/gm, '')
+        .replaceAll(/\n+/g, '\n')
+        .replaceAll(/^/gm, '  | '),
+    )
+    report(`  the command took ${((performance.now() - begin) / 1000).toFixed(1)} s`)
+    return printed
+  }
+
+  /** Replaces etcd with an empty one, or with what `fill` puts into its folder. */
+  async replaceEtcd(fill?: (folder: string) => Promise<void>): Promise<void> {
+    await this.cluster.etcd.stop('SIGKILL')
+    await this.remove('etcd')
+    await fill?.(join(this.folder, 'etcd'))
+    await this.cluster.etcd.start()
+  }
+
+  /** With `--log etcd`, the logs are lost with etcd. */
+  async replaceLogs(): Promise<void> {
+    const { nats } = this.cluster
+    if (!nats) return this.replaceEtcd()
+    await nats.stop('SIGKILL')
+    await this.remove('nats')
+    await nats.start()
+  }
+
+  remove(name: string): Promise<void> {
+    return rm(join(this.folder, name), { recursive: true, force: true })
+  }
+
+  /** Kills all processes and deletes all their disks. */
+  async destroy(): Promise<void> {
+    const { servers, storage, etcd, nats } = this.cluster
+    await Promise.all([...servers, ...storage, ...etcd.members, ...(nats?.servers ?? [])].map(each => each.kill()))
+    for (const name of ['etcd', 'nats', ...storage.map(({ name }) => name)]) await this.remove(name)
+  }
+}
