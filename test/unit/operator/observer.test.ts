@@ -48,3 +48,8 @@ test('a changed pool is reported without its unaffected tables', async t => {
   const other = { ...BASE, nodes: [node('a', { zone: 'z2' }), node('b')] }
   t.deepEqual(await toldOf(other), { tables: [], pools: ['p'], zones: ['p'] })
 })
+
+test('a table whose logs are lost is reported, although its replicas have not changed', async t => {
+  const problems = [{ level: 'down', what: '', doing: '', reason: 'LogLost', table: 't' }]
+  t.deepEqual(await toldOf({ ...BASE, problems }), { tables: ['t'], pools: [], zones: [] })
+})
