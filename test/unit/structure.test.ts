@@ -17,7 +17,7 @@ const LAYERS = [
   ...['etcd', 'nats', 'log', 'metadata', 'objects', 'encryption'].map(name => [`ports/${name}`]),
   ...['store', 'partition', 'vectors', 'replica'].map(name => [`engine/${name}`]),
   ['cluster/state'],
-  ['cluster/jobs'],
+  ['cluster/jobs', 'cluster/consumers'],
   ['cluster/router', 'cluster/controller', 'cluster/storage-node'],
   ['cluster/rpc'],
   ['cluster/recovery'],

@@ -5,11 +5,10 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/signal.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { Supervisor } from './supervisor.ts'
 
 /** The progress of a task, as shown in metrics. */
 export type Job = { kind: string; table: string; items: number }
@@ -44,23 +43,20 @@ export class JobRunner {
   readonly #deps: RunnerDeps
   readonly #service: string
   readonly #sources: JobSource[]
-  readonly #running = new Map<string, Promise<void>>()
+  readonly #supervisor: Supervisor
   readonly #jobs = new Set<Job>()
-  #unwatch: (() => void)[] = []
-  readonly #periodic: Periodic
   /** The monotonic time at which a failure was last logged, by task key. */
   readonly #loggedAt = new Map<string, number>()
-  #isStarted = false
   /** This belongs to the latest start. It is aborted when the runner stops or this process is no longer the controller. */
   #signal: Signal | undefined
-  readonly #search = new SingleFlight(() => this.#startDueTasks())
 
   /** `service` names the tasks in the log. */
   constructor(deps: RunnerDeps, service: string, sources: JobSource[]) {
     this.#deps = deps
     this.#service = service
     this.#sources = sources
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.poll())
+    const round = () => this.#startDueTasks()
+    this.#supervisor = new Supervisor(deps, { intervalMs: INTERVAL_MS, round, onError: this.#cannotList })
   }
 
   get isActive(): boolean {
@@ -69,22 +65,15 @@ export class JobRunner {
 
   /** The runner can be restarted. A task from an earlier start ends before it is run again. */
   async start(controller = NEVER_ABORTED): Promise<void> {
-    const signal: Signal = abortedWhen(() => this.#signal !== signal || !this.#isStarted || controller.aborted)
+    const signal: Signal = abortedWhen(() => this.#signal !== signal || controller.aborted)
     this.#signal = signal
-    this.#isStarted = true
-    const poll = () => void this.poll()
-    for (const prefix of new Set(this.#sources.flatMap(({ watched = [] }) => watched)))
-      this.#unwatch.push(await this.#deps.metadata.watch(prefix, poll))
-    if (this.#isStarted) this.#periodic.start()
+    await this.#supervisor.start(new Set(this.#sources.flatMap(({ watched = [] }) => watched)))
   }
 
   /** Stops the running tasks and waits for them. */
-  async stop(): Promise<void> {
-    this.#isStarted = false
-    this.#periodic.stop()
-    for (const unwatch of this.#unwatch.splice(0)) unwatch()
-    await this.poll()
-    await Promise.all(this.#running.values())
+  stop(): Promise<void> {
+    this.#signal = undefined
+    return this.#supervisor.stop()
   }
 
   jobs(): Job[] {
@@ -93,19 +82,19 @@ export class JobRunner {
 
   /** Searches for due tasks, and resolves when they have been started. */
   poll(): Promise<void> {
-    return this.#search.run()
+    return this.#supervisor.poll()
   }
 
   async #startDueTasks(): Promise<void> {
-    if (!this.#isStarted) return
     for (const source of this.#sources) {
-      const tasks = await source.tasks().catch(error => {
-        this.#deps.logger.error({ err: error }, `cannot list the pending ${this.#service} tasks; retrying`)
-        return []
-      })
-      for (const task of tasks) this.#run(task)
+      const tasks = (await source.tasks().catch(this.#cannotList)) ?? []
+      const signal = this.#signal
+      if (signal) for (const task of tasks) this.#supervisor.once(task.key, () => this.#run(task, signal))
     }
   }
+
+  readonly #cannotList = (err: Error): undefined =>
+    void this.#deps.logger.error({ err }, `cannot list the pending ${this.#service} tasks; retrying`)
 
   /** A missing leader is only a warning, because the table may be being deleted. */
   #failed(task: string, error: Error): void {
@@ -117,24 +106,13 @@ export class JobRunner {
     this.#deps.logger[level]({ err: error, task }, `a ${this.#service} task failed; it will be tried again`)
   }
 
-  #run(task: Task): void {
-    const { key } = task
-    if (this.#running.has(key) || !this.#isStarted) return
+  async #run(task: Task, signal: Signal): Promise<void> {
     const job = task.job && { ...task.job, items: 0 }
     if (job) this.#jobs.add(job)
     const count: Count = items => {
       if (job) job.items += items
     }
-    const signal = this.#signal!
-    const running = task
-      .run(signal, count)
-      .catch(error => {
-        if (!signal.aborted) this.#failed(key, error)
-      })
-      .finally(() => {
-        this.#running.delete(key)
-        if (job) this.#jobs.delete(job)
-      })
-    this.#running.set(key, running)
+    await task.run(signal, count).catch(error => signal.aborted || this.#failed(task.key, error))
+    if (job) this.#jobs.delete(job)
   }
 }

@@ -1,4 +1,5 @@
 /** Derives shard ids from stream and partition, and public sequence numbers from partition and log position. */
+import { isRetired, parentsOf } from '../../cluster/consumers/lineage.ts'
 import { createdAt, type StreamRecord } from '../../cluster/state/table-streams.ts'
 import type { PartitionSlice } from '../../data/model/table.ts'
 import { parentsByChild } from './lineage.ts'
@@ -59,17 +60,9 @@ export function partitionOf(stream: StreamRecord, id: string): string | undefine
   return stream.partitions.find(slice => id === shardId(stream, slice) || id === initialShardId(stream, slice))?.id
 }
 
-/** Returns the shards of the partitions that this one replaced. There are two after a merge. */
-export function parentsOf({ table }: StreamRecord, { partition }: Shard, shards: Shard[]): Shard[] {
-  const retired = table.retired ?? []
-  if (retired.length === 0) return []
-  const ids = new Set(retired.filter(({ heirs }) => heirs.includes(partition)).map(({ id }) => id))
-  return shards.filter(shard => ids.has(shard.partition))
-}
-
-/** Tells whether the partition was split or merged. If a retired partition lacks the stream, it will never have it. */
-export function isRetired({ table }: StreamRecord, { partition }: Pick<Shard, 'partition'>): boolean {
-  return table.retired?.some(({ id }) => id === partition) ?? false
+/** Returns the shards that a consumer must finish before this one. */
+export function parentShards({ table }: StreamRecord, { partition }: Shard, shards: Shard[]): Shard[] {
+  return parentsOf(table, partition).flatMap(parent => shards.filter(shard => shard.partition === parent))
 }
 
 /**
@@ -77,7 +70,7 @@ export function isRetired({ table }: StreamRecord, { partition }: Pick<Shard, 'p
  * earlier, when it is sealed for its split.
  */
 export function canBeClosed(stream: StreamRecord, partition: string): boolean {
-  return stream.endedAt !== undefined || isRetired(stream, { partition })
+  return stream.endedAt !== undefined || isRetired(stream.table, partition)
 }
 
 /** INV-S6: an id contains the shard's creation time, which cluster/controller/resharding/resharding.ts has fixed. */

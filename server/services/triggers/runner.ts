@@ -5,9 +5,9 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
+import { Checkpoints } from '../../cluster/consumers/checkpoints.ts'
+import { Supervisor } from '../../cluster/jobs/supervisor.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import { PROTOCOL } from '../../cluster/state/protocol.ts'
@@ -16,12 +16,11 @@ import { accountOf, qualifiedName } from '../../data/model/account.ts'
 import { RUNNERS, RUNNING_SHARDS } from '../../ports/metadata/keys.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import { parentsOf, shardsOf } from '../streams/shards.ts'
+import { parentShards, shardsOf } from '../streams/shards.ts'
 import type { TargetClient } from './call/caller.ts'
 import { TriggerCounters } from './counters.ts'
 import { functionArnOf, streamArnOf } from './names.ts'
 import { type Checkpoint, checkpointKey, runnerKey, runningKey, type TriggerRecord } from './records.ts'
-import { Checkpoints } from './run/checkpoints.ts'
 import { Limiter } from './run/limiter.ts'
 import { ShardRun, type ShardTask } from './run/shard.ts'
 import { advanceTriggerState } from './state-transitions.ts'
@@ -52,48 +51,39 @@ type Assignment = Omit<ShardTask, 'held' | 'lease'>
 export class Runner {
   readonly #deps: RunnerDeps
   readonly #checkpoints: Checkpoints
-  /** The running shards, by owner key. */
-  readonly #runs = new Map<string, ShardRun>()
-  readonly #ending = new Map<string, Promise<void>>()
+  /** Runs are known by their owner key, and state transitions by the trigger's id. */
+  readonly #supervisor: Supervisor<ShardRun>
   readonly #shared = new Map<string, Shared>()
-  /** The pending state transitions, by trigger id. */
-  readonly #transitions = new Map<string, Promise<void>>()
   /** The owner keys of all processes. */
   readonly #keys = new WatchedMap(RUNNING_SHARDS, entry => entry)
   #lease: Lease | undefined
   #runners: string[] = []
-  #unwatch: (() => void)[] = []
-  readonly #periodic: Periodic
-  #stopped = false
-  readonly #rounds = new SingleFlight(() =>
-    this.#reconcile().catch(err => this.#deps.logger.debug({ err }, 'cannot assign trigger shards; retrying')),
-  )
+  #unwatchLease = () => {}
 
   constructor(deps: RunnerDeps) {
     this.#deps = deps
     this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => void this.#rounds.run())
+    this.#supervisor = new Supervisor(deps, {
+      intervalMs: INTERVAL_MS,
+      round: () => this.#reconcile(),
+      onError: err => deps.logger.debug({ err }, 'cannot assign trigger shards; retrying'),
+      end: (run, key) => this.#end(run, key),
+    })
   }
 
   async start(): Promise<void> {
     const { metadata, leaseKeeper, triggers } = this.#deps
-    triggers.listen(() => this.#rounds.run())
-    this.#unwatch = [
-      leaseKeeper.watch(() => this.#leaseChanged()),
-      await metadata.watch(RUNNERS, () => this.#rounds.run()),
-    ]
-    await this.#keys.start(metadata, () => this.#rounds.run())
-    this.#periodic.start()
+    triggers.listen(this.#supervisor.poll)
+    this.#unwatchLease = leaseKeeper.watch(() => this.#leaseChanged())
+    await this.#supervisor.start([RUNNERS])
+    await this.#keys.start(metadata, this.#supervisor.poll)
   }
 
   /** Resolves when other processes can take over the shards. */
   async stop(): Promise<void> {
-    this.#stopped = true
-    this.#periodic.stop()
     this.#keys.stop()
-    for (const unwatch of this.#unwatch) unwatch()
-    await this.#rounds.run()
-    await Promise.all([...this.#transitions.values(), ...[...this.#runs.keys()].map(key => this.#end(key, GRACE_MS))])
+    this.#unwatchLease()
+    await this.#supervisor.stop()
     if (this.#lease)
       await this.#deps.metadata.commit({ guards: [], deletes: [runnerKey(this.#lease.id)] }).catch(() => {})
   }
@@ -106,38 +96,33 @@ export class Runner {
   #leaseChanged(): void {
     if (this.#deps.leaseKeeper.lease === this.#lease) return
     this.#lease = undefined
-    for (const key of this.#runs.keys()) void this.#end(key, 0)
-    void this.#rounds.run()
+    this.#supervisor.endAll()
+    void this.#supervisor.poll()
   }
 
   async #reconcile(): Promise<void> {
-    if (this.#stopped) return
     const { triggers, leaseKeeper } = this.#deps
     if (!this.#lease) await this.#join(leaseKeeper.lease)
     if (!this.#lease) return
     const all = triggers.list()
-    if (all.length > 0 || this.#runs.size > 0) await this.#countRunners()
+    if (all.length > 0 || this.#supervisor.runs.size > 0) await this.#countRunners()
     const tasks = all.flatMap(trigger => this.#tasksOf(trigger))
     const wanted = new Map(tasks.map(task => [runningKey(task.trigger.id, task.shard.id), task]))
-    for (const [key, run] of this.#runs) {
-      const now = wanted.get(key)?.trigger
-      if (!now || run.isLost || !isSame(now, run.task.trigger)) void this.#end(key, run.isLost ? 0 : GRACE_MS)
-    }
-    for (const trigger of all) if (this.#isOwn(trigger.record.id)) this.#advanceState(trigger)
+    const due = this.#supervisor.assign(wanted, (run, { trigger }) => !run.isLost && isSame(trigger, run.task.trigger))
+    // Transitions run independently, so that a table without leaders does not block other triggers.
+    for (const trigger of all)
+      if (this.#isOwn(trigger.record.id)) this.#supervisor.once(trigger.record.id, () => this.#advanceState(trigger))
     await this.#releaseUnused(wanted)
-    for (const [key, task] of wanted) await this.#begin(key, task)
+    for (const [key, task] of due) await this.#begin(key, task)
     this.#forget(all)
   }
 
-  /** Transitions run independently, so that a table without leaders does not block other triggers. */
-  #advanceState(trigger: CachedTrigger): void {
-    const { id } = trigger.record
-    if (this.#transitions.has(id)) return
+  #advanceState(trigger: CachedTrigger): Promise<void> {
     const { metadata, streamsOf, clock, logger } = this.#deps
-    const work = advanceTriggerState(trigger, { metadata, streams: streamsOf(trigger.account), now: () => clock.now() })
-      .catch(error => logger.debug({ err: error, trigger: id }, 'cannot change the state of a trigger; retrying'))
-      .finally(() => this.#transitions.delete(id))
-    this.#transitions.set(id, work)
+    const deps = { metadata, streams: streamsOf(trigger.account), now: () => clock.now() }
+    return advanceTriggerState(trigger, deps).catch(err =>
+      logger.debug({ err, trigger: trigger.record.id }, 'cannot change the state of a trigger; retrying'),
+    )
   }
 
   async #join(lease: Lease | undefined): Promise<void> {
@@ -172,7 +157,7 @@ export class Runner {
   }
 
   async #begin(key: string, task: Assignment): Promise<void> {
-    if (this.#runs.has(key) || this.#stopped || !(await this.#areParentsDone(task))) return
+    if (!this.#supervisor.isStarted || !(await this.#areParentsDone(task))) return
     const { metadata, streamsOf, callerOf, random } = this.#deps
     const lease = this.#lease
     if (!lease) return
@@ -180,16 +165,17 @@ export class Runner {
     // This process may already own the key, after a lost response or a failed release.
     if (!(await metadata.get(key))) await metadata.commit({ guards: [{ key, version: 0 }], puts: [put] })
     const entry = await metadata.get(key)
-    if (entry?.value !== put.value || this.#lease !== lease || this.#stopped) return
+    if (entry?.value !== put.value || this.#lease !== lease || !this.#supervisor.isStarted) return
     const account = accountOf(task.stream.table)
     const ofAccount = { streams: streamsOf(account), caller: callerOf(account) }
     const deps = { ...this.#deps, ...ofAccount, ...this.#share(task), checkpoints: this.#checkpoints }
-    this.#runs.set(key, new ShardRun({ ...task, held: entry.version, lease }, { ...deps, uuid: () => random.uuid() }))
+    const run = new ShardRun({ ...task, held: entry.version, lease }, { ...deps, uuid: () => random.uuid() })
+    this.#supervisor.runs.set(key, run)
   }
 
   /** INV-S5: a shard starts only after its parents are fully processed. */
   async #areParentsDone({ trigger, stream, shard }: Assignment): Promise<boolean> {
-    for (const { id } of parentsOf(stream, shard, shardsOf(stream))) {
+    for (const { id } of parentShards(stream, shard, shardsOf(stream))) {
       const entry = await this.#deps.metadata.get(checkpointKey(trigger.id, id))
       const lanes = entry ? (JSON.parse(entry.value) as Checkpoint).lanes : [{ ended: false }]
       if (!lanes.every(({ ended }) => ended)) return false
@@ -197,19 +183,9 @@ export class Runner {
     return true
   }
 
-  /** Stops a run. Repeated calls share one promise. */
-  #end(key: string, graceMs: number): Promise<void> | undefined {
-    const run = this.#runs.get(key)
-    if (run && !this.#ending.has(key)) this.#ending.set(key, this.#finish(key, run, graceMs))
-    return this.#ending.get(key)
-  }
-
-  async #finish(key: string, run: ShardRun, graceMs: number): Promise<void> {
-    await run.stop(graceMs)
+  async #end(run: ShardRun, key: string): Promise<void> {
+    await run.stop(run.isLost || run.task.lease !== this.#lease ? 0 : GRACE_MS)
     if (!run.isLost) await this.#release(key, run.task.held).catch(() => {})
-    this.#runs.delete(key)
-    this.#ending.delete(key)
-    void this.#rounds.run()
   }
 
   async #release(key: string, version: number): Promise<void> {
@@ -220,7 +196,7 @@ export class Runner {
   async #releaseUnused(wanted: ReadonlyMap<string, Assignment>): Promise<void> {
     const own = JSON.stringify(this.#lease?.id)
     for (const { key, value, version } of [...this.#keys.values()])
-      if (value === own && !this.#runs.has(key) && !wanted.has(key)) await this.#release(key, version)
+      if (value === own && !this.#supervisor.runs.has(key) && !wanted.has(key)) await this.#release(key, version)
   }
 
   #share({ trigger, stream }: Assignment): Shared {

@@ -1,9 +1,10 @@
 /** Moves triggers out of transitional states. The commits are guarded, so two processes may do this concurrently. */
 
+import { isRetired } from '../../cluster/consumers/lineage.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { isRetired, shardsOf } from '../streams/shards.ts'
+import { shardsOf } from '../streams/shards.ts'
 import {
   type Checkpoint,
   checkpointKey,
@@ -43,7 +44,7 @@ async function begin(trigger: CachedTrigger, deps: StateTransitionDeps): Promise
   for (const shard of shardsOf(stream)) {
     const state = await deps.streams.shard(stream, shard.partition)
     // A live partition has yet to enable the stream. A retired one never will.
-    if (!state && !isRetired(stream, shard)) return
+    if (!state && !isRetired(stream.table, shard.partition)) return
     const from = state && record.settings.startingPosition === 'LATEST' ? (state.until ?? state.next) : 0n
     const lanes = Array.from({ length: record.settings.parallelization }, () => ({ from: String(from) }))
     const checkpoint: Checkpoint = { lanes }

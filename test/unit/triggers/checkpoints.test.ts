@@ -2,9 +2,9 @@
 import test from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
+import { Checkpoints } from '../../../server/cluster/consumers/checkpoints.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Commit, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
-import { Checkpoints } from '../../../server/services/triggers/run/checkpoints.ts'
 
 /** `save` saves the checkpoints of numbered shards, which this process owns unless they were taken over. */
 async function given() {

@@ -4,6 +4,8 @@
  */
 
 import type { Signal } from '../../../base/signal.ts'
+import { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
+import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
@@ -39,11 +41,13 @@ export class ArchiveJob implements JobSource {
   readonly #rounds = new Map<string, number>()
   readonly #requested = new Set<string>()
   readonly #baseBytes: number
+  readonly #checkpoints: Checkpoints
 
   /** A new base is taken when the entries since the last base exceed both its size and `baseBytes`. */
   constructor(deps: ArchiveJobDeps, baseBytes = MIN_BASE_BYTES) {
     this.#deps = deps
     this.#baseBytes = baseBytes
+    this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
   }
 
   /** Requests an early round for the table, and returns the milliseconds until it is due. */
@@ -124,12 +128,9 @@ export class ArchiveJob implements JobSource {
     // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
     if (!(await otherPartitions(table, this.#deps))) record.latest = time
     await this.#sweep(table, record, cancellableStore(this.#deps.objects, signal))
-    const isCommitted = await metadata.commit({
-      guards: [{ key, version: entry?.version ?? 0 }],
-      puts: [{ key, value: JSON.stringify(record) }],
-    })
-    // Another process has changed or removed the archive.
-    if (!isCommitted) return
+    const guard = { key, version: entry?.version ?? 0 }
+    // The guard fails if another process has changed or removed the archive.
+    if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return
     this.#rounds.set(table.id, clock.monotonic())
     await this.#markRetiredArchived(table)
   }
@@ -152,17 +153,14 @@ export class ArchiveJob implements JobSource {
    */
   async #retainLogs(table: TableRecord, record: ArchiveRecord): Promise<boolean> {
     let isComplete = record.bases.length > 0
-    const heirs = new Set<string>()
-    // The oldest come first, because a successor may itself have been split or merged since the last round.
-    for (const { id, heirs: own } of table.retired ?? []) {
-      if (record.archived[id] === undefined && !heirs.has(id)) continue
-      record.heirs = { ...record.heirs, [id]: own }
-      for (const successor of own) heirs.add(successor)
-    }
-    for (const { id } of unarchived(table, id => record.archived[id] !== undefined || heirs.has(id))) {
+    const heirs = new Map(table.retired?.map(({ id, heirs }) => [id, heirs]))
+    // A successor may itself have been split or merged since the last round.
+    const lineage = withDescendants(Object.keys(record.archived), id => heirs.get(id))
+    for (const [id, own] of heirs) if (lineage.has(id)) record.heirs = { ...record.heirs, [id]: own }
+    for (const { id } of unarchived(table, id => lineage.has(id))) {
       const history = await leadingHistory(this.#deps, id)
       // The successor of an archived partition is archived from its first entry.
-      const known = record.archived[id] ?? (isComplete && heirs.has(id) ? 0 : undefined)
+      const known = record.archived[id] ?? (isComplete && lineage.has(id) ? 0 : undefined)
       const after = await history.retain(ARCHIVE, known)
       const end = await history.settled(0)
       const [next] = await history.entries(after, 1)
@@ -230,8 +228,7 @@ export class ArchiveJob implements JobSource {
   /** Removes the segments of partitions that were retired before the oldest base. */
   async #sweepRetired(record: ArchiveRecord, oldest: string[], objects: ObjectStore): Promise<void> {
     const { heirs = {} } = record
-    const kept = new Set(oldest)
-    for (const partition of kept) for (const successor of heirs[partition] ?? []) kept.add(successor)
+    const kept = withDescendants(oldest, id => heirs[id])
     for (const partition of Object.keys(record.archived).filter(id => !kept.has(id))) {
       for (const { name } of await archivedSegments(objects, record, partition)) await objects.delete(name)
       delete record.archived[partition]

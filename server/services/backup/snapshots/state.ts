@@ -1,6 +1,7 @@
 /** Reconstructs a table's items at one time from a snapshot and later log entries. */
 
 import { setImmediate } from 'node:timers/promises'
+import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { hashOfRow, rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -87,7 +88,7 @@ export async function* effectsOf(moment: Moment, part: SnapshotPart): AsyncGener
   const { manifest, later, heirs = () => [] } = moment
   const slice = manifest.table.partitions.find(({ id }) => id === part.partition)!
   const reached = new Set<string>()
-  for (const id of lineageOf(part.partition, heirs)) {
+  for (const id of withDescendants([part.partition], heirs)) {
     const { segments, last } = (await later?.(id)) ?? { segments: [], last: 0 }
     const range =
       id === part.partition
@@ -97,20 +98,6 @@ export async function* effectsOf(moment: Moment, part: SnapshotPart): AsyncGener
     const isReached = yield* effectsIn(moment, slice, { ...range, cipher }, reached.has(id))
     if (isReached) for (const successor of heirs(id)) reached.add(successor)
   }
-}
-
-/** Returns a partition and its descendants, each after all its parents. */
-function lineageOf(partition: string, heirs: (partition: string) => string[]): string[] {
-  const line: string[] = []
-  const seen = new Set<string>()
-  const visit = (id: string) => {
-    if (seen.has(id)) return
-    seen.add(id)
-    for (const successor of heirs(id)) visit(successor)
-    line.unshift(id)
-  }
-  visit(partition)
-  return line
 }
 
 /** Entries after `start` up to `last`. */

@@ -7,12 +7,16 @@
 
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { retryUntilAborted } from '../../../base/retry.ts'
+import { abortedWhen } from '../../../base/signal.ts'
+import { isRetired } from '../../../cluster/consumers/lineage.ts'
+import { positionAfter } from '../../../cluster/consumers/pages.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { ChangeRow, ChangesPage, ChangesRequest } from '../../../engine/partition/command.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { eventNameOf, type RecordContext, recordContext, recordText } from '../record.ts'
-import { isRetired, type Shard } from '../shards.ts'
+import type { Shard } from '../shards.ts'
 import type { BusMessage, ChangeBus, Channel } from './bus.ts'
 
 /** The part of a local leader that a publisher uses. */
@@ -52,6 +56,7 @@ const MAX_RETRY_MS = 5000
 
 export class Publisher {
   readonly leader: PublishedLeader
+  readonly partition: string
   readonly #deps: PublisherDeps
   readonly #stream: StreamRecord
   readonly #channel: Channel
@@ -63,15 +68,16 @@ export class Publisher {
   #waitingSince: number | undefined
   #finished = false
   #stopped = false
-  #failures = 0
+  readonly #signal = abortedWhen(() => this.#stopped || this.#finished || !this.leader.leads)
 
   constructor(deps: PublisherDeps, leader: PublishedLeader, { stream, shard, channel, from }: PublishedShard) {
     this.#deps = deps
     this.leader = leader
+    this.partition = shard.partition
     this.#stream = stream
     this.#channel = channel
     this.#from = from
-    this.#isRetired = isRetired(stream, shard)
+    this.#isRetired = isRetired(stream.table, shard.partition)
     this.#context = recordContext(stream, shard.partition, deps.region)
     void this.#run()
   }
@@ -100,20 +106,30 @@ export class Publisher {
   }
 
   async #run(): Promise<void> {
-    while (this.#isRunning()) {
-      try {
-        if (this.#place === undefined) await this.#locate()
-        await this.#publish()
-        this.#failures = 0
-      } catch (error) {
-        this.#place = undefined
-        await this.#failed(error as Error)
-      }
+    const { clock, logger } = this.#deps
+    const signal = this.#signal
+    const pauseMs = (attempts: number) => Math.min(RETRY_MS * attempts, MAX_RETRY_MS)
+    const onError = (err: Error, attempts: number) => {
+      if (attempts === 10 && !signal.aborted)
+        logger.warn({ err, stream: this.#channel.stream }, 'cannot publish changes to NATS; keeping them and retrying')
     }
+    while (!signal.aborted) await retryUntilAborted(clock, { pauseMs, signal, onError }, () => this.#step())
   }
 
-  #isRunning(): boolean {
-    return !this.#stopped && !this.#finished && this.leader.leads
+  async #step(): Promise<void> {
+    try {
+      if (this.#place === undefined) await this.#locate()
+      await this.#publish()
+    } catch (error) {
+      this.#place = undefined
+      // This fails if leadership was lost, and the new leader then reports the lag.
+      if (!this.#signal.aborted)
+        await this.#first(this.#from).then(
+          row => (this.#waitingSince = row?.time),
+          () => {},
+        )
+      throw error
+    }
   }
 
   /** Continues after the last message on the bus. */
@@ -148,7 +164,7 @@ export class Publisher {
     const { clock } = this.#deps
     const begin = clock.now()
     const page = await this.leader.changes.read({ label: this.#stream.label, from: this.#from, ...PAGE })
-    if (!this.#isRunning()) return
+    if (this.#signal.aborted) return
     const rows = page?.rows ?? []
     this.#waitingSince = rows[0]?.time
     if (rows.length > 0) {
@@ -157,11 +173,11 @@ export class Publisher {
       this.#place = await this.#deps.bus.append(this.#channel, messages, this.#place!)
       this.#deps.published(rows.length)
       this.#waitingSince = undefined
-      this.#from = rows.at(-1)!.sequence + 1n
     }
-    if (page?.resume !== undefined) this.#from = page.resume
-    else if (page || this.#isRetired) this.#finished = true
-    if (this.#finished) return
+    const { next, isLast } = positionAfter(this.#from, page, this.#isRetired)
+    this.#from = next
+    this.#finished = isLast
+    if (isLast) return
     if (rows.length === 0) await this.leader.changes.grown(IDLE_MS)
     else if (rows.length < UNPACED_ROWS) await sleep(clock, Math.max(0, begin + PACE_MS - clock.now()))
   }
@@ -188,23 +204,5 @@ export class Publisher {
   /** Returns the first change at or after `from`. */
   async #first(from: bigint): Promise<ChangeRow | undefined> {
     return (await this.leader.changes.read({ label: this.#stream.label, from, ...FIRST }))?.rows[0]
-  }
-
-  async #noteWaiting(): Promise<void> {
-    try {
-      this.#waitingSince = (await this.#first(this.#from))?.time
-    } catch {
-      // Leadership was lost, and the new leader reports the lag.
-    }
-  }
-
-  async #failed(error: Error): Promise<void> {
-    const { clock, logger } = this.#deps
-    if (!this.#isRunning()) return
-    this.#failures += 1
-    await this.#noteWaiting()
-    const fields = { err: error, stream: this.#channel.stream }
-    if (this.#failures === 10) logger.warn(fields, 'cannot publish changes to NATS; keeping them and retrying')
-    await sleep(clock, Math.min(RETRY_MS * this.#failures, MAX_RETRY_MS))
   }
 }

@@ -1,4 +1,5 @@
 /** Collects a lane's changes until the batch is full or the batching window ends. */
+import { positionAfter, type ReadPosition } from '../../../cluster/consumers/pages.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import type { Delivered } from '../event.ts'
 
@@ -21,10 +22,7 @@ export type BatchDeps = {
   now(): number
 }
 
-/**
- * Reading continues at `next`. `isDrained` means that no more changes exist now, and `isLast` that none will follow.
- */
-export type Batch = { records: Delivered[]; next: bigint; isDrained: boolean; isLast: boolean }
+export type Batch = ReadPosition & { records: Delivered[] }
 
 const MORE = { isDrained: false, isLast: false }
 
@@ -52,13 +50,12 @@ export async function gather(from: bigint, limits: BatchLimits, deps: BatchDeps)
       next = row.sequence + 1n
       if (records.length === limits.records) return { records, next, ...MORE }
     }
-    const isLast = page ? page.resume === undefined : deps.isRetired
-    const isDrained = !page || isLast || page.resume! >= page.next
-    if (page?.resume !== undefined && page.resume > next) next = page.resume
-    if (records.length === 0 || isLast) return { records, next, isDrained, isLast }
-    if (!isDrained) continue
+    const position = positionAfter(next, page, deps.isRetired)
+    next = position.next
+    if (records.length === 0 || position.isLast) return { records, ...position }
+    if (!position.isDrained) continue
     const left = deadline - deps.now()
-    if (left <= 0) return { records, next, isDrained, isLast }
+    if (left <= 0) return { records, ...position }
     await deps.wait(Math.min(left, POLL_MS))
   }
 }

@@ -3,6 +3,8 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
+import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
+import { isRetired } from '../../../cluster/consumers/lineage.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -10,7 +12,7 @@ import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.t
 import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Lease, Metadata } from '../../../ports/metadata/metadata.ts'
 import { eventRecordText, type RecordContext, recordContext } from '../../streams/record.ts'
-import { isRetired, type Shard } from '../../streams/shards.ts'
+import type { Shard } from '../../streams/shards.ts'
 import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import type { Delivered } from '../event.ts'
@@ -19,7 +21,6 @@ import { parsePattern } from '../filter/pattern.ts'
 import { reportedResult } from '../progress.ts'
 import { type Checkpoint, checkpointKey, type LaneCheckpoint, runningKey, type TriggerRecord } from '../records.ts'
 import { parseTarget } from '../targets.ts'
-import type { Checkpoints } from './checkpoints.ts'
 import { Invoker } from './invoker.ts'
 import { ShardLane } from './lane.ts'
 import { lanesFor } from './lanes.ts'
@@ -143,7 +144,7 @@ export class ShardRun {
     const deps = {
       ...{ number, of, settings, stopping, counters, clock, recordOf },
       source: { shard: shard.id, streamArn },
-      isRetired: isRetired(stream, shard),
+      isRetired: isRetired(stream.table, shard.partition),
       read: (from: bigint) => this.#read(from),
       invoker: new Invoker(called, { ...this.#deps, stopping, logger, result }),
       moved: () => this.#changed(),

@@ -1,8 +1,8 @@
-/** Batches the checkpoints of all local shards, so that a process makes only a few commits per second. */
-import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
+/** Batches the checkpoints of a consumer's partitions, so that a process makes only a few commits per second. */
+import { type Clock, sleep } from '../../base/clock.ts'
+import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 
-type Save = { guard: VersionGuard; put: { key: string; value: string }; resolve(isSaved: Promise<boolean>): void }
+type Save = { guard?: VersionGuard; put: { key: string; value: string }; resolve(isSaved: Promise<boolean>): void }
 
 /** Progress is saved within this time, which bounds repeated deliveries after a crash. */
 const SAVE_MS = 500
@@ -29,7 +29,7 @@ export class Checkpoints {
   }
 
   /** Returns false only if this checkpoint's own guard failed. Errors: those of a commit. */
-  save(guard: VersionGuard, put: Save['put']): Promise<boolean> {
+  save(guard: VersionGuard | undefined, put: Save['put']): Promise<boolean> {
     return new Promise(resolve => {
       this.#waiting.push({ guard, put, resolve })
       if (!this.#isBusy) void this.#work()
@@ -50,17 +50,19 @@ export class Checkpoints {
   }
 
   #take(): Save[] {
-    let count = 0
+    const keys = new Set<string>()
     let characters = 0
     for (const { put } of this.#waiting) {
       characters += put.value.length
-      if (count === MAX_SAVES || (count > 0 && characters > MAX_CHARACTERS)) break
-      count += 1
+      // A commit cannot put a key twice.
+      if (keys.size === MAX_SAVES || keys.has(put.key) || (keys.size > 0 && characters > MAX_CHARACTERS)) break
+      keys.add(put.key)
     }
-    return this.#waiting.splice(0, count)
+    return this.#waiting.splice(0, keys.size)
   }
 
   #commit(saves: Save[]): Promise<boolean> {
-    return this.#metadata.commit({ guards: saves.map(({ guard }) => guard), puts: saves.map(({ put }) => put) })
+    const guards = saves.flatMap(({ guard }) => guard ?? [])
+    return this.#metadata.commit({ guards, puts: saves.map(({ put }) => put) })
   }
 }
