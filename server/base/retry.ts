@@ -1,14 +1,15 @@
 /** Repeats work that fails, or that has no result yet. Time comes from the given clock, so it can be simulated. */
-import { type Clock, sleep } from './clock.ts'
-import type { Signal } from './signal.ts'
+import type { Clock } from './clock.ts'
+import { pause, type Signal } from './signal.ts'
 
 /** There is no limit unless one is given. */
 export type Schedule = {
   /** The pause after an attempt. A function receives the number of attempts so far. */
   pauseMs: number | ((attempts: number) => number)
   attempts?: number
-  /** An attempt that ends later than this after the start is the last one. */
+  /** An attempt that ends this long after the start, or later, is the last one, unless fewer than `minAttempts` were made. */
   limitMs?: number
+  minAttempts?: number
   /** This is checked before every attempt. */
   signal?: Signal
 }
@@ -16,19 +17,50 @@ export type Schedule = {
 /** `retryIf` sees every error, and returns whether another attempt may follow. By default, one always may. */
 export type RetryPolicy = Schedule & { retryIf?(error: Error, attempts: number): boolean }
 
-/** Repeats `work` until it succeeds. Errors: that of the last attempt; the signal's reason. */
+/** Returns pauses that double from `firstMs` up to `longestMs`. */
+export function doubling(firstMs: number, longestMs = Number.POSITIVE_INFINITY): (attempts: number) => number {
+  return attempts => Math.min(firstMs * 2 ** Math.min(attempts - 1, 30), longestMs)
+}
+
+/** Follows a schedule. A loop on a hot path creates it after the first failure, so that a success costs nothing. */
+export class Retries {
+  #attempts = 0
+  readonly #clock: Clock
+  readonly #schedule: Schedule
+  readonly #start: number
+
+  constructor(clock: Clock, schedule: Schedule, start = clock.monotonic()) {
+    this.#clock = clock
+    this.#schedule = schedule
+    this.#start = start
+  }
+
+  /** Counts a failed attempt, and returns whether another may follow. */
+  allowAnother(now = this.#clock.monotonic()): boolean {
+    const { attempts, limitMs = Number.POSITIVE_INFINITY, minAttempts = 1 } = this.#schedule
+    return ++this.#attempts !== attempts && (now - this.#start < limitMs || this.#attempts < minAttempts)
+  }
+
+  /** Errors: the signal's reason. */
+  pause(): Promise<void> {
+    const { pauseMs, signal } = this.#schedule
+    return pause(this.#clock, typeof pauseMs === 'number' ? pauseMs : pauseMs(this.#attempts), signal)
+  }
+}
+
+/** Repeats `work` until it succeeds. Errors: that of the last attempt or of `retryIf`; the signal's reason. */
 export async function retry<T>(clock: Clock, policy: RetryPolicy, work: () => T | Promise<T>): Promise<T> {
-  const { pauseMs, limitMs, signal } = policy
-  const end = limitMs === undefined ? undefined : clock.monotonic() + limitMs
+  const start = policy.limitMs === undefined ? 0 : clock.monotonic()
+  let retries: Retries | undefined
   for (let attempts = 1; ; attempts++) {
-    signal?.throwIfAborted()
+    policy.signal?.throwIfAborted()
     try {
       return await work()
     } catch (error) {
-      if (policy.retryIf?.(error as Error, attempts) === false || attempts === policy.attempts) throw error
-      if (end !== undefined && clock.monotonic() > end) throw error
+      retries ??= new Retries(clock, policy, start)
+      if (policy.retryIf?.(error as Error, attempts) === false || !retries.allowAnother()) throw error
+      await retries.pause()
     }
-    await sleep(clock, typeof pauseMs === 'number' ? pauseMs : pauseMs(attempts))
   }
 }
 
@@ -45,12 +77,11 @@ export function retryUntilAborted<T>(
   return retry(clock, { ...schedule, retryIf }, work).catch(() => undefined)
 }
 
-const NOT_YET = new Error('there is no result yet')
-
 /** Returns the first truthy result of `look`, or undefined at the limit. Errors: those of `look`; the signal's reason. */
-export function poll<T>(clock: Clock, schedule: Schedule, look: () => T | Promise<T>): Promise<T | undefined> {
-  const attempt = async () => (await look()) || Promise.reject(NOT_YET)
-  return retry(clock, { ...schedule, retryIf: error => error === NOT_YET }, attempt).catch(error =>
-    error === NOT_YET ? undefined : Promise.reject(error),
-  )
+export async function poll<T>(clock: Clock, schedule: Schedule, look: () => T | Promise<T>): Promise<T | undefined> {
+  for (const retries = new Retries(clock, schedule); ; await retries.pause()) {
+    schedule.signal?.throwIfAborted()
+    const result = await look()
+    if (result || !retries.allowAnother()) return result || undefined
+  }
 }

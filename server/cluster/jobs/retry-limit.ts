@@ -1,6 +1,7 @@
 /** Decides when a job that keeps failing is abandoned. A new controller starts counting again. */
 
 import type { Clock } from '../../base/clock.ts'
+import { Retries } from '../../base/retry.ts'
 import { Aborted } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
@@ -9,14 +10,17 @@ import { isTransient } from './fill.ts'
 import { causeOf } from './job-runner.ts'
 
 const LIMIT_MINUTES = 15
-/** One attempt of a large job can outlast the limit, so time alone would abandon it after two unrelated errors. */
-const MIN_ATTEMPTS = 3
+/**
+ * The job runner makes the pauses. One attempt of a large job can outlast the limit, so time alone would abandon it
+ * after two unrelated errors.
+ */
+const SCHEDULE = { pauseMs: 0, limitMs: LIMIT_MINUTES * 60_000, minAttempts: 3 }
 
 /** These errors say nothing about the job's bucket, so the job waits until they pass. */
 const OUTAGES = [Aborted, MetadataUnavailable, KeyUnavailable]
 
 /** The failed attempts since the one that got furthest, which processed `items`. */
-type Streak = { since: number; attempts: number; items: number }
+type Streak = { retries: Retries; items: number }
 
 export class RetryLimit {
   readonly #clock: Clock
@@ -31,9 +35,9 @@ export class RetryLimit {
     if (isTransient(error) || OUTAGES.some(type => error instanceof type)) throw error
     const now = this.#clock.now()
     const known = this.#streaks.get(job)
-    const streak = known && items <= known.items ? known : { since: now, attempts: 0, items }
+    const streak = known && items <= known.items ? known : { retries: new Retries(this.#clock, SCHEDULE, now), items }
     this.#streaks.set(job, streak)
-    if (++streak.attempts < MIN_ATTEMPTS || now - streak.since < LIMIT_MINUTES * 60_000) throw error
+    if (streak.retries.allowAnother(now)) throw error
     const message =
       `The job was abandoned after ${LIMIT_MINUTES} minutes without progress: ${causeOf(error)}. ` +
       'Make sure that the servers can reach the object storage, and start a new job.'

@@ -9,6 +9,7 @@ import { type Clock, sleep } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
+import { poll } from '../../base/retry.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { hashRange } from '../../data/codec/range.ts'
 import type { Condition } from '../../data/expression/bound.ts'
@@ -150,10 +151,9 @@ export class IdempotencyTokens extends Periodic {
     const { leaders, clock, metadata } = this.#deps
     const end = clock.monotonic() + READY_MS
     for (const { id } of table.partitions) {
-      while (!isReady(await metadata.get(leaderKey(id)))) {
-        if (clock.monotonic() > end) throw internalServerError(NO_LEADER)
-        await sleep(clock, READY_CHECK_MS)
-      }
+      const schedule = { pauseMs: READY_CHECK_MS, limitMs: end - clock.monotonic() }
+      if (!(await poll(clock, schedule, () => metadata.get(leaderKey(id)).then(isReady))))
+        throw internalServerError(NO_LEADER)
     }
     return { table, items: new ItemRouter({ find: () => table }, leaders, clock, 0) }
   }

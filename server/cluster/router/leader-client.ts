@@ -1,5 +1,7 @@
 /** Calls partition leaders, and retries when leadership moves or a partition is split or merged. */
-import { type Clock, sleep } from '../../base/clock.ts'
+
+import type { Clock } from '../../base/clock.ts'
+import { Retries } from '../../base/retry.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError, resourceNotFound, validation } from '../../data/model/errors.ts'
@@ -11,6 +13,7 @@ import type { Leaders, PartitionLeader } from '../state/leaders.ts'
 /** A request waits this long for a partition that has no leader. */
 const LEADER_WAIT_MS = 5000
 const LEADER_CHECK_MS = 20
+const LEADER_WAIT = { pauseMs: LEADER_CHECK_MS, limitMs: LEADER_WAIT_MS }
 
 export const NO_LEADER = 'A partition has no leader. Its storage nodes may be starting or down; retry the request.'
 
@@ -113,7 +116,7 @@ export async function callLeader<T>(
   call: (leader: PartitionLeader) => T | Promise<T>,
   loss: Loss = NO_LOSS,
 ): Promise<T> {
-  let end: number | undefined
+  let retries: Retries | undefined
   let redirect: string | undefined
   while (true) {
     const leader = leaders.find(partition) ?? (await waitForLeader(leaders, clock, partition, loss))
@@ -123,29 +126,27 @@ export async function callLeader<T>(
       return answer instanceof Promise ? await answer : answer
     } catch (error) {
       if (!(error instanceof NotLeading)) throw (error instanceof Interrupted && loss.gone()) || error
-      const now = clock.monotonic()
-      end ??= now + LEADER_WAIT_MS
-      const gone = loss.gone()
-      if (gone) throw gone
-      const moved = loss.moved()
-      if (moved || now >= end) throw moved ?? error
+      retries ??= new Retries(clock, LEADER_WAIT)
+      const lost = loss.gone() ?? loss.moved()
+      if (lost || !retries.allowAnother()) throw lost ?? error
       leaders.hint?.(partition, error.leader)
       // A new redirect is followed immediately.
-      if (error.leader === undefined || error.leader === redirect) await sleep(clock, LEADER_CHECK_MS)
+      if (error.leader === undefined || error.leader === redirect) await retries.pause()
       redirect = error.leader
     }
   }
 }
 
 async function waitForLeader(leaders: Leaders, clock: Clock, partition: string, loss: Loss): Promise<PartitionLeader> {
-  for (let waited = 0; waited < LEADER_WAIT_MS; waited += LEADER_CHECK_MS) {
+  let retries: Retries | undefined
+  while (true) {
     const leader = leaders.find(partition)
     if (leader) return leader
+    retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, attempts: LEADER_WAIT_MS / LEADER_CHECK_MS + 1 })
     const lost = loss.gone() ?? loss.moved()
-    if (lost) throw lost
-    await sleep(clock, LEADER_CHECK_MS)
+    if (lost || !retries.allowAnother()) throw lost ?? internalServerError(NO_LEADER)
+    await retries.pause()
   }
-  throw internalServerError(NO_LEADER)
 }
 
 /** Returns the partition that holds the key. */

@@ -3,9 +3,9 @@
  * stop at any point, because prepared participants then ask the deciding partition for the result.
  */
 
-import { type Clock, sleep } from '../../base/clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import { retry } from '../../base/retry.ts'
+import { Retries, retry } from '../../base/retry.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { dynamo, internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
@@ -212,16 +212,14 @@ export class TransactionCoordinator implements Transactions {
     participant: Participant,
   ): Promise<TransactionResult> {
     const { clock, routes, peers } = this.#deps
-    const end = clock.monotonic() + RESOLVE_MS
-    while (true) {
+    for (const retries = new Retries(clock, { pauseMs: RETRY_MS, limitMs: RESOLVE_MS }); ; await retries.pause()) {
       try {
         await routes.find(partition)?.transactions.abandon(transaction)
         const result = await peers.outcome(partition, transaction, participant)
         if (result !== 'running') return result
       } catch (error) {
-        if (clock.monotonic() > end) throw error
+        if (!retries.allowAnother()) throw error
       }
-      await sleep(clock, RETRY_MS)
     }
   }
 

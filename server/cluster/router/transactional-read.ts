@@ -1,5 +1,7 @@
 /** TransactGetItems reads several items at one point in time. See engine/replica/transactions/read-validation.ts. */
-import { type Clock, sleep } from '../../base/clock.ts'
+
+import type { Clock } from '../../base/clock.ts'
+import { doubling, Retries } from '../../base/retry.ts'
 import { canceledFor } from '../../data/model/cancellation.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
@@ -43,11 +45,14 @@ export async function transactionalRead(
 
 async function readParts(routes: LeaderClient, clock: Clock, gets: Get[]): Promise<(Image | undefined)[]> {
   const parts = partsOf(gets, ({ key }) => key)
-  for (let attempt = 1; ; attempt++) {
+  let retries: Retries | undefined
+  while (true) {
     const result = await readOnce(routes, parts)
     if ('images' in result) return result.images
-    if (attempt === ATTEMPTS) throw canceledFor(gets.length, new Map(result.conflicts.map(place => [place, CONFLICT])))
-    await sleep(clock, BACKOFF_MS * 2 ** (attempt - 1))
+    retries ??= new Retries(clock, { pauseMs: doubling(BACKOFF_MS), attempts: ATTEMPTS })
+    if (!retries.allowAnother())
+      throw canceledFor(gets.length, new Map(result.conflicts.map(place => [place, CONFLICT])))
+    await retries.pause()
   }
 }
 

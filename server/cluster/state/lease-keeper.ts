@@ -1,6 +1,9 @@
 /** Holds the lease of a process, and acquires a new one as soon as possible when it is lost. */
-import { type Clock, sleep } from '../../base/clock.ts'
+
+import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 
 const RETRY_MS = 300
@@ -57,14 +60,13 @@ export class LeaseKeeper {
     this.#lease = undefined
     this.#logger.warn({ lease: lease.id }, 'the etcd lease has expired; acquiring a new one')
     this.#notify(undefined)
-    while (!this.#stopped && !this.#lease) {
-      const next = await this.#metadata.lease().catch(error => {
-        this.#logger.debug({ err: error }, 'cannot acquire a lease; retrying')
-        return undefined
-      })
-      if (!next) await sleep(this.#clock, RETRY_MS)
+    const signal = abortedWhen(() => this.#stopped || this.#lease !== undefined)
+    const onError = (err: Error) => this.#logger.debug({ err }, 'cannot acquire a lease; retrying')
+    const acquire = () =>
+      retryUntilAborted(this.#clock, { pauseMs: RETRY_MS, signal, onError }, () => this.#metadata.lease())
+    for (let next = await acquire(); next; next = await acquire()) {
       // A lease can arrive after it has expired locally. It is revoked, because nothing else would delete its keys.
-      else if (this.#stopped || next.lost.aborted) await next.revoke().catch(() => {})
+      if (this.#stopped || next.lost.aborted) await next.revoke().catch(() => {})
       else this.#hold(next)
     }
   }

@@ -6,8 +6,8 @@
  * file, and the next start deletes the unfinished copy.
  */
 
-import { type Clock, sleep } from '../../base/clock.ts'
-import { abortable } from '../../base/signal.ts'
+import type { Clock } from '../../base/clock.ts'
+import { pause } from '../../base/signal.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { CompactedCopy } from '../../engine/replica/compaction.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
@@ -53,7 +53,7 @@ export class Compactor {
 
   /** Waits, unless the process stops. Errors: Abandoned. */
   pause(ms: number): Promise<void> {
-    return abortable(this.#stopping.signal, sleep(this.#clock, ms))
+    return pause(this.#clock, ms, this.#stopping.signal)
   }
 
   /** Resolves when the file is replaced. Errors: Abandoned; NoRoom; those of `write`, the log and the disk. */

@@ -1,6 +1,9 @@
 /** Publishes this storage node's record in the metadata, bound to the process's lease. */
-import { type Clock, sleep } from '../../base/clock.ts'
+
+import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { retry } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import { type Lease, LeaseLost, type Metadata, type MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import { PROTOCOL } from '../state/protocol.ts'
@@ -50,16 +53,17 @@ export class NodeRegistration {
   async #register(lease: Lease): Promise<void> {
     const { metadata, clock, logger } = this.#deps
     const put = { key: this.#key, value: JSON.stringify(this.#record), lease }
-    while (!this.#stopped && !lease.lost.aborted) {
-      try {
-        const version = (await metadata.get(this.#key))?.version ?? 0
-        if (this.#stopped || lease.lost.aborted) return
-        if (await metadata.commit({ guards: [{ key: this.#key, version }], puts: [put] })) return
-      } catch (error) {
-        if (error instanceof LeaseLost) return
-        logger.warn({ err: error }, 'this node could not be registered; it will be tried again')
-        await sleep(clock, RETRY_MS)
-      }
+    const signal = abortedWhen(() => this.#stopped, lease.lost)
+    const retryIf = (err: Error) => {
+      if (err instanceof LeaseLost) return false
+      logger.warn({ err }, 'this node could not be registered; it will be tried again')
+      return true
     }
+    await retry(clock, { pauseMs: RETRY_MS, signal, retryIf }, async () => {
+      while (!signal.aborted) {
+        const version = (await metadata.get(this.#key))?.version ?? 0
+        if (signal.aborted || (await metadata.commit({ guards: [{ key: this.#key, version }], puts: [put] }))) return
+      }
+    }).catch(() => {})
   }
 }

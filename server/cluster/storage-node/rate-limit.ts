@@ -1,7 +1,7 @@
 /** Limits the rate at which files are copied to a node. */
 
-import { type Clock, sleep } from '../../base/clock.ts'
-import { abortable } from '../../base/signal.ts'
+import type { Clock } from '../../base/clock.ts'
+import { abortable, pause } from '../../base/signal.ts'
 
 /** The default rate in bytes per second. */
 export const COPY_RATE = 64 * 1024 * 1024
@@ -28,7 +28,7 @@ export class RateLimit {
         yield chunk
         const now = this.#clock.monotonic()
         this.#free = Math.max(this.#free, now) + chunk.length / this.#bytesPerMs
-        if (this.#free > now + 1) await abortable(signal, sleep(this.#clock, this.#free - now))
+        if (this.#free > now + 1) await pause(this.#clock, this.#free - now, signal)
       }
     } finally {
       // This is not awaited, because it waits for the pending chunk.

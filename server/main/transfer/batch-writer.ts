@@ -2,12 +2,13 @@
  * Writes items with concurrent BatchWriteItem requests. A write is repeated until it succeeds, or else the writer fails
  * as a whole. A write is sent only after the earlier writes to its key were acknowledged.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
+import { poll } from '../../base/retry.ts'
 import type { Item } from '../../data/model/item.ts'
 import type { KeySchemaElement } from '../../data/model/table.ts'
 import type { CapacityLimit } from './capacity-limit.ts'
-import { type ApiError, backoffMs, type Endpoint, hasCode } from './endpoint.ts'
+import { type ApiError, BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { keyOf, keyText } from './item-key.ts'
 
 export type WriterOptions = {
@@ -122,14 +123,14 @@ export class BatchWriter {
     const reportKeys = () => onUnknownOutcome?.(writes.map(({ item }) => keyOf(table.KeySchema, item)))
     let requests = writes.map(({ json }) => json)
     try {
-      for (let failures = 1; !this.#failure; failures++) {
+      await poll(keepAliveClock, BACKOFF, async () => {
+        if (this.#failure) return true
         const { UnprocessedItems = {} } = await this.#send(requests, reportKeys)
         const left = Object.values(UnprocessedItems).flat()
         onWritten?.(requests.length - left.length)
-        if (left.length === 0) return
         requests = left.map(request => JSON.stringify(request))
-        await sleep(backoffMs(failures))
-      }
+        return left.length === 0
+      })
     } catch (error) {
       if (!hasCode(error, 'ValidationException', 'SerializationException', 'ItemCollectionSizeLimitExceededException'))
         throw error

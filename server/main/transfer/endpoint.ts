@@ -2,11 +2,13 @@
  * A client of any DynamoDB endpoint. Items stay in the JSON of the wire, so no number or binary value is converted.
  * It repeats requests whose outcome is unknown, so callers must send only requests that are safe to repeat.
  */
+
 import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
+import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
+import { doubling, retry } from '../../base/retry.ts'
 import { readPem } from '../../base/text-file.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { signRequest } from '../../gateway/signing/sign.ts'
@@ -74,13 +76,10 @@ const BROKEN_CONNECTION = ['ECONNRESET', 'EPIPE']
 
 const SILENCE_MS = 30_000
 const DEFAULT_RETRY_SECONDS = 120
-const FIRST_PAUSE_MS = 25
-const LONGEST_PAUSE_MS = 5000
+const longestPauseMs = doubling(25, 5000)
 
-/** Returns how long to wait after the given number of failed attempts. */
-export function backoffMs(failures: number): number {
-  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (failures - 1)) * (0.5 + Math.random() / 2)
-}
+/** The pauses between the attempts of a request. */
+export const BACKOFF = { pauseMs: (failures: number) => longestPauseMs(failures) * (0.5 + Math.random() / 2) }
 
 /** Sends nothing until the first call. Idle connections do not keep the process alive. */
 export function connect(options: EndpointOptions): Endpoint {
@@ -108,24 +107,19 @@ export function connect(options: EndpointOptions): Endpoint {
     const { service = 'dynamodb' } = how
     const body = Buffer.from(typeof input === 'string' ? input : JSON.stringify(input))
     let failingSince: number | undefined
-    for (let failures = 1; ; failures++) {
+    const retryIf = (error: NodeJS.ErrnoException, failures: number) => {
       signal?.throwIfAborted()
-      try {
-        return await attempt<T>(operation, body, service)
-      } catch (caught) {
-        signal?.throwIfAborted()
-        const error = caught as NodeJS.ErrnoException
-        const kind = kindOf(error)
-        if (kind === 'unknown') how.onUnknownOutcome?.()
-        failingSince = kind === 'throttled' ? undefined : (failingSince ?? performance.now())
-        const isOverdue = failingSince !== undefined && performance.now() - failingSince >= retrySeconds * 1000
-        // A wrong address or certificate is reported at once.
-        const isWrongAddress = !hasAnswered && (failures > 5 || !BROKEN_CONNECTION.includes(error.code ?? ''))
-        if (kind === 'refused' || isOverdue || isWrongAddress) throw explained(error, urls[service])
-        options.onRetry?.(`${urls[service]}: ${error instanceof ApiError ? error.code : error.message || error.code}`)
-        await sleep(backoffMs(failures), undefined, { signal }).catch(() => {})
-      }
+      const kind = kindOf(error)
+      if (kind === 'unknown') how.onUnknownOutcome?.()
+      failingSince = kind === 'throttled' ? undefined : (failingSince ?? performance.now())
+      const isOverdue = failingSince !== undefined && performance.now() - failingSince >= retrySeconds * 1000
+      // A wrong address or certificate is reported at once.
+      const isWrongAddress = !hasAnswered && (failures > 5 || !BROKEN_CONNECTION.includes(error.code ?? ''))
+      if (kind === 'refused' || isOverdue || isWrongAddress) throw explained(error, urls[service])
+      options.onRetry?.(`${urls[service]}: ${error instanceof ApiError ? error.code : error.message || error.code}`)
+      return true
     }
+    return await retry(keepAliveClock, { ...BACKOFF, signal, retryIf }, () => attempt<T>(operation, body, service))
   }
 
   return { url, call }

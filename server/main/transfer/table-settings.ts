@@ -2,7 +2,7 @@
 import { keepAliveClock } from '../../base/clock.ts'
 import { retry } from '../../base/retry.ts'
 import type { Tag } from '../../data/model/table.ts'
-import { ApiError, backoffMs, type Endpoint, hasCode } from './endpoint.ts'
+import { ApiError, BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { createInputOf, type TableDescription } from './table-definition.ts'
 import { applyScaling, readScaling, type Scaling } from './table-scaling.ts'
 
@@ -116,7 +116,7 @@ export async function applySettings(
 /** Repeats a change of a table while an earlier change is in its way. */
 export function whenReady<T>(change: () => Promise<T>): Promise<T> {
   const retryIf = (error: Error) => hasCode(error, ...NOT_READY)
-  return retry(keepAliveClock, { pauseMs: backoffMs, attempts: NOT_READY_ATTEMPTS, retryIf }, change)
+  return retry(keepAliveClock, { ...BACKOFF, attempts: NOT_READY_ATTEMPTS, retryIf }, change)
 }
 
 function isRefusal(error: unknown): error is ApiError {

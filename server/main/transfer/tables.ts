@@ -1,7 +1,8 @@
 /** Finds tables at an endpoint, reads their definitions, and creates tables from definitions. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { backoffMs, type Endpoint, hasCode } from './endpoint.ts'
+import { poll } from '../../base/retry.ts'
+import { BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from './table-definition.ts'
 import { readSettings, type TableSettings } from './table-settings.ts'
 
@@ -63,11 +64,11 @@ export async function waitForTable(
   name: string,
   isReady = (table: TableDescription) => table.TableStatus !== 'CREATING',
 ): Promise<TableDescription> {
-  for (let attempts = 1; ; attempts++) {
-    const table = await (attempts < MISSING_ATTEMPTS ? findTable : describeTable)(endpoint, name)
+  let attempts = 0
+  return (await poll(keepAliveClock, BACKOFF, async () => {
+    const table = await (++attempts < MISSING_ATTEMPTS ? findTable : describeTable)(endpoint, name)
     if (table?.TableStatus === 'DELETING')
       throw new FatalError(`The table ${name} at ${endpoint.url} is being deleted.`)
-    if (table && isReady(table)) return table
-    await sleep(backoffMs(attempts))
-  }
+    return table && isReady(table) ? table : undefined
+  }))!
 }

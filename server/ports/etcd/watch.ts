@@ -5,6 +5,7 @@
 
 import type { Etcd3, IKeyValue, IWatchResponse } from 'etcd3'
 import { sleep, systemClock } from '../../base/clock.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable } from './client.ts'
 import { listPrefix, prefixEnd, type ReadRange, rangeReader } from './range.ts'
 
@@ -62,13 +63,10 @@ export class PrefixWatch {
     const { signal } = this.#stop
     while (!signal.aborted) {
       await this.#stream().catch(() => {})
-      for (let waitMs: number | undefined = RETRY_MS; waitMs !== undefined && !signal.aborted; ) {
-        await sleep(systemClock, waitMs)
-        waitMs = await this.#list(false).then(
-          () => undefined,
-          error => (error instanceof EtcdUnavailable ? RETRY_MS : FENCED_RETRY_MS),
-        )
-      }
+      let waitMs = RETRY_MS
+      const onError = (error: Error) => (waitMs = error instanceof EtcdUnavailable ? RETRY_MS : FENCED_RETRY_MS)
+      await sleep(systemClock, waitMs)
+      await retryUntilAborted(systemClock, { pauseMs: () => waitMs, signal, onError }, () => this.#list(false))
     }
   }
 

@@ -1,6 +1,8 @@
 /** What the logs in etcd and JetStream share. It caches the first and last position, and wakes readers when it grows. */
 
-import { sleep, systemClock } from '../../base/clock.ts'
+import { systemClock } from '../../base/clock.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 import { EntrySizes } from './entry-sizes.ts'
 import { LogLost, LogUnavailable, type Position } from './log.ts'
 import { Waiters } from './waiters.ts'
@@ -115,12 +117,9 @@ export abstract class RemoteLog {
 
   /** Runs one deletion at a time, always up to the latest trimmed position. */
   async #deleteTrimmed(): Promise<void> {
-    for (let done = 0; done < this.#trimmed && !this.#over; ) {
-      const upTo = this.#trimmed
-      await this.purge(upTo).then(
-        () => (done = upTo),
-        () => sleep(systemClock, TRIM_RETRY_MS),
-      )
-    }
+    const policy = { pauseMs: TRIM_RETRY_MS, signal: abortedWhen(() => this.#over !== undefined) }
+    await retryUntilAborted(systemClock, policy, async () => {
+      for (let upTo = 0; upTo < this.#trimmed && !this.#over; ) await this.purge((upTo = this.#trimmed))
+    })
   }
 }

@@ -1,8 +1,10 @@
 /** A NATS connection that connects in the background and reconnects indefinitely. */
 
 import { connect, type NatsConnection } from '@nats-io/transport-node'
-import { type Clock, sleep } from '../../base/clock.ts'
+import type { Clock } from '../../base/clock.ts'
 import { natsTlsOption } from '../../base/nats-tls.ts'
+import { retryUntilAborted } from '../../base/retry.ts'
+import { abortedWhen } from '../../base/signal.ts'
 
 export type NatsPlace = {
   servers: string[]
@@ -58,17 +60,16 @@ export class NatsLink {
 
   async #open(): Promise<NatsConnection> {
     const { servers, tls } = this.#place
-    while (!this.#closed) {
-      const opened = await connect({ servers, ...natsTlsOption(servers, tls), ...OPTIONS }).catch(() => {})
-      if (opened && this.#closed) await opened.close()
-      else if (opened) {
-        this.#isUp = true
-        void this.#follow(opened)
-        return (this.#connection = opened)
-      }
-      await sleep(this.#clock, RETRY_MS)
+    const policy = { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#closed) }
+    const options = { servers, ...natsTlsOption(servers, tls), ...OPTIONS }
+    const opened = await retryUntilAborted(this.#clock, policy, () => connect(options))
+    if (!opened || this.#closed) {
+      await opened?.close()
+      throw new Error('the connection to NATS is closed')
     }
-    throw new Error('the connection to NATS is closed')
+    this.#isUp = true
+    void this.#follow(opened)
+    return (this.#connection = opened)
   }
 
   async #follow(connection: NatsConnection): Promise<void> {

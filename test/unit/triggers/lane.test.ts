@@ -11,7 +11,6 @@ import { Invoker } from '../../../server/services/triggers/run/invoker.ts'
 import { ShardLane } from '../../../server/services/triggers/run/lane.ts'
 import { lanesFor } from '../../../server/services/triggers/run/lanes.ts'
 import { Limiter } from '../../../server/services/triggers/run/limiter.ts'
-import { StopSignal } from '../../../server/services/triggers/run/stop-signal.ts'
 
 type Options = { number: number; of: number; batchSize: number; left?: Partial<LaneCheckpoint> }
 type Sent = { id: string; records: number[]; count: number; isFinal: boolean }
@@ -37,13 +36,11 @@ async function run(keys: number[], { number, of, batchSize, left }: Options) {
     return { ...unseen, sequence: BigInt(i), key: Buffer.from([0, 0, 0, key]), time: TIME }
   })
   const settings = { ...DEFAULTS, startingPosition: 'LATEST', batchSize, tumblingSeconds: 60 } as const
-  const [stopping, counters] = [
-    new StopSignal(clock, { validUntil: () => Number.POSITIVE_INFINITY }),
-    new TriggerCounters('table', 'f', clock.now),
-  ]
+  const counters = new TriggerCounters('table', 'f', clock.now)
+  const { signal } = new AbortController()
   const caller = new TargetClient({ hosts: [], region: 'us-east-1' }, messenger, clock)
   const trigger = { target: { kind: 'nats', subject: 'f' }, onFailure: undefined, functionArn: 'f', ...SOURCE } as const
-  const shared = { stopping, counters, clock, logger }
+  const shared = { stopping: signal, calls: signal, counters, clock, logger }
   const limiter = new Limiter(() => ({}), clock)
   const invoker = new Invoker(
     { ...trigger, settings },

@@ -1,8 +1,9 @@
 /** Reads the current items of given keys with strongly consistent BatchGetItem requests. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAliveClock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
+import { poll } from '../../../base/retry.ts'
 import type { Item } from '../../../data/model/item.ts'
-import { backoffMs } from '../endpoint.ts'
+import { BACKOFF } from '../endpoint.ts'
 import { keyText } from '../item-key.ts'
 import { forEachConcurrently, type Side } from './context.ts'
 
@@ -33,8 +34,7 @@ export async function readItems(side: Side, keys: Item[], visit: Visit): Promise
 
 async function readBatch({ endpoint, table, reads }: Side, wanted: Map<string, Item>, visit: Visit): Promise<void> {
   const idOf = (item: Item) => keyText(table.KeySchema, item)
-  for (let attempts = 1; wanted.size > 0; attempts++) {
-    if (attempts > 1) await sleep(backoffMs(attempts - 1))
+  await poll(keepAliveClock, BACKOFF, async () => {
     const RequestItems = { [table.TableName]: { Keys: [...wanted.values()], ConsistentRead: true } }
     const read = () => endpoint.call<Output>('BatchGetItem', { RequestItems, ReturnConsumedCapacity: reads && 'TOTAL' })
     const { Responses, UnprocessedKeys = {} } = await (reads
@@ -49,5 +49,6 @@ async function readBatch({ endpoint, table, reads }: Side, wanted: Map<string, I
       wanted.delete(id)
       await visit(id, key, found.get(id))
     }
-  }
+    return wanted.size === 0
+  })
 }

@@ -1,7 +1,8 @@
 /** The requests that enable, disable and list a table's stream. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { keepAliveClock } from '../../../base/clock.ts'
+import { poll } from '../../../base/retry.ts'
 import type { StreamViewType } from '../../../data/model/schema.ts'
-import { backoffMs, type Endpoint, hasCode } from '../endpoint.ts'
+import { BACKOFF, type Endpoint, hasCode } from '../endpoint.ts'
 import type { TableDescription } from '../table-definition.ts'
 import { whenReady } from '../table-settings.ts'
 import { describeTable, waitForTable } from '../tables.ts'
@@ -25,8 +26,7 @@ export async function enableStream(side: Side, StreamViewType: StreamViewType): 
   const { endpoint, table } = side
   await setStream(side, { StreamEnabled: true, StreamViewType })
   const arn = streamOf(await waitForTable(endpoint, table.TableName, current => streamOf(current) !== undefined))!
-  for (let attempts = 1; (await listShards(endpoint, arn)).status === 'ENABLING'; attempts++)
-    await sleep(backoffMs(attempts))
+  await poll(keepAliveClock, BACKOFF, async () => (await listShards(endpoint, arn)).status !== 'ENABLING')
   return arn
 }
 

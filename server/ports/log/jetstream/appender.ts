@@ -5,7 +5,9 @@
  * An append without a response is sent again with the same expected sequence. If its position is taken, the stored
  * bytes show whether an earlier attempt succeeded.
  */
-import { type Clock, sleep } from '../../../base/clock.ts'
+
+import type { Clock } from '../../../base/clock.ts'
+import { Retries } from '../../../base/retry.ts'
 import { LogUnavailable, type Position, PositionConflict } from '../log.ts'
 
 /** The result of one attempt. `taken` means that the stream has already reached the position. */
@@ -24,15 +26,14 @@ export type Transport = {
 type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reject: (error: Error) => void }
 
 /** How long an append is tried: the election of a stream's leader takes nats-server up to ten seconds. */
-const RETRY_LIMIT_MS = 20_000
-const RETRY_MS = 50
+const RETRIES = { pauseMs: 50, limitMs: 20_000 }
 
 export class Appender {
   readonly #transport: Transport
   readonly #clock: Clock
   #queue: Append[] = []
   #working: Promise<void> | undefined
-  #stopped: LogUnavailable | undefined
+  readonly #stopping = new AbortController()
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport
@@ -53,7 +54,7 @@ export class Appender {
 
   /** Waits for pending appends. Those that would need a retry fail with `error`. */
   async stop(error: LogUnavailable): Promise<void> {
-    this.#stopped = error
+    this.#stopping.abort(error)
     await this.#working
   }
 
@@ -71,14 +72,16 @@ export class Appender {
 
   /** Errors: PositionConflict, LogUnavailable. */
   async #store({ position, bytes }: Append): Promise<void> {
-    const deadline = this.#clock.monotonic() + RETRY_LIMIT_MS
+    const start = this.#clock.monotonic()
+    let retries: Retries | undefined
     while (true) {
       const outcome = await this.#try(position, bytes)
       if (outcome.kind === 'stored') return
       if (outcome.kind === 'taken') throw new PositionConflict(`position ${position} was taken by another process`)
-      if (outcome.final || this.#stopped || this.#clock.monotonic() > deadline)
-        throw this.#stopped ?? new LogUnavailable(outcome.reason)
-      await sleep(this.#clock, RETRY_MS)
+      this.#stopping.signal.throwIfAborted()
+      retries ??= new Retries(this.#clock, RETRIES, start)
+      if (outcome.final || !retries.allowAnother()) throw new LogUnavailable(outcome.reason)
+      await retries.pause()
     }
   }
 

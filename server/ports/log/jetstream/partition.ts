@@ -1,6 +1,8 @@
 /** One partition's log: a stream of its own, whose sequence numbers are the positions. */
+
 import type { Subscription } from '@nats-io/transport-node'
-import { type Clock, keepAliveClock, sleep } from '../../../base/clock.ts'
+import { type Clock, keepAliveClock } from '../../../base/clock.ts'
+import { poll, Retries } from '../../../base/retry.ts'
 import {
   type LoggedEntry,
   LogLost,
@@ -142,14 +144,13 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   }
 
   async #extent(least: Position): Promise<Extent> {
-    const deadline = performance.now() + CATCH_UP_MS
-    while (true) {
+    const retries = new Retries(keepAliveClock, { pauseMs: RETRY_MS, limitMs: CATCH_UP_MS })
+    for (; ; await retries.pause()) {
       const state = await this.#jetstream.state(this.#stream)
       if (!state) throw new LogLost(`there is no stream ${this.#stream}`)
       const { messages, first_seq, last_seq } = state
-      if (last_seq >= least || performance.now() > deadline)
+      if (last_seq >= least || !retries.allowAnother())
         return { first: messages === 0 ? last_seq + 1 : first_seq, end: last_seq }
-      await sleep(keepAliveClock, RETRY_MS)
     }
   }
 
@@ -161,14 +162,14 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
 
   /** Returns at least one entry. Errors: LogUnavailable. */
   async #page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    for (let tries = 0; tries < TRIES; tries++) {
+    const entries = await poll(keepAliveClock, { pauseMs: RETRY_MS, attempts: TRIES }, async () => {
       const page = await this.#jetstream.page(this.#stream, first, maxBytes)
       if (page.length > 0) return page
       // The replica that answered is lagging, so ask the stream's leader.
       const bytes = await this.#jetstream.entry(this.#stream, first)
-      if (bytes) return [{ position: first, bytes }]
-      await sleep(keepAliveClock, RETRY_MS)
-    }
+      return bytes && [{ position: first, bytes }]
+    })
+    if (entries) return entries
     throw new LogUnavailable(`${this.#stream}: entry ${first} is not there`)
   }
 }

@@ -2,8 +2,10 @@
  * Keeps an etcd lease alive. Its validity is counted from before the last renewal request, so the holder always sees it
  * expire before etcd does.
  */
+
 import type { Clock } from '../../../base/clock.ts'
 import { sleep } from '../../../base/clock.ts'
+import { retryUntilAborted } from '../../../base/retry.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { Lease } from '../metadata.ts'
 
@@ -63,21 +65,15 @@ export class EtcdLease implements Lease {
   async #keepAlive(everyMs: number): Promise<void> {
     while (!this.#lost.signal.aborted) {
       await sleep(this.#clock, everyMs)
-      while (!this.#lost.signal.aborted && !(await this.#renew())) await sleep(this.#clock, RETRY_MS)
+      await retryUntilAborted(this.#clock, { pauseMs: RETRY_MS, signal: this.#lost.signal }, () => this.#renew())
     }
   }
 
-  /** Returns whether etcd answered. */
-  async #renew(): Promise<boolean> {
+  async #renew(): Promise<void> {
     const before = this.#clock.monotonic()
-    try {
-      const seconds = await this.#client.once(() => this.#requestRenewal())
-      if (seconds <= 0) this.#lost.abort()
-      else this.#validUntil = Math.max(this.#validUntil, before + seconds * 1000)
-      return true
-    } catch {
-      return false
-    }
+    const seconds = await this.#client.once(() => this.#requestRenewal())
+    if (seconds <= 0) this.#lost.abort()
+    else this.#validUntil = Math.max(this.#validUntil, before + seconds * 1000)
   }
 
   /** Renews the lease on a new stream, and returns its remaining seconds. */

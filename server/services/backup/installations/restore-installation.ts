@@ -3,8 +3,8 @@
  * partitions, which the restore job fills. Keys and roles are not restored: the operator creates them from resources.
  */
 
-import { sleep } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
+import { poll } from '../../../base/retry.ts'
 import { isAny } from '../../../cluster/recovery/copies.ts'
 import { type Plan, type PlannedTable, timeText } from '../../../cluster/recovery/plan.ts'
 import { placementOf } from '../../../cluster/recovery/renew-logs.ts'
@@ -198,14 +198,14 @@ async function create(
 async function untilFilled(restored: Restoration[], { metadata, clock }: RecoveryDeps): Promise<void> {
   const failed: string[] = []
   for (const { key, table, name } of restored)
-    for (; ; await sleep(clock, CHECK_MS)) {
+    await poll(clock, { pauseMs: CHECK_MS }, async () => {
       const entry = await metadata.get(key)
       const current = entry && (JSON.parse(entry.value) as TableRecord)
-      if (current?.status === 'CREATING') continue
+      if (current?.status === 'CREATING') return false
       if (current?.id !== table.id || current.status === 'DELETING' || current.matchedSource === false)
         failed.push(name)
-      break
-    }
+      return true
+    })
   if (failed.length > 0)
     throw new FatalError(`These tables could not be restored: ${failed.join(', ')}. The log of the servers says why.`)
 }

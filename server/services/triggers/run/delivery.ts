@@ -4,6 +4,7 @@
  * INV-S5  A change is delivered only with or after the earlier changes of its item, and none is skipped: the checkpoint
  * passes a record only when it has succeeded or has been reported as discarded.
  */
+import { doubling } from '../../../base/retry.ts'
 import type { Delivered } from '../event.ts'
 import type { GivenUp } from '../failures.ts'
 
@@ -43,7 +44,7 @@ type Piece = { records: Delivered[]; attempts: number; invocations: number; last
 export async function deliver(records: Delivered[], policy: DeliveryPolicy, deps: DeliveryDeps): Promise<void> {
   const pieces: Piece[] = [{ records, attempts: 0, invocations: 0 }]
   let waits = 0
-  const pause = () => deps.wait(Math.min(policy.retryMs * 2 ** Math.min(waits++, 20), policy.maxRetryMs))
+  const pause = () => deps.wait(doubling(policy.retryMs, policy.maxRetryMs)(++waits))
   while (pieces.length > 0) {
     const piece = await withoutOld(pieces.pop()!, policy, deps)
     if (!piece) continue

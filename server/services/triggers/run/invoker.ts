@@ -1,6 +1,9 @@
 /** Invokes a lane's target within the trigger's rate limits, and counts and interprets the results. */
+
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { doubling, poll } from '../../../base/retry.ts'
+import { pause, type Signal } from '../../../base/signal.ts'
 import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import { batchResultOf, type Delivered, eventId, eventText, type WindowPart } from '../event.ts'
@@ -9,13 +12,14 @@ import type { TriggerSettings } from '../records.ts'
 import type { TriggerTarget } from '../targets.ts'
 import { needsSplit, type Reply } from './delivery.ts'
 import type { Limiter } from './limiter.ts'
-import type { StopSignal } from './stop-signal.ts'
 
 export type InvokerDeps = {
   caller: TargetClient
   limiter: Limiter
   counters: TriggerCounters
-  stopping: StopSignal
+  /** No call begins after `stopping`, and `calls` aborts the pending ones. */
+  stopping: Signal
+  calls: AbortSignal
   clock: Clock
   logger: Logger
   uuid(): string
@@ -36,8 +40,7 @@ export type InvokedTrigger = {
 export type StateReply = Reply & { state?: string; isStateTooLarge?: boolean }
 
 const TIMEOUT_SECONDS = 60
-const RETRY_MS = 500
-const MAX_RETRY_MS = 10_000
+const NOTIFY_PAUSES = doubling(500, 10_000)
 
 export class Invoker {
   readonly #trigger: InvokedTrigger
@@ -50,8 +53,8 @@ export class Invoker {
 
   /** Errors: Aborted, after which the outcome is unknown. */
   async invoke(records: Delivered[], window?: WindowPart): Promise<StateReply> {
-    const { stopping, limiter, counters, result } = this.#deps
-    const leave = await limiter.enter(ms => stopping.wait(ms))
+    const { stopping, limiter, counters, clock, result } = this.#deps
+    const leave = await limiter.enter(ms => pause(clock, ms, stopping))
     try {
       stopping.throwIfAborted()
       counters.invocations += 1
@@ -67,15 +70,15 @@ export class Invoker {
 
   async #call(records: Delivered[], window: WindowPart | undefined): Promise<StateReply> {
     const { target, streamArn: source, shard: subject, settings } = this.#trigger
-    const { caller, stopping, counters } = this.#deps
+    const { caller, stopping, calls, counters } = this.#deps
     const timeoutMs = (settings.limits.timeoutSeconds ?? TIMEOUT_SECONDS) * 1000
     const { signing } = settings
-    const request = { target, source, subject, timeoutMs, signing, signal: stopping.calls }
+    const request = { target, source, subject, timeoutMs, signing, signal: calls }
     // A request belongs to only one trace, so the first traced change supplies it.
     const traceparent = records.find(({ trace }) => trace !== undefined)?.trace
     const id = eventId(subject, records, window)
     const outcome = await caller.invoke({ ...request, id, traceparent, body: eventText(records, window) })
-    if (stopping.calls.aborted) stopping.throwIfAborted()
+    if (calls.aborted) stopping.throwIfAborted()
     if (outcome.kind === 'busy') {
       if (outcome.isThrottled) counters.throttles += 1
       return { kind: 'busy', reason: outcome.reason }
@@ -90,21 +93,19 @@ export class Invoker {
   /** Notifies the on-failure destination, and retries until it accepts. Errors: Aborted. */
   async giveUp(records: Delivered[], givenUp: GivenUp): Promise<void> {
     const { onFailure: target, streamArn, shard, functionArn, settings } = this.#trigger
-    const { caller, stopping, counters, clock, logger, uuid } = this.#deps
+    const { caller, stopping, calls, counters, clock, logger, uuid } = this.#deps
     const requestId = uuid()
     const text = failureText(records, givenUp, { functionArn, streamArn, shard, requestId, now: clock.now() })
     const { signing } = settings
     const shared = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
-    for (let retryMs = RETRY_MS; target; retryMs = Math.min(retryMs * 2, MAX_RETRY_MS)) {
-      stopping.throwIfAborted()
-      const outcome = await caller.invoke({ ...shared, target, body: text, signal: stopping.calls })
-      if (outcome.kind === 'answered') break
-      logger.warn(
-        { functionArn, shard, reason: outcome.reason },
-        'an on-failure destination did not accept a message; retrying',
-      )
-      await stopping.wait(retryMs)
-    }
+    if (target)
+      await poll(clock, { pauseMs: NOTIFY_PAUSES, signal: stopping }, async () => {
+        const outcome = await caller.invoke({ ...shared, target, body: text, signal: calls })
+        if (outcome.kind === 'answered') return true
+        const { reason } = outcome
+        logger.warn({ functionArn, shard, reason }, 'an on-failure destination did not accept a message; retrying')
+        return false
+      })
     counters.deadLetters += records.length
     logger.warn({ functionArn, shard, records: records.length, condition: givenUp.condition }, 'records were given up')
   }

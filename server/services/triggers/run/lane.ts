@@ -3,7 +3,8 @@
  */
 
 import type { Clock } from '../../../base/clock.ts'
-import { Aborted } from '../../../base/signal.ts'
+import { doubling, poll } from '../../../base/retry.ts'
+import { Aborted, pause, type Signal } from '../../../base/signal.ts'
 import { RETENTION_MS } from '../../../cluster/state/table-streams.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import type { TriggerCounters } from '../counters.ts'
@@ -12,7 +13,6 @@ import type { LaneCheckpoint, OpenWindow, TriggerSettings } from '../records.ts'
 import { gather } from './batches.ts'
 import { type DeliveryPolicy, deliver } from './delivery.ts'
 import type { Invoker, StateReply } from './invoker.ts'
-import type { StopSignal } from './stop-signal.ts'
 import { TumblingWindow } from './window.ts'
 
 export type LaneDeps = {
@@ -27,7 +27,7 @@ export type LaneDeps = {
   recordOf(row: ChangeRow): Delivered | undefined
   invoker: Invoker
   counters: TriggerCounters
-  stopping: StopSignal
+  stopping: Signal
   clock: Clock
   /** Reports that the checkpoint has changed. */
   moved(): void
@@ -75,12 +75,11 @@ export class ShardLane {
 
   /** Runs until the lane is stopped or the shard ends. After a read error, it can be run again. */
   async run(): Promise<void> {
-    const { stopping } = this.#deps
     try {
       for (const window of this.#over) await this.#endWindow(window, true)
       for (let pollMs = MIN_POLL_MS; !this.#ended; ) {
         const isDrained = await this.#step()
-        if (isDrained && !this.#ended) await stopping.wait(pollMs)
+        if (isDrained && !this.#ended) await this.#pause(pollMs)
         pollMs = isDrained ? Math.min(pollMs * 1.5, MAX_POLL_MS) : MIN_POLL_MS
       }
     } catch (error) {
@@ -102,7 +101,7 @@ export class ShardLane {
       isRetired: this.#deps.isRetired,
       read: (from: bigint) => this.#deps.read(from),
       recordOf: (row: ChangeRow) => (this.#isMine(row) ? this.#deps.recordOf(row) : undefined),
-      wait: (ms: number) => stopping.wait(ms),
+      wait: this.#pause,
       now: () => clock.now(),
     }
     const { records, next, isDrained, isLast } = await gather(this.#from, limits, deps)
@@ -122,6 +121,8 @@ export class ShardLane {
     return !last && isDrained
   }
 
+  readonly #pause = (ms: number) => pause(this.#deps.clock, ms, this.#deps.stopping)
+
   get #name(): string {
     return `${this.#deps.source.shard}/${this.#deps.number}`
   }
@@ -140,12 +141,12 @@ export class ShardLane {
   }
 
   #deliver(records: Delivered[]): Promise<void> {
-    const { invoker, stopping, clock } = this.#deps
+    const { invoker, clock } = this.#deps
     return deliver(records, this.#policy, {
       invoke: part => this.#invoke(part),
       giveUp: (part, why) => invoker.giveUp(part, why),
       done: ({ sequence }) => this.#moveTo(sequence + 1n),
-      wait: ms => stopping.wait(ms),
+      wait: this.#pause,
       now: () => clock.now(),
     })
   }
@@ -161,14 +162,13 @@ export class ShardLane {
   /** Makes the final invocation of an open window. The window is dropped when the retries are exhausted. */
   async #endWindow(window: TumblingWindow | undefined, isEarly: boolean): Promise<void> {
     if (!window?.open) return
-    const { invoker, stopping } = this.#deps
+    const { invoker, stopping, clock } = this.#deps
     const { maximumRetries, retryMs, maxRetryMs } = this.#policy
-    for (let attempts = 0, waitMs = retryMs; ; waitMs = Math.min(waitMs * 2, maxRetryMs)) {
-      const reply = await window.end(invoker, isEarly)
-      if (reply.kind === 'answered') break
-      if (reply.kind === 'failed' && maximumRetries >= 0 && ++attempts > maximumRetries) break
-      await stopping.wait(waitMs)
-    }
+    let failures = 0
+    await poll(clock, { pauseMs: doubling(retryMs, maxRetryMs), signal: stopping }, async () => {
+      const { kind } = await window.end(invoker, isEarly)
+      return kind === 'answered' || (kind === 'failed' && maximumRetries >= 0 && ++failures > maximumRetries)
+    })
     window.drop()
     this.#deps.moved()
   }

@@ -3,6 +3,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
+import { abortedWhen, pause } from '../../../base/signal.ts'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { isRetired } from '../../../cluster/consumers/lineage.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
@@ -25,7 +26,6 @@ import { Invoker } from './invoker.ts'
 import { ShardLane } from './lane.ts'
 import { lanesFor } from './lanes.ts'
 import type { Limiter } from './limiter.ts'
-import { StopSignal } from './stop-signal.ts'
 
 export type ShardDeps = {
   metadata: Metadata
@@ -57,7 +57,11 @@ const RETRY_MS = 500
 export class ShardRun {
   readonly task: ShardTask
   readonly #deps: ShardDeps
-  readonly #stopping: StopSignal
+  /** A stop ends waits at once, and pending calls after a grace period. */
+  readonly #waits = new AbortController()
+  readonly #calls = new AbortController()
+  readonly #stopping = abortedWhen(() => this.#checkLease(), this.#waits.signal)
+  #isLost = false
   readonly #context: RecordContext
   readonly #running: Promise<void>
   #lanes: ShardLane[] = []
@@ -70,33 +74,42 @@ export class ShardRun {
     const { stream, shard } = task
     this.task = task
     this.#deps = deps
-    this.#stopping = new StopSignal(deps.clock, task.lease)
     this.#context = recordContext(stream, shard.partition, deps.region)
     this.#running = this.#run()
   }
 
   /** True once another process may own the shard. */
   get isLost(): boolean {
-    return this.#stopping.isLost
+    return this.#isLost
   }
 
   /** Stops the lanes and saves the checkpoint. Pending calls are aborted after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
-    this.#stopping.begin(graceMs)
+    this.#waits.abort()
+    if (graceMs === 0) this.#calls.abort()
+    else this.#deps.clock.after(graceMs, () => this.#calls.abort())
     await this.#running
     await this.#saving
     if (graceMs > 0) await this.#save().catch(() => {})
+  }
+
+  /** This runs before every action, and so detects a lease that expired while the process was suspended. */
+  #checkLease(): boolean {
+    if (this.#deps.clock.monotonic() >= this.task.lease.validUntil()) this.#lose()
+    return this.#isLost
+  }
+
+  #lose(): void {
+    this.#isLost = true
+    this.#waits.abort()
+    this.#calls.abort()
   }
 
   async #run(): Promise<void> {
     const checkpoint = await this.#retry(() => this.#load())
     if (!checkpoint) return
     this.#lanes = this.#lanesFrom(checkpoint)
-    await Promise.all(this.#lanes.map(lane => this.#runLane(lane)))
-  }
-
-  async #runLane(lane: ShardLane): Promise<void> {
-    await this.#retry(() => lane.run())
+    await Promise.all(this.#lanes.map(lane => this.#retry(() => lane.run())))
   }
 
   /** Retries `work` until it succeeds. Returns undefined if the run is stopped first. */
@@ -146,7 +159,7 @@ export class ShardRun {
       source: { shard: shard.id, streamArn },
       isRetired: isRetired(stream.table, shard.partition),
       read: (from: bigint) => this.#read(from),
-      invoker: new Invoker(called, { ...this.#deps, stopping, logger, result }),
+      invoker: new Invoker(called, { ...this.#deps, stopping, calls: this.#calls.signal, logger, result }),
       moved: () => this.#changed(),
     }
     return new ShardLane(deps, checkpoint)
@@ -173,10 +186,10 @@ export class ShardRun {
 
   #changed(): void {
     this.#isChanged = true
-    if (this.#saving || this.#stopping.aborted) return
+    if (this.#saving || this.#waits.signal.aborted) return
     const { checkpoints, clock, logger } = this.#deps
     this.#saving = checkpoints
-      .beat(ms => this.#stopping.wait(ms))
+      .beat(ms => pause(clock, ms, this.#stopping))
       .catch(() => {})
       .then(() => this.#save())
       .catch(error => logger.debug({ err: error }, 'a checkpoint of a trigger could not be saved yet'))
@@ -197,7 +210,7 @@ export class ShardRun {
     const guard = { key: runningKey(trigger.id, shard.id), version: held }
     const put = { key: checkpointKey(trigger.id, shard.id), value: JSON.stringify(checkpoint) }
     try {
-      if (!(await this.#deps.checkpoints.save(guard, put))) this.#stopping.lose()
+      if (!(await this.#deps.checkpoints.save(guard, put))) this.#lose()
     } catch (error) {
       this.#isChanged = true
       throw error
