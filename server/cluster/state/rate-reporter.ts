@@ -1,15 +1,10 @@
-/**
- * Reports the rates of a process's counters under its lease, while somebody asks for them in the metadata. The console's
- * charts and the operator's scaling use it.
- *
- * Three other exchanges need guarantees that it does not give. Capacity reports are watched by all peers and count their
- * own failures, usage reports outlive the lease and are booked once, and the request history answers single questions.
- */
+/** Reports the rates of a process's counters while somebody asks for them: the console's charts, or the operator. */
+
 import type { Clock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { LeaseKeeper } from './lease-keeper.ts'
+import { LeasedReport, Reporter } from './reporter.ts'
 
 export type ReporterDeps = { metadata: Metadata; clock: Clock; leaseKeeper: Pick<LeaseKeeper, 'lease'> }
 
@@ -35,39 +30,39 @@ export function rateReporter<Demand, Sample>(deps: ReporterDeps, report: RateRep
   let length = 0
   const isWanted = () => demands.has('') && !report.isExpired?.(demands.get('')!)
   const interval = () => (demands.has('') ? report.intervalMs(demands.get('')!, length) : 0)
-  const periodic = new Periodic(clock, interval, write, report.onError)
+  const leased = new LeasedReport(metadata)
+  const write = (value: string) => leased.write(report.prefix + leaseKeeper.lease?.id, value, leaseKeeper.lease)
+  const reporter = new Reporter(clock, { intervalMs: interval, take, write, onError: report.onError })
 
-  async function write(): Promise<void> {
-    const { lease } = leaseKeeper
-    if (!lease) return
-    const key = report.prefix + lease.id
+  async function take(): Promise<string | undefined> {
+    if (!leaseKeeper.lease) return
     if (!isWanted()) {
       previous = undefined
-      await metadata.commit({ guards: [], deletes: [key] })
-      if (!isWanted()) periodic.stop()
+      await leased.remove()
+      if (!isWanted()) reporter.stop()
       return
     }
     const [before, after] = [previous, await report.sample()]
     previous = after
-    if (!before) return periodic.runAfter(report.firstIntervalMs ?? interval())
+    if (!before) return void reporter.runAfter(report.firstIntervalMs ?? interval())
     const value = JSON.stringify(await report.between(before, after))
     length = value.length
-    await metadata.commit({ guards: [], puts: [{ key, value, lease }] })
+    return value
   }
 
   function demandChanged(): void {
-    if (!demands.has('')) periodic.stop()
-    if (!isWanted() || periodic.isStarted) return
+    if (!demands.has('')) reporter.stop()
+    if (!isWanted() || reporter.isStarted) return
     previous = undefined
-    periodic.start()
-    if (report.firstIntervalMs !== undefined) periodic.runAfter(0)
+    reporter.start()
+    if (report.firstIntervalMs !== undefined) reporter.runAfter(0)
   }
 
   return {
     start: () => demands.start(metadata, demandChanged),
     stop() {
       demands.stop()
-      periodic.stop()
+      reporter.stop()
     },
   }
 }

@@ -2,12 +2,15 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
+import type { ReporterDeps } from '../../cluster/state/rate-reporter.ts'
+import { LeasedReport, Reporter } from '../../cluster/state/reporter.ts'
 import { CapacityLedger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
 import { CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import type { ReportPublisher } from './report-keys.ts'
+
+/** Errors: LeaseLost, MetadataUnavailable. */
+export type ReportPublisher = (member: string, report: string) => Promise<void>
 
 export type ExchangeDeps = { metadata: Metadata; clock: Clock; logger: Logger; publish: ReportPublisher }
 
@@ -28,21 +31,24 @@ export class Exchange {
   readonly ledger: CapacityLedger
   readonly #deps: ExchangeDeps
   readonly #member: string
-  readonly #rounds: Periodic
+  readonly #reporter: Reporter<string>
   readonly #reports = new WatchedMap(CAPACITY_REPORTS, ({ value, version }) => ({ version, entries: decode(value) }))
-  #isPublishing = false
-  #unconfirmedRounds = 0
 
   /** `member` is unique to this process. `afterRound` runs whenever the ledger has new figures. */
   constructor(deps: ExchangeDeps, member: string, afterRound: () => void) {
     this.ledger = new CapacityLedger(deps.clock.monotonic())
     this.#deps = deps
     this.#member = member
-    this.#rounds = new Periodic(deps.clock, ROUND_MS, () => {
-      const isCutOff = this.#unconfirmedRounds >= CUT_OFF_ROUNDS
-      void this.#publish(this.ledger.settle(deps.clock.monotonic(), isCutOff))
+    const take = () => {
+      const { unconfirmed } = this.#reporter
+      const report = this.ledger.settle(deps.clock.monotonic(), unconfirmed >= CUT_OFF_ROUNDS)
+      // An idle process leaves an empty report, by which the others count it, and then writes nothing.
+      const isKnownIdle = unconfirmed === 0 && this.#reports.get(member)?.entries.length === 0
       afterRound()
-    })
+      return report.length === 0 && isKnownIdle ? undefined : encode(report)
+    }
+    const write = (report: string) => deps.publish(member, report)
+    this.#reporter = new Reporter(deps.clock, { intervalMs: ROUND_MS, take, write, onError: this.#logFailure })
   }
 
   async start(): Promise<void> {
@@ -53,31 +59,28 @@ export class Exchange {
         else if (value.version !== previous?.version) this.ledger.receive(name, value.entries)
       }
     })
-    await this.#publish([])
-    this.#rounds.start()
+    await this.#reporter.send(encode([])).catch(this.#logFailure)
+    this.#reporter.start()
   }
 
   stop(): void {
-    this.#rounds.stop()
+    this.#reporter.stop()
     this.#reports.stop()
   }
 
-  /** An idle process leaves an empty report, by which the others count it, and then writes nothing. */
-  async #publish(report: ReportEntry[]): Promise<void> {
-    const isKnownIdle = this.#unconfirmedRounds === 0 && this.#reports.get(this.#member)?.entries.length === 0
-    if (report.length === 0 && isKnownIdle) return
-    this.#unconfirmedRounds += 1
-    if (this.#isPublishing) return
-    this.#isPublishing = true
-    try {
-      await this.#deps.publish(this.#member, encode(report))
-      this.#unconfirmedRounds = 0
-    } catch (error) {
-      this.#deps.logger.debug({ err: error }, 'cannot report consumed capacity; keeping the current shares')
-    } finally {
-      this.#isPublishing = false
-    }
-  }
+  readonly #logFailure = (err: Error) =>
+    this.#deps.logger.debug({ err }, 'cannot report consumed capacity; keeping the current shares')
+}
+
+/** An API server's main process publishes for its request processes too. A report is deleted once `ended` resolves. */
+export function reportPublisher(
+  { metadata, leaseKeeper }: Omit<ReporterDeps, 'clock'>,
+  ended?: Promise<unknown>,
+): ReportPublisher {
+  const report = new LeasedReport(metadata)
+  // If the metadata is unavailable, the lease ends and takes the key with it.
+  void ended?.then(() => report.remove().catch(() => {}))
+  return (member, value) => report.write(CAPACITY_REPORTS + member, value, leaseKeeper.lease)
 }
 
 function encode(report: ReportEntry[]): string {

@@ -1,11 +1,11 @@
 /** Reports the capacity units that this process has counted. It reads the telemetry's counters, so requests pay nothing. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Tables } from '../../cluster/state/database.ts'
+import { Reporter } from '../../cluster/state/reporter.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { TableSeries } from '../../telemetry/series.ts'
@@ -29,11 +29,9 @@ export class UsageMeter {
   readonly #deps: MeterDeps
   readonly #id: string
   readonly #tracked = new Map<TableSeries, Tracked>()
-  readonly #periodic: Periodic
-  readonly #flush = new SingleFlight(() => this.#report())
+  readonly #reporter: Reporter<UsageReport>
   #since: number
   #sequence = 0
-  #unconfirmed: UsageReport | undefined
 
   /** Periods are aligned to the wall clock, so that the reports of all processes cover the same times. */
   constructor(deps: MeterDeps, periodMs: number) {
@@ -41,20 +39,21 @@ export class UsageMeter {
     this.#deps = deps
     this.#id = random.uuid()
     this.#since = clock.now()
-    this.#periodic = new Periodic(
-      clock,
-      () => periodMs - (clock.now() % periodMs),
-      () => this.flush(),
-      this.#warn,
-    )
+    this.#reporter = new Reporter(clock, {
+      intervalMs: () => periodMs - (clock.now() % periodMs),
+      take: () => this.#take(),
+      write: report => this.#commit(report),
+      isAdditive: true,
+      onError: this.#warn,
+    })
   }
 
   start(): void {
-    this.#periodic.start()
+    this.#reporter.start()
   }
 
   async stop(): Promise<void> {
-    this.#periodic.stop()
+    this.#reporter.stop()
     await withTimeout(this.#deps.clock, STOP_TIMEOUT_MS, this.flush()).catch(this.#warn)
   }
 
@@ -65,17 +64,15 @@ export class UsageMeter {
 
   /** Commits everything that has been counted so far. Errors: MetadataUnavailable. */
   flush(): Promise<void> {
-    return this.#flush.run()
+    return this.#reporter.flush()
   }
 
-  async #report(): Promise<void> {
-    if (this.#unconfirmed) await this.#commit(this.#unconfirmed)
+  #take(): UsageReport | undefined {
     const report = { from: this.#since, to: this.#deps.clock.now(), lines: [...this.#takeLines()] }
     this.#since = report.to
-    if (report.lines.length === 0) return
+    if (report.lines.length === 0) return undefined
     this.#sequence += 1
-    this.#unconfirmed = report
-    await this.#commit(report)
+    return report
   }
 
   async #commit(report: UsageReport): Promise<void> {
@@ -86,11 +83,10 @@ export class UsageMeter {
       { key, value: JSON.stringify(receipt) },
       ...reportEntries(region, `${this.#id}/${this.#sequence}`, report),
     ]
-    while (this.#unconfirmed) {
+    while (true) {
       const entry = await metadata.get(key)
       const isCommitted = entry && (JSON.parse(entry.value) as Receipt).sequence === receipt.sequence
-      if (isCommitted || (await metadata.commit({ guards: [{ key, version: entry?.version ?? 0 }], puts })))
-        this.#unconfirmed = undefined
+      if (isCommitted || (await metadata.commit({ guards: [{ key, version: entry?.version ?? 0 }], puts }))) return
     }
   }
 

@@ -5,6 +5,7 @@
 
 import type { Logger } from '../../base/logger.ts'
 import type { ReporterDeps } from '../../cluster/state/rate-reporter.ts'
+import { LeasedReport } from '../../cluster/state/reporter.ts'
 import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../ports/metadata/keys.ts'
 import type { Lease, MetadataChange } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
@@ -40,8 +41,8 @@ export class ClusterHistory {
   readonly #own: RequestHistory
   /** Every API server registers as a trigger runner, under its lease. */
   readonly #servers = new WatchedMap(RUNNERS, () => true)
-  /** The keys of this server's answers, by question. Each promise resolves when its write has ended. */
-  readonly #answers = new Map<string, Promise<string>>()
+  /** This server's answers, by question. */
+  readonly #answers = new Map<string, LeasedReport>()
   #questions = 0
   #allowance = { bytes: BURST_BYTES, at: 0 }
   #unwatch = () => {}
@@ -77,19 +78,20 @@ export class ClusterHistory {
   async #ask(question: Question, expected: number, lease: Lease): Promise<Answer[]> {
     const { metadata, clock } = this.#deps
     const id = `${lease.id}/${++this.#questions}`
-    const put = { key: HISTORY_QUESTIONS + id, value: JSON.stringify(question), lease }
-    if (!this.#mayWrite(put.value)) return []
+    const value = JSON.stringify(question)
+    if (!this.#mayWrite(value)) return []
+    const asked = new LeasedReport(metadata)
     const answers = new WatchedMap<Answer>(`${HISTORY_ANSWERS + id}/`)
     const done = Promise.withResolvers<void>()
     const cancelTimer = clock.after(ANSWER_MS, done.resolve)
     const asking = answers
       .start(metadata, () => answers.size >= expected && done.resolve())
-      .then(() => metadata.commit({ guards: [], puts: [put] }))
+      .then(() => asked.write(HISTORY_QUESTIONS + id, value, lease))
       .catch(this.#logFailure)
     await done.promise
     cancelTimer()
     answers.stop()
-    asking.then(() => metadata.commit({ guards: [], deletes: [put.key] })).catch(this.#logFailure)
+    asking.then(() => asked.remove()).catch(this.#logFailure)
     return [...answers.values()]
   }
 
@@ -99,19 +101,13 @@ export class ClusterHistory {
     const { lease } = leaseKeeper
     const id = key.slice(HISTORY_QUESTIONS.length)
     const written = this.#answers.get(id)
-    if (!entry && written) {
-      this.#answers.delete(id)
-      await metadata.commit({ guards: [], deletes: [await written] })
-    }
+    if (!entry && this.#answers.delete(id)) await written!.remove()
     if (!entry || written || !lease || id.startsWith(`${lease.id}/`)) return
     const value = JSON.stringify(this.#own.answer(JSON.parse(entry.value)))
     if (!this.#mayWrite(value)) return
-    const put = { key: `${HISTORY_ANSWERS + id}/${lease.id}`, value, lease }
-    const writing = metadata.commit({ guards: [{ key, version: entry.version }], puts: [put] }).catch(this.#logFailure)
-    this.#answers.set(
-      id,
-      writing.then(() => put.key),
-    )
+    const answer = new LeasedReport(metadata)
+    this.#answers.set(id, answer)
+    await answer.write(`${HISTORY_ANSWERS + id}/${lease.id}`, value, lease, [{ key, version: entry.version }])
   }
 
   #mayWrite(value: string): boolean {
