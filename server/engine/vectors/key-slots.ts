@@ -44,6 +44,17 @@ export class KeySlots {
     return this.#bytes.subarray(this.#starts[slot]!, this.#starts[slot]! + this.#lengths[slot]!)
   }
 
+  /** Returns a copy of the keys, one after the other. Each ends at its entry in `ends`. */
+  keysOf(slots: Int32Array): { keys: Uint8Array; ends: Uint32Array } {
+    const ends = new Uint32Array(slots.length)
+    for (let at = 0, end = 0; at < slots.length; at++) ends[at] = end += this.#lengths[slots[at]!]!
+    const keys = new Uint8Array(ends.at(-1) ?? 0)
+    const bytes = this.#bytes
+    for (let at = 0, to = 0; at < slots.length; at++)
+      for (let from = this.#starts[slots[at]!]!; to < ends[at]!; ) keys[to++] = bytes[from++]!
+    return { keys, ends }
+  }
+
   /** Returns the key's slot, and assigns one if it has none. */
   add(key: Uint8Array): number {
     const found = this.#find(key)

@@ -9,6 +9,7 @@ import { dot } from './distance.ts'
 import { columnValue, compileFilter } from './filter.ts'
 import { BLOCK, CHUNK, type Kernel, QUERY } from './kernel.ts'
 import { KeySlots } from './key-slots.ts'
+import { Lowest } from './lowest.ts'
 import { Rotation } from './rotation.ts'
 
 /** Asks for the `count` vectors with the lowest bounds, among those that match and have a bound below `limit`. */
@@ -114,16 +115,8 @@ export class VectorCache {
         }
       }
     }
-    return this.#withKeys(best.sorted())
-  }
-
-  #withKeys(best: Bounded[]): Candidates {
-    const keys = best.map(({ slot }) => this.#keys.keyOf(slot))
-    let end = 0
-    const ends = Uint32Array.from(keys, key => (end += key.length))
-    const bytes = new Uint8Array(end)
-    for (const [at, key] of keys.entries()) bytes.set(key, ends[at]! - key.length)
-    return { bounds: Float64Array.from(best, ({ bound }) => bound), keys: bytes, ends }
+    const { slots, bounds: lowest } = best.sorted()
+    return { bounds: lowest, ...this.#keys.keysOf(slots) }
   }
 
   /** Returns the vector as doubles, normalized for the cosine. The next call reuses the result. */
@@ -173,43 +166,6 @@ export class VectorCache {
     if (dimensions < MIN_BIT_DIMENSIONS || (count & (count - 1)) !== 0) return this.#chunks.at(-1)!.coder
     const centre = this.#sum.map(sum => sum / this.#summed)
     return new BitCoder(this.#rotation, centre, distance === 'EUCLIDEAN')
-  }
-}
-
-type Bounded = { slot: number; bound: number }
-
-/** Keeps the `count` lowest bounds in a heap whose root is the highest of them. */
-class Lowest {
-  /** Only lower bounds may be added. */
-  limit: number
-  readonly #count: number
-  readonly #heap: Bounded[] = []
-
-  constructor(count: number, limit: number) {
-    this.#count = count
-    this.limit = limit
-  }
-
-  add(slot: number, bound: number): void {
-    const heap = this.#heap
-    if (heap.length < this.#count) {
-      // A descending list is a heap.
-      if (heap.push({ slot, bound }) < this.#count) return
-      heap.sort((a, b) => b.bound - a.bound)
-    } else {
-      let at = 0
-      for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
-        if (child + 1 < heap.length && heap[child + 1]!.bound > heap[child]!.bound) child += 1
-        if (heap[child]!.bound <= bound) break
-        heap[at] = heap[child]!
-      }
-      heap[at] = { slot, bound }
-    }
-    this.limit = heap[0]!.bound
-  }
-
-  sorted(): Bounded[] {
-    return this.#heap.sort((a, b) => a.bound - b.bound)
   }
 }
 

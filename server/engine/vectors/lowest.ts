@@ -1,0 +1,58 @@
+/** Keeps the slots with the `count` lowest bounds, in a heap whose root is the highest of them. */
+export class Lowest {
+  /** Only lower bounds may be added. */
+  limit: number
+  readonly #slots: Int32Array
+  readonly #bounds: Float64Array
+  #size = 0
+
+  constructor(count: number, limit: number) {
+    this.limit = limit
+    this.#slots = new Int32Array(count)
+    this.#bounds = new Float64Array(count)
+  }
+
+  add(slot: number, bound: number): void {
+    if (this.#size === this.#slots.length) this.#sink(0, slot, bound, this.#size)
+    else {
+      this.#slots[this.#size] = slot
+      this.#bounds[this.#size] = bound
+      if (++this.#size < this.#slots.length) return
+      this.#buildHeap()
+    }
+    this.limit = this.#bounds[0]!
+  }
+
+  /** Returns the slots by ascending bound. Nothing may be added afterwards. */
+  sorted(): { slots: Int32Array; bounds: Float64Array } {
+    const [slots, bounds] = [this.#slots, this.#bounds]
+    if (this.#size < slots.length) this.#buildHeap()
+    for (let last = this.#size - 1; last > 0; last--) {
+      const slot = slots[last]!
+      const bound = bounds[last]!
+      slots[last] = slots[0]!
+      bounds[last] = bounds[0]!
+      this.#sink(0, slot, bound, last)
+    }
+    return { slots: slots.subarray(0, this.#size), bounds: bounds.slice(0, this.#size) }
+  }
+
+  #buildHeap(): void {
+    for (let at = (this.#size >> 1) - 1; at >= 0; at--) this.#sink(at, this.#slots[at]!, this.#bounds[at]!, this.#size)
+  }
+
+  /** Replaces the entry at `from`, and moves the new one down among the first `size`. */
+  #sink(from: number, slot: number, bound: number, size: number): void {
+    const slots = this.#slots
+    const bounds = this.#bounds
+    let at = from
+    for (let child = 2 * at + 1; child < size; at = child, child = 2 * at + 1) {
+      if (child + 1 < size) child += +(bounds[child + 1]! > bounds[child]!)
+      if (bounds[child]! <= bound) break
+      slots[at] = slots[child]!
+      bounds[at] = bounds[child]!
+    }
+    slots[at] = slot
+    bounds[at] = bound
+  }
+}
