@@ -144,3 +144,20 @@ test('queued requests wait for a burst of new connections, but not forever', asy
   }
   t.true(turns > 1)
 })
+
+test('requests of low priority start after the others, and slow ones one in each turn', async t => {
+  const [queue, started] = [new RunQueue(), [] as string[]]
+  const slow = (name: string) => ({
+    run() {
+      started.push(name)
+      for (const end = performance.now() + 1; performance.now() < end; );
+    },
+  })
+  queue.add(slow('first search'), true)
+  queue.add(slow('second search'), true)
+  queue.add(slow('read'))
+  await nextTurn()
+  t.deepEqual(started, ['read', 'first search'])
+  await nextTurn()
+  t.is(started.at(-1), 'second search')
+})

@@ -25,6 +25,9 @@ type State = 'new' | 'idle' | 'head' | 'body' | 'working' | 'sending' | 'closing
 const EMPTY: Buffer = Buffer.alloc(0)
 const CLOSE = 'Connection: close\r\n\r\n'
 
+/** Parsing a vector takes as long as several point requests, so these do not wait behind a burst of searches. */
+const SEARCH = 'DynamoDB_20120810.SearchVectors'
+
 /** While the server drains, a connection that was just accepted has this long to begin its request. */
 const DRAIN_GRACE_MS = 500
 
@@ -105,7 +108,7 @@ export class LeanConnection {
         body: this.#takeBody(head),
         socket: this.#socket,
       }
-      this.#deps.queue.add(this)
+      this.#deps.queue.add(this, headers['x-amz-target'] === SEARCH)
     }
   }
 

@@ -1,6 +1,8 @@
 /** A batch ends after this long, so that sockets, timers and the disk get their turn. */
 const BATCH_MS = 4
 const MAX_BATCH = 64
+/** After each batch, requests of low priority are started for this long. */
+const LOW_PRIORITY_MS = 0.5
 
 /** Requests wait at most this long for a burst of new connections. */
 const ACCEPT_MS = 25
@@ -16,12 +18,14 @@ export type Runnable = { run(): void }
  */
 export class RunQueue {
   readonly #waiting: Runnable[] = []
+  readonly #lowPriority: Runnable[] = []
   #isScheduled = false
   #hasAccepted = false
   #postponedSince: number | undefined
 
-  add(task: Runnable): void {
-    this.#waiting.push(task)
+  add(task: Runnable, hasLowPriority = false): void {
+    const queue = hasLowPriority ? this.#lowPriority : this.#waiting
+    queue.push(task)
     this.#schedule()
   }
 
@@ -38,18 +42,21 @@ export class RunQueue {
   #turn(): void {
     const now = performance.now()
     this.#postponedSince ??= now
-    if (!this.#hasAccepted || now - this.#postponedSince > ACCEPT_MS) this.#runBatch(now + BATCH_MS)
+    if (!this.#hasAccepted || now - this.#postponedSince > ACCEPT_MS) {
+      this.#postponedSince = undefined
+      if (this.#waiting.length > 0) runBatch(this.#waiting, now + BATCH_MS)
+      if (this.#lowPriority.length > 0) runBatch(this.#lowPriority, performance.now() + LOW_PRIORITY_MS)
+    }
     this.#hasAccepted = false
     this.#isScheduled = false
-    if (this.#waiting.length > 0) this.#schedule()
+    if (this.#waiting.length + this.#lowPriority.length > 0) this.#schedule()
   }
+}
 
-  #runBatch(deadline: number): void {
-    this.#postponedSince = undefined
-    const limit = Math.min(this.#waiting.length, MAX_BATCH)
-    let started = 0
-    do this.#waiting[started++]!.run()
-    while (started < limit && performance.now() < deadline)
-    this.#waiting.splice(0, started)
-  }
+function runBatch(queue: Runnable[], deadline: number): void {
+  const limit = Math.min(queue.length, MAX_BATCH)
+  let started = 0
+  do queue[started++]!.run()
+  while (started < limit && performance.now() < deadline)
+  queue.splice(0, started)
 }
