@@ -139,6 +139,30 @@ test('the variables of a serverless.yml are replaced', t => {
   t.is(convert(text.replace(/ +TableName.*\n/, '')).specs[0].tableName, 'notes-dev-Notes')
 })
 
+test('a vector index is converted, and checked like the rest of the table', t => {
+  const withIndex = (dimensions: number) =>
+    tableWith(`VectorIndexes:
+        - IndexName: similar
+          VectorAttribute: { AttributeName: embedding }
+          Dimensions: ${dimensions}
+          DistanceFunction: COSINE
+          SearchSchema: [{ AttributeName: id, SearchSchemaElementType: INLINE_FILTER }]
+          Projection: { ProjectionType: KEYS_ONLY }`)
+  const { specs, skipped } = convert(withIndex(384))
+  t.deepEqual(skipped, [])
+  t.deepEqual(specs[0].vectorIndexes, [
+    {
+      indexName: 'similar',
+      vectorAttribute: { attributeName: 'embedding' },
+      dimensions: 384,
+      distanceFunction: 'COSINE',
+      searchSchema: [{ attributeName: 'id', searchSchemaElementType: 'INLINE_FILTER' }],
+      projection: { projectionType: 'KEYS_ONLY' },
+    },
+  ])
+  t.throws(() => convert(withIndex(5000)), { message: /between 1 and 4096/ })
+})
+
 test('a policy is never dropped for lack of a value', t => {
   const statement = `{ Effect: Deny, Principal: '*', Action: 'dynamodb:DeleteItem', Resource: !GetAtt Things.Arn }`
   const text = tableWith(`ResourcePolicy: { PolicyDocument: { Version: 2012-10-17, Statement: [${statement}] } }`)

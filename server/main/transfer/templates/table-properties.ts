@@ -3,6 +3,7 @@ import type { Property } from './property.ts'
 import type { TableInput, TableProperties, WarmThroughput } from './template-table.ts'
 
 type Index = NonNullable<TableInput['LocalSecondaryIndexes']>[number]
+type VectorIndex = NonNullable<TableInput['VectorIndexes']>[number]
 type Capacity = Pick<TableInput, 'ProvisionedThroughput' | 'OnDemandThroughput' | 'WarmThroughput'>
 
 const SIMPLE_TYPES = new Map<string, 'S' | 'N' | 'B'>([
@@ -67,6 +68,7 @@ export function readShared(table: Property, regional: Property) {
       })),
     KeySchema: keySchemaOf(table),
     LocalSecondaryIndexes: each(table.get('LocalSecondaryIndexes'), indexOf),
+    VectorIndexes: each(table.get('VectorIndexes'), vectorIndexOf),
     BillingMode: (table.get('BillingMode')?.text() ?? 'PROVISIONED') as TableInput['BillingMode'],
     StreamSpecification: stream && {
       StreamEnabled: true,
@@ -91,14 +93,32 @@ export function readShared(table: Property, regional: Property) {
 }
 
 export function indexOf(index: Property): Index {
-  const projection = index.required('Projection')
   return {
     IndexName: index.required('IndexName').text(),
     KeySchema: keySchemaOf(index),
-    Projection: {
-      ProjectionType: projection.required('ProjectionType').text() as 'ALL',
-      NonKeyAttributes: each(projection.get('NonKeyAttributes'), name => name.text()),
-    },
+    Projection: projectionOf(index),
+  }
+}
+
+function vectorIndexOf(index: Property): VectorIndex {
+  return {
+    IndexName: index.required('IndexName').text(),
+    VectorAttribute: { AttributeName: index.required('VectorAttribute').required('AttributeName').text() },
+    Dimensions: index.required('Dimensions').integer(1),
+    DistanceFunction: index.required('DistanceFunction').text() as 'COSINE',
+    SearchSchema: each(index.get('SearchSchema'), element => ({
+      AttributeName: element.required('AttributeName').text(),
+      SearchSchemaElementType: element.required('SearchSchemaElementType').text() as 'HASH',
+    })),
+    Projection: projectionOf(index),
+  }
+}
+
+function projectionOf(index: Property): Index['Projection'] {
+  const projection = index.required('Projection')
+  return {
+    ProjectionType: projection.required('ProjectionType').text() as 'ALL',
+    NonKeyAttributes: each(projection.get('NonKeyAttributes'), name => name.text()),
   }
 }
 
