@@ -224,7 +224,7 @@ export class Clients {
     if (error instanceof DynamoError) {
       // Others may have changed the table before.
       const isSetting = /Index$|^stream/.test(step.op)
-      const isEarly = step.op === 'search' && /specified index|backfilling/.test(error.message)
+      const isEarly = step.op === 'search' && /specified index|backfilling|being loaded/.test(error.message)
       const isKnown = REFUSALS.has(error.code) || isEarly || (isSetting && error.code === 'ValidationException')
       this.#history.count(`${step.op} ${error.code}`)
       if (isKnown) return { kind: 'refused', error }

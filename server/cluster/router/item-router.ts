@@ -2,7 +2,7 @@
 
 import { type Clock, sleep } from '../../base/clock.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
-import { internalServerError } from '../../data/model/errors.ts'
+import { service } from '../../data/model/errors.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import { LOADING, type Neighbour, type SearchRequest } from '../../engine/partition/vector-search.ts'
@@ -89,6 +89,7 @@ export class ItemRouter implements Items {
   /** A leader may still be loading its vectors, or lack the memory or the time for them. Its followers are asked then. */
   #searchPartition(id: string, table: TableRecord, globalIndex: GlobalIndexRecord, request: SearchRequest) {
     const askFollowers = async (refusal: Error) => {
+      if (refusal.name === 'ValidationException') throw refusal
       for (const follower of this.#leaders.followers?.(id) ?? []) {
         const results = await follower.search(request).catch(() => undefined)
         if (results) return results
@@ -99,7 +100,7 @@ export class ItemRouter implements Items {
       this.#routes
         .call(id, table, leader => leader.search(request).catch(askFollowers), { globalIndex })
         .catch(error => {
-          throw error.message === LOADING ? internalServerError(LOADING) : error
+          throw error.message === LOADING ? service('ServiceUnavailable', LOADING, 503) : error
         })
     const reader = this.#leaders.reader?.(id)
     return reader === undefined ? askLeader() : this.#nearest(reader, near => near.search(request), askLeader)
