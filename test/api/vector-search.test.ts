@@ -266,7 +266,7 @@ test('searches and writes are metered in bytes', async t => {
 test('vectors that are too close for their codes still get exact results', async t => {
   const random = randomOf(1, 0)
   const TableName = await vectorTable(db, [vectorIndex({ Dimensions: 128, DistanceFunction: 'EUCLIDEAN' })])
-  // Two distant clusters, each of which has more members than the first list of candidates.
+  // The codes tell these two distant clusters apart, but not their members.
   const point = (i: number) => Array.from({ length: 128 }, (_, at) => (at % 2 === i % 2 ? 1000 : 0) + random.below(9))
   const items = Array.from({ length: 1200 }, (_, i) => ({ pk: `${i}`, v: point(i) }))
   await fill(docs, TableName, items)

@@ -3,18 +3,24 @@
  * distance is the cosine, so that only squared distances and products remain.
  */
 import { dot } from './distance.ts'
-import { BITS, BLOCK, CHUNK, DISTANCE, firstByte, firstFloat, PRODUCT, QUERY } from './kernel.ts'
+import { BITS, BLOCK, CHUNK, DISTANCE, firstByte, firstFloat, MORE_BITS, PRODUCT, QUERY } from './kernel.ts'
 import type { Rotation } from './rotation.ts'
 
 export type Views = { bytes: Uint8Array; floats: Float32Array; doubles: Float64Array }
 
-/** The parameters of `Kernel.scan`. Adding `constant` to its results gives the bounds of the costs. */
-export type PreparedQuery = { weight: number; step: number; low: number; constant: number }
+/** The parameters of one `Kernel.scan`. `start` is the position of its codes among those of the chunk. */
+type Pass = { mode: number; start: number; length: number; weight: number; step: number; low: number }
+
+export type PreparedQuery = {
+  /** Each pass scans the blocks that the one before it has not ruled out. */
+  passes: Pass[]
+  /** Adding this to the results of a pass gives lower bounds of the costs. */
+  constant: number
+  /** Returns the cost that a vector with this lower bound and these factors is unlikely to exceed. */
+  upperBound(lower: number, scale: number, offset: number): number
+}
 
 export interface Coder {
-  readonly mode: number
-  /** The number of floats or bits in a code. */
-  readonly length: number
   readonly chunkBytes: number
   /** Stores a vector's code in the chunk whose codes are at the address `codes`, and returns its two factors. */
   encode(memory: Views, codes: number, slot: number, vector: Float64Array): { scale: number; offset: number }
@@ -27,44 +33,57 @@ const ROUNDING = 1e-5
 
 /** Keeps whole vectors, so that the bounds differ from the costs only by rounding. */
 export class FloatCoder implements Coder {
-  readonly mode: number
-  readonly length: number
   readonly chunkBytes: number
+  readonly #length: number
+  readonly #isEuclidean: boolean
 
   constructor(dimensions: number, isEuclidean: boolean) {
-    this.mode = isEuclidean ? DISTANCE : PRODUCT
-    this.length = dimensions
     this.chunkBytes = 4 * CHUNK * dimensions
+    this.#length = dimensions
+    this.#isEuclidean = isEuclidean
   }
 
   encode({ floats }: Views, codes: number, slot: number, vector: Float64Array) {
-    const first = codes / 4 + firstFloat(slot, this.length)
-    for (let i = 0; i < this.length; i++) floats[first + 4 * i] = vector[i]!
+    const first = codes / 4 + firstFloat(slot, this.#length)
+    for (let i = 0; i < this.#length; i++) floats[first + 4 * i] = vector[i]!
     return { scale: 1, offset: Math.sqrt(dot(vector, vector)) }
   }
 
   prepare({ floats }: Views, query: Float64Array): PreparedQuery {
     floats.set(query, QUERY / 4)
-    if (this.mode === DISTANCE) return { weight: 0, step: 1 - ROUNDING, low: 0, constant: 0 }
-    return { weight: -ROUNDING * Math.sqrt(dot(query, query)), step: 1, low: 0, constant: 0 }
+    const whole = { start: 0, length: this.#length, low: 0 }
+    if (this.#isEuclidean) {
+      const passes = [{ ...whole, mode: DISTANCE, weight: 0, step: 1 - ROUNDING }]
+      return { passes, constant: 0, upperBound: lower => lower * (1 + 2 * ROUNDING) }
+    }
+    const error = ROUNDING * Math.sqrt(dot(query, query))
+    const passes = [{ ...whole, mode: PRODUCT, weight: -error, step: 1 }]
+    return { passes, constant: 0, upperBound: (lower, _, length) => lower + 2 * error * length }
   }
 }
 
 /** The standard deviation of an estimated product, relative to the vector's scale times the query's length. */
 const DEVIATION = Math.sqrt(1 - 2 / Math.PI)
-/** A bound lies this many deviations below the estimate. More of them raise both the recall and the rows to read. */
+/** The same for an estimate from half of the code. */
+const HALF_DEVIATION = Math.sqrt(2 - 2 / Math.PI)
+/** A lower bound lies this many deviations below the estimate. More of them raise both the recall and the rows to read. */
 const CONFIDENCE = 2.3
+/** An upper bound lies this many above it. If that is too low for a search, the scan is repeated. */
+const UPPER_CONFIDENCE = 1.7
 /** The kernel adds four table entries in one byte. */
 const MAX_ENTRY = 63
 
 /**
  * Keeps the signs of a vector's rotated difference from a centre. They give an unbiased estimate of its product with a
  * query, whose error is known. This is RaBitQ (Jianyang Gao and Cheng Long, SIGMOD 2024).
+ *
+ * A chunk has the first halves of all its codes, and then the second halves. The first halves alone rule out most
+ * blocks, whose second halves are then never read from memory.
  */
 export class BitCoder implements Coder {
-  readonly mode = BITS
-  readonly length: number
   readonly chunkBytes: number
+  /** The number of bits in half a code. */
+  readonly #half: number
   readonly #rotation: Rotation
   readonly #centre: Float64Array
   readonly #isEuclidean: boolean
@@ -72,27 +91,28 @@ export class BitCoder implements Coder {
   readonly #difference: Float64Array
 
   constructor(rotation: Rotation, centre: Float64Array, isEuclidean: boolean) {
-    this.length = rotation.length
-    this.chunkBytes = (CHUNK * this.length) / 8
+    this.chunkBytes = (CHUNK * rotation.length) / 8
+    this.#half = rotation.length / 2
     this.#rotation = rotation
     this.#centre = centre
     this.#isEuclidean = isEuclidean
-    this.#difference = new Float64Array(this.length)
+    this.#difference = new Float64Array(rotation.length)
   }
 
   encode({ bytes }: Views, codes: number, slot: number, vector: Float64Array) {
     const difference = this.#minusCentre(vector, 1)
     const rotated = this.#rotation.apply(difference)
-    const first = codes + firstByte(slot, this.length)
+    const first = codes + firstByte(slot, this.#half)
+    const halfBytes = this.#half / 8
     let absolute = 0
-    for (let i = 0; i < this.length / 8; i++) {
+    for (let i = 0; i < 2 * halfBytes; i++) {
       let byte = 0
       for (let bit = 0; bit < 8; bit++) {
         const value = rotated[8 * i + bit]!
         byte |= Number(value > 0) << bit
         absolute += Math.abs(value)
       }
-      bytes[first + BLOCK * i] = byte
+      bytes[first + (i < halfBytes ? BLOCK * i : this.chunkBytes / 2 + BLOCK * (i - halfBytes))] = byte
     }
     const square = dot(difference, difference)
     const offset = this.#isEuclidean ? square : dot(this.#centre, difference)
@@ -106,10 +126,31 @@ export class BitCoder implements Coder {
     const share = this.#isEuclidean ? 1 : along / (dot(centre, centre) || 1)
     const rest = this.#minusCentre(query, share)
     const square = dot(rest, rest)
-    const { step, least } = writeTables(memory, this.#rotation.apply(rest))
-    const low = least - CONFIDENCE * DEVIATION * Math.sqrt(square)
-    if (this.#isEuclidean) return { weight: 1, step: 2 * step, low: 2 * low, constant: square }
-    return { weight: -share, step, low, constant: -along }
+    const rotated = this.#rotation.apply(rest)
+    const length = this.#half
+    const [weight, times] = this.#isEuclidean ? [1, 2] : [-share, 1]
+    const step = times * writeTables(memory, rotated)
+    const [first, second] = [
+      times * sumOfAbsolutes(rotated, 0, length),
+      times * sumOfAbsolutes(rotated, length, length),
+    ]
+    const unit = times * Math.sqrt(square)
+    const spread = (CONFIDENCE + UPPER_CONFIDENCE) * DEVIATION * unit
+    return {
+      passes: [
+        { mode: BITS, start: 0, length, weight, step: 2 * step, low: -2 * first - CONFIDENCE * HALF_DEVIATION * unit },
+        {
+          mode: MORE_BITS,
+          start: this.chunkBytes / 2,
+          length,
+          weight,
+          step,
+          low: -first - second - CONFIDENCE * DEVIATION * unit,
+        },
+      ],
+      constant: this.#isEuclidean ? square : -along,
+      upperBound: (lower, scale) => lower + scale * spread,
+    }
   }
 
   #minusCentre(vector: Float64Array, share: number): Float64Array {
@@ -119,17 +160,19 @@ export class BitCoder implements Coder {
   }
 }
 
+function sumOfAbsolutes(values: Float64Array, from: number, count: number): number {
+  let sum = 0
+  for (let i = from; i < from + count; i++) sum += Math.abs(values[i]!)
+  return sum
+}
+
 /**
- * Writes a table for every four coordinates, with an entry for each pattern of signs. The negated product of a code and
- * the query is then `least` plus `step` times the sum of the code's entries.
+ * Writes a table for every four coordinates, with an entry for each pattern of signs, and returns their step. The negated
+ * product of a code and the query is the step times the sum of the code's entries, minus the query's absolute values.
  */
-function writeTables({ bytes }: Views, query: Float64Array): { step: number; least: number } {
-  let [least, widest] = [0, 0]
-  for (let i = 0; i < query.length; i += 4) {
-    const width = Math.abs(query[i]!) + Math.abs(query[i + 1]!) + Math.abs(query[i + 2]!) + Math.abs(query[i + 3]!)
-    least -= width
-    widest = Math.max(widest, width)
-  }
+function writeTables({ bytes }: Views, query: Float64Array): number {
+  let widest = 0
+  for (let i = 0; i < query.length; i += 4) widest = Math.max(widest, sumOfAbsolutes(query, i, 4))
   const step = (2 * widest) / MAX_ENTRY
   const factor = widest === 0 ? 0 : 2 / step
   const entries = new Float64Array(16)
@@ -140,5 +183,5 @@ function writeTables({ bytes }: Views, query: Float64Array): { step: number; lea
       for (let lower = 0; lower < 1 << bit; lower++) entries[lower + (1 << bit)] = entries[lower]! - query[i + bit]!
     for (let signs = 0; signs < 16; signs++) bytes[QUERY + 4 * i + signs] = entries[signs]! * factor + 0.5
   }
-  return { step, least }
+  return step
 }

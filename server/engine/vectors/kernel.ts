@@ -1,6 +1,6 @@
 /**
  * Computes a lower bound of the cost of each vector in a chunk. The SIMD kernel is the default, and the plain one is
- * its oracle. Both work in their own memory, which begins with the bounds of the last scan and the prepared query.
+ * its oracle. Both work in their own memory, which begins with the bounds and sums of the last scan and the query.
  */
 import { KERNEL_BASE64 } from './kernel-bytes.ts'
 
@@ -9,12 +9,14 @@ export const BLOCK = 16
 export const CHUNK = 256
 
 /** The address of the query. */
-export const QUERY = 4 * CHUNK
+export const QUERY = 8 * CHUNK
 
 /** The modes of a scan: products or squared distances of floats, or table entries selected by bits. */
 export const PRODUCT = 0
 export const DISTANCE = 1
 export const BITS = 2
+/** This continues the sums of the last scan with the second half of the codes, and of the query's tables. */
+export const MORE_BITS = 3
 
 export interface Kernel {
   readonly buffer: ArrayBuffer
@@ -24,7 +26,7 @@ export interface Kernel {
    * Computes `weight * offset + scale * (step * sum + low)` for the vectors of `blocks`, a set of bits that is not
    * empty. An overflow yields NaN. Returns the blocks in which a result is not above `limit`.
    * @param factors the address of the chunk's scales, which its offsets follow
-   * @param length the number of floats or bits in a code
+   * @param length the number of floats in a code, or of bits in one of its halves
    */
   scan(
     mode: number,
@@ -39,7 +41,7 @@ export interface Kernel {
   ): number
 }
 
-/** Returns the position of a vector's first byte among the bit codes of its chunk. Its further bytes are 16 apart. */
+/** Returns the position of a vector's first byte among its chunk's half codes. Its further bytes are 16 apart. */
 export function firstByte(slot: number, length: number): number {
   return (slot >> 4) * 2 * length + 2 * (slot & 7) + ((slot >> 3) & 1)
 }
@@ -87,10 +89,11 @@ export function plainKernel(): Kernel {
       let found = 0
       for (let slot = 0; slot < CHUNK; slot++) {
         if (!(blocks & (1 << (slot >> 4)))) continue
-        const sum =
-          mode === BITS
-            ? sumOfEntries(bytes, codes + firstByte(slot, length), length)
+        const part =
+          mode >= BITS
+            ? sumOfEntries(bytes, codes + firstByte(slot, length), length, QUERY + (mode - BITS) * 4 * length)
             : sumOfFloats(floats, codes / 4 + firstFloat(slot, length), length, mode)
+        const sum = (floats[CHUNK + slot] = part + (mode === MORE_BITS ? floats[CHUNK + slot]! : 0))
         const [scale, offset] = [floats[factors / 4 + slot]!, floats[factors / 4 + CHUNK + slot]!]
         const estimate = round(scale * round(round(round(step) * sum) + round(low)))
         const bound = round(round(round(weight) * offset) + estimate)
@@ -103,11 +106,11 @@ export function plainKernel(): Kernel {
   return kernel
 }
 
-function sumOfEntries(bytes: Uint8Array, first: number, length: number): number {
+function sumOfEntries(bytes: Uint8Array, first: number, length: number, tables: number): number {
   let sum = 0
   for (let i = 0; i < length / 8; i++) {
     const byte = bytes[first + BLOCK * i]!
-    sum += bytes[QUERY + 32 * i + (byte & 15)]! + bytes[QUERY + 32 * i + 16 + (byte >> 4)]!
+    sum += bytes[tables + 32 * i + (byte & 15)]! + bytes[tables + 32 * i + 16 + (byte >> 4)]!
   }
   return sum
 }

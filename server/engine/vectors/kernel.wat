@@ -58,28 +58,36 @@
     (param $weight f32) (param $step f32) (param $low f32) (param $limit f32)
     (result i32)
     (local $block i32) (local $out i32) (local $end i32) (local $at i32) (local $found i32) (local $bound v128)
-    (local.set $end (i32.add (i32.const 1024) (i32.shl (local.get $length) (i32.const 2))))
+    (local $query i32) (local $continues i32) (local $sum v128)
+    (local.set $continues (i32.sub (i32.const 0) (i32.eq (local.get $mode) (i32.const 3))))
+    (local.set $end (i32.shl (local.get $length) (i32.const 2)))
+    (local.set $query (i32.add (i32.const 2048) (i32.and (local.get $end) (local.get $continues))))
+    (local.set $end (i32.add (local.get $query) (local.get $end)))
     (loop $blocks
       (local.set $block (i32.ctz (local.get $blocks)))
       (local.set $out (i32.shl (local.get $block) (i32.const 6)))
       (local.set $at (i32.mul (local.get $block) (local.get $length)))
-      (if (i32.eq (local.get $mode) (i32.const 2))
+      (if (i32.ge_u (local.get $mode) (i32.const 2))
         (then
           (call $bits (i32.add (local.get $codes) (i32.shl (local.get $at) (i32.const 1)))
-            (i32.const 1024) (local.get $end) (local.get $out)
+            (local.get $query) (local.get $end) (local.get $out)
             ;; Every byte is 15. A computed value stays in a register, and a constant would be rebuilt in the loop.
-            (i8x16.splat (i32.add (local.get $mode) (i32.const 13)))))
+            (i8x16.splat (i32.or (local.get $mode) (i32.const 13)))))
         (else
           (call $floats (i32.add (local.get $codes) (i32.shl (local.get $at) (i32.const 6)))
-            (i32.const 1024) (local.get $end) (local.get $out) (f32x4.splat (f32.convert_i32_s (local.get $mode))))))
+            (local.get $query) (local.get $end) (local.get $out) (f32x4.splat (f32.convert_i32_s (local.get $mode))))))
       (loop $quarter
         (local.set $at (i32.add (local.get $factors) (local.get $out)))
+        (local.set $sum
+          (f32x4.add (v128.load (local.get $out))
+            (v128.and (v128.load offset=1024 (local.get $out)) (i32x4.splat (local.get $continues)))))
+        (v128.store offset=1024 (local.get $out) (local.get $sum))
         (local.set $bound
           (f32x4.add
             (f32x4.mul (f32x4.splat (local.get $weight)) (v128.load offset=1024 (local.get $at)))
             (f32x4.mul (v128.load (local.get $at))
               (f32x4.add
-                (f32x4.mul (f32x4.splat (local.get $step)) (v128.load (local.get $out)))
+                (f32x4.mul (f32x4.splat (local.get $step)) (local.get $sum))
                 (f32x4.splat (local.get $low))))))
         ;; This turns an overflow into NaN.
         (local.set $bound (f32x4.add (local.get $bound) (f32x4.sub (local.get $bound) (local.get $bound))))

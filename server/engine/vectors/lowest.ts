@@ -23,10 +23,16 @@ export class Lowest {
     this.limit = this.#bounds[0]!
   }
 
-  /** Returns the slots by ascending bound. Nothing may be added afterwards. */
-  sorted(): { slots: Int32Array; bounds: Float64Array } {
-    const [slots, bounds] = [this.#slots, this.#bounds]
-    if (this.#size < slots.length) this.#buildHeap()
+  /** Returns the slots whose bounds are at most `highest`, in ascending order. Nothing may be added afterwards. */
+  sorted(highest: number): { slots: Int32Array; bounds: Float64Array } {
+    const [slots, bounds, added] = [this.#slots, this.#bounds, this.#size]
+    this.#size = 0
+    for (let at = 0; at < added; at++) {
+      if (bounds[at]! > highest) continue
+      slots[this.#size] = slots[at]!
+      bounds[this.#size++] = bounds[at]!
+    }
+    this.#buildHeap()
     for (let last = this.#size - 1; last > 0; last--) {
       const slot = slots[last]!
       const bound = bounds[last]!

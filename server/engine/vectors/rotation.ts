@@ -38,14 +38,25 @@ export class Rotation {
   }
 }
 
+/** Each loop does two of the seven stages, except the first. */
 function hadamard(values: Float64Array): void {
-  for (let half = 1; half < GROUP; half *= 2) {
-    for (let start = 0; start < values.length; start += 2 * half) {
-      for (let i = start; i < start + half; i++) {
+  for (let i = 0; i < values.length; i += 2) {
+    const a = values[i]!
+    const b = values[i + 1]!
+    values[i] = a + b
+    values[i + 1] = a - b
+  }
+  for (let gap = 2; gap < GROUP; gap *= 4) {
+    for (let start = 0; start < values.length; start += 4 * gap) {
+      for (let i = start; i < start + gap; i++) {
         const a = values[i]!
-        const b = values[i + half]!
-        values[i] = a + b
-        values[i + half] = a - b
+        const b = values[i + gap]!
+        const c = values[i + 2 * gap]!
+        const d = values[i + 3 * gap]!
+        values[i] = a + b + (c + d)
+        values[i + gap] = a - b + (c - d)
+        values[i + 2 * gap] = a + b - (c + d)
+        values[i + 3 * gap] = a - b - (c - d)
       }
     }
   }

@@ -12,11 +12,14 @@ import { KeySlots } from './key-slots.ts'
 import { Lowest } from './lowest.ts'
 import { Rotation } from './rotation.ts'
 
-/** Asks for the `count` vectors with the lowest bounds, among those that match and have a bound below `limit`. */
-export type CandidateRequest = { vector: string; condition?: Condition; count: number; limit: number }
+/**
+ * Asks for the `count` vectors with the lowest bounds, among those that match and have a bound below `limit`. With
+ * `topK`, the limit falls during the scan to a cost that this many vectors are unlikely to exceed.
+ */
+export type CandidateRequest = { vector: string; condition?: Condition; count: number; limit: number; topK?: number }
 
-/** The bounds ascend. The key of each candidate ends at its entry in `ends`. */
-export type Candidates = { bounds: Float64Array; keys: Uint8Array; ends: Uint32Array }
+/** The bounds ascend, and `limit` is the one that the scan ended with. Each key ends at its entry in `ends`. */
+export type Candidates = { bounds: Float64Array; keys: Uint8Array; ends: Uint32Array; limit: number }
 
 /** Shorter vectors have too few bits to tell neighbours apart, and are kept as floats. */
 const MIN_BIT_DIMENSIONS = 128
@@ -90,33 +93,41 @@ export class VectorCache {
     this.#keys.remove(key)
   }
 
-  candidates({ vector, condition, count, limit }: CandidateRequest): Candidates {
+  candidates({ vector, condition, count, limit: given, topK }: CandidateRequest): Candidates {
     const query = this.#widened(this.#reader.decode(vector))
     const filter = condition && compileFilter(condition, this.#names)
-    const { floats: bounds, doubles } = this.#memory
-    const best = new Lowest(count, limit)
-    let prepared: (PreparedQuery & { coder: Coder }) | undefined
+    const { floats, doubles } = this.#memory
+    const best = new Lowest(Math.min(count, this.#keys.size + 1), given)
+    const uppers = topK === undefined ? undefined : new Lowest(topK, given)
+    let limit = given
+    let current: Coder | undefined
+    let prepared!: PreparedQuery
     for (let number = 0; number < this.#chunks.length; number++) {
       const { factors, columns, codes, coder } = this.#chunks[number]!
       const matches = filter?.(doubles, columns / 8)
-      const blocks = matches ? blocksOf(matches) : 2 ** (CHUNK / BLOCK) - 1
+      let blocks = matches ? blocksOf(matches) : 2 ** (CHUNK / BLOCK) - 1
       if (blocks === 0) continue
-      if (prepared?.coder !== coder) prepared = { ...coder.prepare(this.#memory, query), coder }
-      const { weight, step, low, constant } = prepared
-      const own = best.limit - constant
-      const found = this.#kernel.scan(coder.mode, factors, codes, coder.length, blocks, weight, step, low, own)
-      for (let rest = found; rest !== 0; rest &= rest - 1) {
-        const first = BLOCK * (31 - Math.clz32(rest & -rest))
+      if (current !== coder) prepared = (current = coder).prepare(this.#memory, query)
+      const { constant } = prepared
+      for (const { mode, start, length, weight, step, low } of prepared.passes) {
+        if (blocks === 0) break
+        blocks = this.#kernel.scan(mode, factors, codes + start, length, blocks, weight, step, low, limit - constant)
+      }
+      for (; blocks !== 0; blocks &= blocks - 1) {
+        const first = BLOCK * (31 - Math.clz32(blocks & -blocks))
         for (let slot = first; slot < first + BLOCK; slot++) {
-          const bound = bounds[slot]! + constant
-          if (bound >= best.limit || matches?.[slot] === 0 || !this.#keys.isUsed(CHUNK * number + slot)) continue
+          const bound = floats[slot]! + constant
+          if (bound >= limit || matches?.[slot] === 0 || !this.#keys.isUsed(CHUNK * number + slot)) continue
           // Nothing is known about a vector whose bound has overflowed.
           best.add(CHUNK * number + slot, Number.isNaN(bound) ? -Number.MAX_VALUE : bound)
+          const upper = prepared.upperBound(bound, floats[factors / 4 + slot]!, floats[factors / 4 + CHUNK + slot]!)
+          if (uppers && upper < uppers.limit) uppers.add(slot, upper)
+          limit = Math.min(best.limit, uppers?.limit ?? given)
         }
       }
     }
-    const { slots, bounds: lowest } = best.sorted()
-    return { bounds: lowest, ...this.#keys.keysOf(slots) }
+    const { slots, bounds } = best.sorted(limit)
+    return { bounds, ...this.#keys.keysOf(slots), limit }
   }
 
   /** Returns the vector as doubles, normalized for the cosine. The next call reuses the result. */
@@ -156,14 +167,14 @@ export class VectorCache {
   }
 
   /**
-   * The first chunk has floats, because no centre is known yet. The centre is renewed whenever the number of chunks has
-   * doubled. Earlier chunks keep theirs, so no vector is ever encoded again.
+   * The first chunk has floats, because no centre is known yet. The centre is renewed when the number of chunks is a
+   * power of four. Earlier chunks keep theirs, so no vector is ever encoded again.
    */
   #nextCoder(): Coder {
     const { dimensions, distance } = this.#index.vector!
     const count = this.#chunks.length
     if (count === 0) return new FloatCoder(dimensions, distance === 'EUCLIDEAN')
-    if (dimensions < MIN_BIT_DIMENSIONS || (count & (count - 1)) !== 0) return this.#chunks.at(-1)!.coder
+    if (dimensions < MIN_BIT_DIMENSIONS || Math.log2(count) % 2 !== 0) return this.#chunks.at(-1)!.coder
     const centre = this.#sum.map(sum => sum / this.#summed)
     return new BitCoder(this.#rotation, centre, distance === 'EUCLIDEAN')
   }

@@ -3,7 +3,7 @@ import test from 'ava'
 import { encodeFloats, vectorRow, vectorRowKey } from '../../../server/data/codec/vector-row.ts'
 import type { DistanceFunction, IndexSchema, KeySchema } from '../../../server/data/model/schema.ts'
 import { costFrom } from '../../../server/engine/vectors/distance.ts'
-import { type Kernel, plainKernel, simdKernel } from '../../../server/engine/vectors/kernel.ts'
+import { BITS, type Kernel, MORE_BITS, plainKernel, simdKernel } from '../../../server/engine/vectors/kernel.ts'
 import { KERNEL_BASE64 } from '../../../server/engine/vectors/kernel-bytes.ts'
 import { KeySlots } from '../../../server/engine/vectors/key-slots.ts'
 import { VectorCache } from '../../../server/engine/vectors/vector-cache.ts'
@@ -67,6 +67,25 @@ for (const distance of ['COSINE', 'DOT_PRODUCT', 'EUCLIDEAN'] as const) {
     })
   }
 }
+
+test('the first halves of the codes rule out most blocks, but not the nearest vector', t => {
+  const index = indexOf(512, 'COSINE')
+  const vectors = vectorsOf(1100, 512, 1)
+  const kernel = simdKernel()
+  const { scan } = kernel
+  const blocks = [0, 0, 0, 0]
+  kernel.scan = (...parameters) => {
+    blocks[parameters[0]]! += parameters[4].toString(2).replaceAll('0', '').length
+    return scan(...parameters)
+  }
+  // The query has a near vector at the start, which lowers the limit, and a nearer one among the bit codes.
+  const query = vectors[1000]!
+  vectors[0] = query.map(float => 0.1 + float)
+  const cache = filled(index, vectors, kernel)
+  const bounds = boundsOf(cache, index, query, vectors.length, { topK: 1 })
+  t.deepEqual([...bounds.keys()], [1000, 0])
+  t.true(blocks[MORE_BITS]! < blocks[BITS]! / 4, `${blocks}`)
+})
 
 test('the longest vectors do not overflow the sums of the kernel', t => {
   const index = indexOf(4096, 'DOT_PRODUCT')

@@ -7,8 +7,8 @@
 import { VectorReader } from '../../../data/codec/vector-row.ts'
 import { compileCondition } from '../../../data/expression/condition.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
-import { type Item, setOwn } from '../../../data/model/item.ts'
-import { parseJson } from '../../../data/model/json.ts'
+import { type AttributeValue, type Item, setOwn } from '../../../data/model/item.ts'
+import { parseJson, printItem } from '../../../data/model/json.ts'
 import { itemSize, utf8Size } from '../../../data/model/size.ts'
 import { overloaded } from '../../../data/model/throttling.ts'
 import { listOf } from '../../../data/model/vector.ts'
@@ -32,11 +32,15 @@ export type SearchDeps = {
 const MAX_SEARCHES = 256
 /** If the bounds leave more candidates than this, the others are not read. */
 const MAX_CANDIDATES = 10_000
-/** One turn of the event loop reads at most this many rows and about this many characters, which takes a millisecond. */
-const SLICE_ROWS = 32
-const SLICE_CHARACTERS = 128 * 1024
-/** Printing a float takes as long as reading this many characters. */
-const FLOAT_CHARACTERS = 200
+/** The rows of this many candidates are loaded from the disk at once. */
+const LOADED_ROWS = 32
+/** Work is counted in characters of rows. One turn of the event loop does this much, which takes half a millisecond. */
+const TURN_WORK = 96 * 1024
+/** The work of finding a row, and of printing a float. */
+const ROW_WORK = 4096
+const FLOAT_WORK = 300
+/** A long vector is printed in parts of this many floats. */
+const PRINTED_FLOATS = 256
 
 /** Returns the nearest items first. Errors: NotLeading; LimitExceededException; ThrottlingException. */
 export async function searchPartition(deps: SearchDeps, request: SearchRequest): Promise<Neighbour[]> {
@@ -60,6 +64,8 @@ class Search {
   readonly #best: Neighbour[] = []
   /** The keys that have been read, as Latin-1 text. */
   readonly #seen = new Set<string>()
+  /** The work since the last turn began. */
+  #work = 0
 
   constructor(deps: SearchDeps, request: SearchRequest) {
     const { dimensions, distance } = deps.vectors.index.vector!
@@ -72,11 +78,13 @@ class Search {
 
   async run(): Promise<Neighbour[]> {
     const { vector, condition, topK } = this.#request
-    // The first number of candidates is nearly always enough.
-    for (const count of [300 + 20 * topK, MAX_CANDIDATES]) {
-      const candidates = await this.#deps.vectors.candidates({ vector, condition, count, limit: this.#limit })
-      if ((await this.#read(candidates)) < count) break
-    }
+    const { vectors } = this.#deps
+    const request = { vector, condition, count: MAX_CANDIDATES }
+    const first = await vectors.candidates({ ...request, limit: Infinity, topK })
+    await this.#read(first)
+    // The scan's own limit is too low if its best vectors were overestimated, or their rows have changed.
+    if (this.#limit > first.limit && first.bounds.length < MAX_CANDIDATES)
+      await this.#read(await vectors.candidates({ ...request, limit: this.#limit }))
     return this.#results()
   }
 
@@ -85,42 +93,44 @@ class Search {
     return this.#best[this.#request.topK - 1]?.cost ?? Infinity
   }
 
-  /** Returns how many of the candidates were needed. */
-  async #read({ bounds, keys, ends }: Candidates): Promise<number> {
-    const { store, threads, checkReadable } = this.#deps
+  async #read({ bounds, keys, ends }: Candidates): Promise<void> {
     const bytes = Buffer.from(keys.buffer)
     const isNeeded = (at: number) => at < bounds.length && bounds[at]! < this.#limit
-    let next = 0
-    while (isNeeded(next)) {
-      const slice: Buffer[] = []
-      for (let at = next; slice.length < SLICE_ROWS && isNeeded(at); at++)
-        slice.push(bytes.subarray(ends[at - 1] ?? 0, ends[at]))
-      await store.items.with(slice, () => threads.turn())
-      checkReadable()
-      let characters = 0
-      for (const key of slice) {
-        if (characters >= SLICE_CHARACTERS || !isNeeded(next)) break
-        characters += this.#consider(key)
+    for (let next = 0; isNeeded(next); ) {
+      const loaded: Buffer[] = []
+      for (let at = next; loaded.length < LOADED_ROWS && isNeeded(at); at++)
+        loaded.push(bytes.subarray(ends[at - 1] ?? 0, ends[at]))
+      await this.#deps.store.items.with(loaded, () => this.#nextTurn())
+      for (const key of loaded) {
+        if (!isNeeded(next)) return
+        if (this.#work >= TURN_WORK) await this.#nextTurn()
+        this.#consider(key)
         next += 1
       }
     }
-    return next
   }
 
-  /** Returns the number of characters that were read. */
-  #consider(key: Buffer): number {
+  async #nextTurn(): Promise<void> {
+    await this.#deps.threads.turn()
+    this.#work = 0
+  }
+
+  #consider(key: Buffer): void {
+    const { store, threads, checkReadable } = this.#deps
+    if (this.#work === 0) checkReadable()
+    this.#work += ROW_WORK
     const name = key.toString('latin1')
-    const image = this.#seen.has(name) ? undefined : this.#deps.store.reader.get(key)
+    const image = this.#seen.has(name) ? undefined : store.reader.get(key)
     this.#seen.add(name)
-    if (!image) return 0
-    this.#deps.threads.rowsRead += 1
+    if (!image) return
+    this.#work += image.json.length
+    threads.rowsRead += 1
     const cost = this.#costOf(this.#reader.vectorOf(image.json))
     if (cost < this.#limit && this.#matches?.(parseJson<Item>(this.#reader.itemOf(image.json))) !== false) {
       const best = this.#best
       best.splice(best.findLastIndex(other => other.cost <= cost) + 1, 0, { cost, image })
       if (best.length > this.#request.topK) best.pop()
     }
-    return image.json.length
   }
 
   async #results(): Promise<Neighbour[]> {
@@ -128,25 +138,34 @@ class Search {
     const { projection } = this.#request
     const project = projection && compileProjection(projection)
     const hasVector = projection?.some(path => path[0] === attribute)
-    const projected = ({ json, size }: Image): Image => {
+    const projected = ({ json, size }: Image, vector: AttributeValue | undefined): Image => {
       const text = this.#reader.itemOf(json)
       if (!project) return { json: text, size: size - utf8Size(attribute) - 4 * dimensions }
       const whole = parseJson<Item>(text)
-      if (hasVector) setOwn(whole, attribute, listOf(this.#reader.vectorOf(json)))
+      if (vector) setOwn(whole, attribute, vector)
       const item = project(whole)
-      return { json: JSON.stringify(item), size: itemSize(item) }
+      return { json: printItem(item), size: itemSize(item) }
     }
     this.#deps.checkReadable()
-    let [bytes, characters] = [0, 0]
+    let bytes = 0
     for (const result of this.#best) {
-      characters += result.image.json.length + (hasVector ? FLOAT_CHARACTERS * dimensions : 0)
-      if (characters > SLICE_CHARACTERS) {
-        characters = 0
-        await this.#deps.threads.turn()
-      }
-      result.image = projected(result.image)
+      const vector = hasVector ? await this.#printed(this.#reader.vectorOf(result.image.json)) : undefined
+      if (this.#work >= TURN_WORK) await this.#nextTurn()
+      this.#work += result.image.json.length
+      result.image = projected(result.image, vector)
       if ((bytes += result.image.size) > MAX_RESULT_BYTES) throw resultsTooLarge()
     }
     return this.#best
+  }
+
+  async #printed(floats: Float32Array): Promise<AttributeValue> {
+    const L: AttributeValue[] = []
+    while (L.length < floats.length) {
+      if (this.#work >= TURN_WORK) await this.#nextTurn()
+      const part = floats.subarray(L.length, L.length + PRINTED_FLOATS)
+      this.#work += FLOAT_WORK * part.length
+      L.push(...listOf(part).L!)
+    }
+    return { L }
   }
 }

@@ -1,0 +1,101 @@
+/** The search of a partition: its second scan, its turns, and its refusal while the vectors are being loaded. */
+import test from 'ava'
+import { type Clock, systemClock } from '../../../server/base/clock.ts'
+import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
+import type { Leaders } from '../../../server/cluster/state/leaders.ts'
+import { encodeFloats, vectorRow, vectorRowKey } from '../../../server/data/codec/vector-row.ts'
+import type { IndexSchema, KeySchema } from '../../../server/data/model/schema.ts'
+import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
+import { LOADING } from '../../../server/engine/partition/vector-search.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
+import { type SearchDeps, searchPartition } from '../../../server/engine/replica/vectors/search.ts'
+import { simdKernel } from '../../../server/engine/vectors/kernel.ts'
+import { type CandidateRequest, VectorCache } from '../../../server/engine/vectors/vector-cache.ts'
+import { inlineVectorThreads } from '../../simulation/vectors.ts'
+
+const TABLE: KeySchema = { hash: [{ name: 'id', type: 'N' }], range: [] }
+
+/** All numbers of the vector with the id `n` are `n`. The rows of the ids below `firstRow` are only in the cache. */
+function partitionOf(count: number, dimensions: number, firstRow = 0) {
+  const vector = { attribute: 'v', dimensions, distance: 'EUCLIDEAN', filters: [] }
+  const index = { key: { hash: [], range: [] }, vector } as unknown as IndexSchema
+  const cache = new VectorCache(TABLE, index, simdKernel())
+  const rows = new Map<string, { json: string; size: number }>()
+  for (let id = 0; id < count; id++) {
+    const item = { id: { N: `${id}` } }
+    const json = vectorRow(new Float32Array(dimensions).fill(id), JSON.stringify(item))
+    cache.put(json)
+    if (id >= firstRow) rows.set(vectorRowKey(TABLE, index, item).toString('hex'), { json, size: 4 * dimensions + 9 })
+  }
+  const counts = { scans: 0, rowsByTurn: [] as number[] }
+  const soon = (task: () => void) => {
+    counts.rowsByTurn.push(0)
+    systemClock.soon(task)
+  }
+  const get = (key: Buffer) => {
+    counts.rowsByTurn[counts.rowsByTurn.length - 1]! += 1
+    return rows.get(key.toString('hex'))
+  }
+  const candidates = async (request: CandidateRequest) => {
+    counts.scans += 1
+    return cache.candidates(request)
+  }
+  const deps = {
+    store: { items: { with: (_: unknown, work: () => unknown) => work() }, reader: { get } },
+    vectors: { index, candidates },
+    threads: inlineVectorThreads({ ...systemClock, soon }),
+    checkReadable() {},
+  } as unknown as SearchDeps
+  const search = async (topK: number, projection?: [string][]) => {
+    const results = await searchPartition(deps, {
+      vector: encodeFloats(new Float32Array(dimensions)),
+      topK,
+      projection,
+    })
+    return results.map(({ image }) => JSON.parse(image.json))
+  }
+  return { counts, search }
+}
+
+test('the scan is repeated only if its best vectors turn out to be worse than it expected', async t => {
+  for (const [firstRow, scans] of [
+    [0, 1],
+    [7, 2],
+  ] as const) {
+    const { counts, search } = partitionOf(100, 4, firstRow)
+    t.deepEqual(
+      await search(3),
+      [0, 1, 2].map(place => ({ id: { N: `${firstRow + place}` } })),
+    )
+    t.is(counts.scans, scans)
+  }
+})
+
+test('one turn reads few rows, and prints only a part of a long vector', async t => {
+  const many = partitionOf(200, 384)
+  t.is((await many.search(100)).length, 100)
+  t.true(Math.max(...many.counts.rowsByTurn) <= 16, `${many.counts.rowsByTurn}`)
+  const long = partitionOf(2, 4000, 1)
+  t.deepEqual(await long.search(1, [['v']]), [{ v: { L: Array(4000).fill({ N: '1' }) } }])
+  t.true(long.counts.rowsByTurn.length >= 8)
+})
+
+test('a search waits for a loading index, and then gets an error that SDKs retry', async t => {
+  let now = 0
+  const after = (ms: number, task: () => void) => {
+    now += ms
+    queueMicrotask(task)
+    return () => {}
+  }
+  const clock: Clock = { ...systemClock, monotonic: () => now, after }
+  const index = { id: 'i', partitions: [{ id: 'p', from: 0, to: 2 ** 32 }] } as GlobalIndexRecord
+  const table = { id: 't', name: 't', globalIndexes: [index] } as TableRecord
+  const searchUntil = (loadedAt: number) => {
+    const search = async () => (now < loadedAt ? Promise.reject(new NotLeading(LOADING)) : [])
+    const router = new ItemRouter({ find: () => table }, { find: () => ({ search }) } as unknown as Leaders, clock, 0)
+    return router.search(table, index, { from: 0, to: 2 ** 32 }, { vector: '', topK: 1 })
+  }
+  t.deepEqual(await searchUntil(4000), [])
+  const error = await t.throwsAsync(searchUntil(Infinity))
+  t.like(error, { code: 'ServiceUnavailable', status: 503, message: LOADING })
+})
