@@ -178,7 +178,12 @@ function vectors({ vectors }: PartitionSources): Definition[] {
   return [
     gauge('tavola_vector_memory_bytes', 'Memory that the replicas of vector indexes use.', () => vectors.bytes),
     gauge('tavola_vector_memory_limit_bytes', 'Memory that they may use.', () => vectors.limit),
-    gauge('tavola_vectors', 'Vectors in that memory.', () =>
+    maxGauge(
+      'tavola_vector_memory_used_ratio',
+      'The used share of that limit, in the process where it is highest.',
+      () => vectors.bytes / vectors.limit,
+    ),
+    gauge('tavola_vectors', 'Vectors in memory.', () =>
       [...vectors.partitions].reduce((sum, partition) => sum + partition.vectors, 0),
     ),
     gauge(

@@ -115,6 +115,28 @@ groups:
             Writes are throttled when 64 MiB wait for one partition. Check TavolaLogSyncSlow. If the disk is fast,
             spread the load over more partitions.
 
+      - alert: TavolaVectorMemoryAlmostFull
+        expr: tavola_vector_memory_used_ratio > 0.8
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Vector indexes use more than 80% of their memory on {{ $labels.instance }}.'
+          action: >-
+            Raise `--vector-memory-mb` or the memory of the process, or add storage nodes. At 100%, a replica of a
+            vector index stops serving searches. Writes continue.
+
+      - alert: TavolaVectorIndexUnavailable
+        expr: tavola_vector_partitions_unavailable > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A replica of a vector index on {{ $labels.instance }} cannot be searched.'
+          action: >-
+            The log of the process names the index and the cause. Usually its vectors do not fit: raise
+            `--vector-memory-mb`, add storage nodes, or delete vectors. Searches fail if no other replica has room.
+
       - alert: TavolaThrottling
         expr: >-
           sum by (account, table, cause) (rate(tavola_throttle_causes_total{
