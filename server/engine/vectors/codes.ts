@@ -3,7 +3,7 @@
  * distance is the cosine, so that only squared distances and products remain.
  */
 import { dot } from './distance.ts'
-import { BITS, BLOCK, CHUNK, DISTANCE, firstByte, firstFloat, MORE_BITS, PRODUCT, QUERY } from './kernel.ts'
+import { BITS, BLOCK, CHUNK, DISTANCE, firstByte, firstFloat, PRODUCT, QUERY } from './kernel.ts'
 import type { Rotation } from './rotation.ts'
 
 export type Views = { bytes: Uint8Array; floats: Float32Array; doubles: Float64Array }
@@ -62,14 +62,14 @@ export class FloatCoder implements Coder {
   }
 }
 
-/** The standard deviation of an estimated product, relative to the vector's scale times the query's length. */
-const DEVIATION = Math.sqrt(1 - 2 / Math.PI)
-/** The same for an estimate from half of the code. */
-const HALF_DEVIATION = Math.sqrt(2 - 2 / Math.PI)
-/** A lower bound lies this many deviations below the estimate. More of them raise both the recall and the rows to read. */
+/** The variance of an estimated product, relative to the square of the vector's scale times the query's length. */
+const VARIANCE = 1 - 2 / Math.PI
+/** A lower bound lies this many standard deviations below the estimate. More of them raise both the recall and the rows to read. */
 const CONFIDENCE = 2.3
 /** An upper bound lies this many above it. If that is too low for a search, the scan is repeated. */
 const UPPER_CONFIDENCE = 1.7
+/** From this length, a code has four parts instead of two. Shorter parts would rule out too little. */
+const LONG_CODE = 768
 /** The kernel adds four table entries in one byte. */
 const MAX_ENTRY = 63
 
@@ -77,13 +77,12 @@ const MAX_ENTRY = 63
  * Keeps the signs of a vector's rotated difference from a centre. They give an unbiased estimate of its product with a
  * query, whose error is known. This is RaBitQ (Jianyang Gao and Cheng Long, SIGMOD 2024).
  *
- * A chunk has the first halves of all its codes, and then the second halves. The first halves alone rule out most
- * blocks, whose second halves are then never read from memory.
+ * A code is divided into parts, and a chunk has the first parts of all its codes, then the second ones, and so on. The
+ * first parts alone rule out most blocks, whose other parts are then never read from memory.
  */
 export class BitCoder implements Coder {
   readonly chunkBytes: number
-  /** The number of bits in half a code. */
-  readonly #half: number
+  readonly #parts: number
   readonly #rotation: Rotation
   readonly #centre: Float64Array
   readonly #isEuclidean: boolean
@@ -92,7 +91,7 @@ export class BitCoder implements Coder {
 
   constructor(rotation: Rotation, centre: Float64Array, isEuclidean: boolean) {
     this.chunkBytes = (CHUNK * rotation.length) / 8
-    this.#half = rotation.length / 2
+    this.#parts = rotation.length < LONG_CODE ? 2 : 4
     this.#rotation = rotation
     this.#centre = centre
     this.#isEuclidean = isEuclidean
@@ -102,17 +101,19 @@ export class BitCoder implements Coder {
   encode({ bytes }: Views, codes: number, slot: number, vector: Float64Array) {
     const difference = this.#minusCentre(vector, 1)
     const rotated = this.#rotation.apply(difference)
-    const first = codes + firstByte(slot, this.#half)
-    const halfBytes = this.#half / 8
+    const length = rotated.length / this.#parts
     let absolute = 0
-    for (let i = 0; i < 2 * halfBytes; i++) {
-      let byte = 0
-      for (let bit = 0; bit < 8; bit++) {
-        const value = rotated[8 * i + bit]!
-        byte |= Number(value > 0) << bit
-        absolute += Math.abs(value)
+    for (let part = 0, from = 0; part < this.#parts; part++) {
+      const first = codes + (part * CHUNK * length) / 8 + firstByte(slot, length)
+      for (let i = 0; i < length / 8; i++) {
+        let byte = 0
+        for (let bit = 0; bit < 8; bit++) {
+          const value = rotated[from++]!
+          byte |= Number(value > 0) << bit
+          absolute += Math.abs(value)
+        }
+        bytes[first + BLOCK * i] = byte
       }
-      bytes[first + (i < halfBytes ? BLOCK * i : this.chunkBytes / 2 + BLOCK * (i - halfBytes))] = byte
     }
     const square = dot(difference, difference)
     const offset = this.#isEuclidean ? square : dot(this.#centre, difference)
@@ -127,27 +128,21 @@ export class BitCoder implements Coder {
     const rest = this.#minusCentre(query, share)
     const square = dot(rest, rest)
     const rotated = this.#rotation.apply(rest)
-    const length = this.#half
+    const length = rotated.length / this.#parts
     const [weight, times] = this.#isEuclidean ? [1, 2] : [-share, 1]
     const step = times * writeTables(memory, rotated)
-    const [first, second] = [
-      times * sumOfAbsolutes(rotated, 0, length),
-      times * sumOfAbsolutes(rotated, length, length),
-    ]
     const unit = times * Math.sqrt(square)
-    const spread = (CONFIDENCE + UPPER_CONFIDENCE) * DEVIATION * unit
+    const passes: Pass[] = []
+    for (let part = 0, least = 0; part < this.#parts; part++) {
+      least -= times * sumOfAbsolutes(rotated, part * length, length)
+      // The parts so far stand for the whole code, which adds to the variance.
+      const factor = this.#parts / (part + 1)
+      const low = factor * least - CONFIDENCE * Math.sqrt(VARIANCE + factor - 1) * unit
+      passes.push({ mode: BITS + part, start: (part * CHUNK * length) / 8, length, weight, step: factor * step, low })
+    }
+    const spread = (CONFIDENCE + UPPER_CONFIDENCE) * Math.sqrt(VARIANCE) * unit
     return {
-      passes: [
-        { mode: BITS, start: 0, length, weight, step: 2 * step, low: -2 * first - CONFIDENCE * HALF_DEVIATION * unit },
-        {
-          mode: MORE_BITS,
-          start: this.chunkBytes / 2,
-          length,
-          weight,
-          step,
-          low: -first - second - CONFIDENCE * DEVIATION * unit,
-        },
-      ],
+      passes,
       constant: this.#isEuclidean ? square : -along,
       upperBound: (lower, scale) => lower + scale * spread,
     }

@@ -14,9 +14,8 @@ export const QUERY = 8 * CHUNK
 /** The modes of a scan: products or squared distances of floats, or table entries selected by bits. */
 export const PRODUCT = 0
 export const DISTANCE = 1
+/** Add the number of the codes' part to this mode. Each part after the first continues the sums of the last scan. */
 export const BITS = 2
-/** This continues the sums of the last scan with the second half of the codes, and of the query's tables. */
-export const MORE_BITS = 3
 
 export interface Kernel {
   readonly buffer: ArrayBuffer
@@ -26,7 +25,7 @@ export interface Kernel {
    * Computes `weight * offset + scale * (step * sum + low)` for the vectors of `blocks`, a set of bits that is not
    * empty. An overflow yields NaN. Returns the blocks in which a result is not above `limit`.
    * @param factors the address of the chunk's scales, which its offsets follow
-   * @param length the number of floats in a code, or of bits in one of its halves
+   * @param length the number of floats in a code, or of bits in one of its parts
    */
   scan(
     mode: number,
@@ -41,7 +40,7 @@ export interface Kernel {
   ): number
 }
 
-/** Returns the position of a vector's first byte among its chunk's half codes. Its further bytes are 16 apart. */
+/** Returns the position of a vector's first byte in one part of its chunk's codes. Its further bytes are 16 apart. */
 export function firstByte(slot: number, length: number): number {
   return (slot >> 4) * 2 * length + 2 * (slot & 7) + ((slot >> 3) & 1)
 }
@@ -93,7 +92,7 @@ export function plainKernel(): Kernel {
           mode >= BITS
             ? sumOfEntries(bytes, codes + firstByte(slot, length), length, QUERY + (mode - BITS) * 4 * length)
             : sumOfFloats(floats, codes / 4 + firstFloat(slot, length), length, mode)
-        const sum = (floats[CHUNK + slot] = part + (mode === MORE_BITS ? floats[CHUNK + slot]! : 0))
+        const sum = (floats[CHUNK + slot] = part + (mode > BITS ? floats[CHUNK + slot]! : 0))
         const [scale, offset] = [floats[factors / 4 + slot]!, floats[factors / 4 + CHUNK + slot]!]
         const estimate = round(scale * round(round(round(step) * sum) + round(low)))
         const bound = round(round(round(weight) * offset) + estimate)

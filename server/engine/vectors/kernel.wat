@@ -59,9 +59,11 @@
     (result i32)
     (local $block i32) (local $out i32) (local $end i32) (local $at i32) (local $found i32) (local $bound v128)
     (local $query i32) (local $continues i32) (local $sum v128)
-    (local.set $continues (i32.sub (i32.const 0) (i32.eq (local.get $mode) (i32.const 3))))
+    (local.set $continues (i32.sub (i32.const 0) (i32.gt_u (local.get $mode) (i32.const 2))))
     (local.set $end (i32.shl (local.get $length) (i32.const 2)))
-    (local.set $query (i32.add (i32.const 2048) (i32.and (local.get $end) (local.get $continues))))
+    (local.set $query
+      (i32.add (i32.const 2048)
+        (i32.and (i32.mul (local.get $end) (i32.sub (local.get $mode) (i32.const 2))) (local.get $continues))))
     (local.set $end (i32.add (local.get $query) (local.get $end)))
     (loop $blocks
       (local.set $block (i32.ctz (local.get $blocks)))
@@ -72,7 +74,7 @@
           (call $bits (i32.add (local.get $codes) (i32.shl (local.get $at) (i32.const 1)))
             (local.get $query) (local.get $end) (local.get $out)
             ;; Every byte is 15. A computed value stays in a register, and a constant would be rebuilt in the loop.
-            (i8x16.splat (i32.or (local.get $mode) (i32.const 13)))))
+            (i8x16.splat (i32.or (local.get $mode) (i32.const 15)))))
         (else
           (call $floats (i32.add (local.get $codes) (i32.shl (local.get $at) (i32.const 6)))
             (local.get $query) (local.get $end) (local.get $out) (f32x4.splat (f32.convert_i32_s (local.get $mode))))))

@@ -3,7 +3,7 @@ import test from 'ava'
 import { encodeFloats, vectorRow, vectorRowKey } from '../../../server/data/codec/vector-row.ts'
 import type { DistanceFunction, IndexSchema, KeySchema } from '../../../server/data/model/schema.ts'
 import { costFrom } from '../../../server/engine/vectors/distance.ts'
-import { BITS, type Kernel, MORE_BITS, plainKernel, simdKernel } from '../../../server/engine/vectors/kernel.ts'
+import { BITS, type Kernel, plainKernel, simdKernel } from '../../../server/engine/vectors/kernel.ts'
 import { KERNEL_BASE64 } from '../../../server/engine/vectors/kernel-bytes.ts'
 import { KeySlots } from '../../../server/engine/vectors/key-slots.ts'
 import { VectorCache } from '../../../server/engine/vectors/vector-cache.ts'
@@ -49,7 +49,7 @@ test('the committed bytes are the compiled text of the kernel', async t => {
 })
 
 for (const distance of ['COSINE', 'DOT_PRODUCT', 'EUCLIDEAN'] as const) {
-  for (const dimensions of [3, 200]) {
+  for (const dimensions of [3, 200, 768]) {
     test(`${distance} in ${dimensions} dimensions: both kernels agree, and the bounds hold`, t => {
       const index = indexOf(dimensions, distance)
       const vectors = vectorsOf(1100, dimensions, 1)
@@ -68,7 +68,7 @@ for (const distance of ['COSINE', 'DOT_PRODUCT', 'EUCLIDEAN'] as const) {
   }
 }
 
-test('the first halves of the codes rule out most blocks, but not the nearest vector', t => {
+test('the first parts of the codes rule out most blocks, but not the nearest vector', t => {
   const index = indexOf(512, 'COSINE')
   const vectors = vectorsOf(1100, 512, 1)
   const kernel = simdKernel()
@@ -84,7 +84,7 @@ test('the first halves of the codes rule out most blocks, but not the nearest ve
   const cache = filled(index, vectors, kernel)
   const bounds = boundsOf(cache, index, query, vectors.length, { topK: 1 })
   t.deepEqual([...bounds.keys()], [1000, 0])
-  t.true(blocks[MORE_BITS]! < blocks[BITS]! / 4, `${blocks}`)
+  t.true(blocks[BITS + 1]! < blocks[BITS]! / 4, `${blocks}`)
 })
 
 test('the longest vectors do not overflow the sums of the kernel', t => {
