@@ -1,6 +1,7 @@
 /** An API server of a cluster. It holds no data and sends every read and write to storage nodes. */
 
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { DISTANT_MOVE_LIMITS } from '../cluster/controller/rebalance/planner.ts'
 import { remoteReporters } from '../cluster/rpc/node-client.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
@@ -23,15 +24,16 @@ export type ServerOptions = CommonOptions &
 /** Closing the server also closes the metadata. Errors: FatalError. */
 export async function startServer(options: ServerOptions, etcd: Metadata): Promise<RunningNode> {
   const metadata = await joinInstallation(etcd, serverMember(etcd, options), options)
-  const { replicas, partitions, repairAfterSeconds = REPAIR_AFTER_SECONDS } = options
+  const { replicas, partitions, homeZone: home, repairAfterSeconds = REPAIR_AFTER_SECONDS } = options
   const shutdown = new Shutdown()
   return shutdownOnError(shutdown, async () => {
     const base = await openCommon(options, metadata, shutdown)
     const { routing, client } = await clusterRouting(base, options, shutdown)
     const controller = {
-      placement: { pool: DEFAULT_POOL, replicas, partitions },
+      placement: { pool: DEFAULT_POOL, replicas, partitions, ...(home && { home }) },
       repairAfterMs: repairAfterSeconds * 1000,
       authentication: authMode(options),
+      limits: options.roundTripMs ? DISTANT_MOVE_LIMITS : undefined,
     }
     const deps = { routing, controller, reporters: remoteReporters(client) }
     const endpoint = await serveApi(base, options, deps, shutdown)

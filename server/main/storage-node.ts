@@ -2,6 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { FatalError } from '../base/fatal-error.ts'
+import type { Distance } from '../base/network-timeouts.ts'
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { AllTables } from '../cluster/router/all-tables.ts'
 import { remoteNodeClient } from '../cluster/rpc/node-client.ts'
@@ -34,6 +35,7 @@ import { StoragePool, type StoragePoolOptions } from './workers/storage-pool.ts'
 export type StorageOptions = CommonOptions &
   StoragePoolOptions &
   VectorSettings &
+  Distance &
   /** `host` and `port` are the address of `GET /healthz`, `/readyz` and `/metrics`. */
   ListenOptions & {
     /** The unique and stable name under which the metadata knows this node's files. */
@@ -153,7 +155,8 @@ export async function buildStorage(
     leader: (partition: string) => host.leader(partition),
     replica: (partition: string) => host.replica(partition),
   }
-  const { client, directory } = openClusterClient(base, { zone, tls, here }, shutdown)
+  const { roundTripMs } = options
+  const { client, directory } = openClusterClient(base, { zone, tls, here, roundTripMs }, shutdown)
   const hostOptions: StorageHostOptions = {
     node,
     find: partition => directory.find(partition),
@@ -165,6 +168,7 @@ export async function buildStorage(
     vectorMemoryMb: options.vectorMemoryMb,
     publish: await toNats(base, publish),
     childNumber,
+    roundTripMs,
     watchPartitions: options.watchPartitions,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)

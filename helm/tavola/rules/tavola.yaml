@@ -477,6 +477,18 @@ groups:
             Check the CPU and disk of the node that `tavola status` names. Give it more resources, or drain it. A
             failover to this replica would be slow.
 
+      - alert: TavolaHomeZoneEmpty
+        expr: max(tavola_problems{reason="HomeZoneEmpty"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          problem: HomeZoneEmpty
+          summary: 'No storage node runs in the home zone, so writes from there are slower.'
+          action: >-
+            Start the storage nodes of that zone. If its name is wrong, or the site is gone for good, set `sites.home`
+            or `--home-zone` to one of the zones that `tavola status` lists.
+
       - alert: TavolaScalingAtLimit
         expr: max(tavola_problems{reason="ScalingAtLimit"}) > 0
         for: 15m

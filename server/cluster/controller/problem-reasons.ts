@@ -4,6 +4,7 @@ export const PROBLEM_REASONS = [
   'NodeDown',
   'NodeUnresponsive',
   'NodeDraining',
+  'HomeZoneEmpty',
   'LogUnreachable',
   'LogLost',
   'DiskAlmostFull',

@@ -1,6 +1,7 @@
 /** Calls partition leaders, and retries when leadership moves or a partition is split or merged. */
 
 import type { Clock } from '../../base/clock.ts'
+import { networkTimeouts } from '../../base/network-timeouts.ts'
 import { Retries } from '../../base/retry.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { qualifiedName } from '../../data/model/account.ts'
@@ -10,10 +11,9 @@ import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionLeader } from '../state/leaders.ts'
 
-/** A request waits this long for a partition that has no leader. */
-const LEADER_WAIT_MS = 5000
+/** By default, a request waits this long for a partition that has no leader. */
+const LEADER_WAIT_MS = networkTimeouts({}).leaderWaitMs
 const LEADER_CHECK_MS = 20
-const LEADER_WAIT = { pauseMs: LEADER_CHECK_MS, limitMs: LEADER_WAIT_MS }
 
 export const NO_LEADER = 'A partition has no leader. Its storage nodes may be starting or down; retry the request.'
 
@@ -107,7 +107,7 @@ const NO_LOSS: Loss = { gone: () => undefined, moved: () => undefined }
 
 /**
  * Calls the partition's leader. NotLeading means that nothing was done, so the call is retried for up to
- * LEADER_WAIT_MS. Interrupted is never retried. Errors: those of the leader and of `loss`, InternalServerError.
+ * `leaders.waitMs`. Interrupted is never retried. Errors: those of the leader and of `loss`, InternalServerError.
  */
 export async function callLeader<T>(
   leaders: Leaders,
@@ -126,7 +126,7 @@ export async function callLeader<T>(
       return answer instanceof Promise ? await answer : answer
     } catch (error) {
       if (!(error instanceof NotLeading)) throw (error instanceof Interrupted && loss.gone()) || error
-      retries ??= new Retries(clock, LEADER_WAIT)
+      retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, limitMs: leaders.waitMs ?? LEADER_WAIT_MS })
       const lost = loss.gone() ?? loss.moved()
       if (lost || !retries.allowAnother()) throw lost ?? error
       leaders.hint?.(partition, error.leader)
@@ -142,7 +142,8 @@ async function waitForLeader(leaders: Leaders, clock: Clock, partition: string, 
   while (true) {
     const leader = leaders.find(partition)
     if (leader) return leader
-    retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, attempts: LEADER_WAIT_MS / LEADER_CHECK_MS + 1 })
+    const attempts = Math.ceil((leaders.waitMs ?? LEADER_WAIT_MS) / LEADER_CHECK_MS) + 1
+    retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, attempts })
     const lost = loss.gone() ?? loss.moved()
     if (lost || !retries.allowAnother()) throw lost ?? internalServerError(NO_LEADER)
     await retries.pause()

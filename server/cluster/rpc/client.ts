@@ -4,6 +4,7 @@ import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Connection, type ConnectionDeps } from './connection.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
@@ -12,18 +13,17 @@ import { connectToProcess } from './process-preface.ts'
 import { checkIdentity, type Tls, tlsOptions } from './tls.ts'
 
 const KEEP_ALIVE_MS = 10_000
-/** A node counts as slow if it has been silent for this long while calls wait. */
-const SLOW_MS = 200
-/** A node also counts as slow for this long after a failed attempt to connect. */
+/** A node counts as slow for this long after a failed attempt to connect. */
 const DOWN_MS = 1000
 /** After a failed attempt to connect, calls fail for this long without a new attempt. */
 const RECONNECT_MS = 100
 
-export type RpcClientOptions = Omit<ConnectionDeps, 'limits'> & {
-  tls: Tls | undefined
-  logger: Logger
-  limits?: ConnectionLimits
-}
+export type RpcClientOptions = Omit<ConnectionDeps, 'limits'> &
+  Distance & {
+    tls: Tls | undefined
+    logger: Logger
+    limits?: ConnectionLimits
+  }
 
 /** Carries a call to another process. */
 export type RpcCaller = Pick<RpcClient, 'ask' | 'isSlow'>
@@ -35,10 +35,14 @@ export class RpcClient {
   readonly #unreachable = new Map<string, number>()
   /** The addresses for which a certificate error has been logged. */
   readonly #distrusted = new Set<string>()
+  /** A node also counts as slow if it has been silent for this long while calls wait. */
+  readonly #slowMs: number
   #closed = false
 
-  constructor({ limits = LIMITS, ...options }: RpcClientOptions) {
-    this.#deps = { ...options, limits }
+  constructor({ limits, roundTripMs, ...options }: RpcClientOptions) {
+    const { slowNodeMs, nodeCallMs } = networkTimeouts({ roundTripMs })
+    this.#deps = { ...options, limits: limits ?? { ...LIMITS, callMs: nodeCallMs } }
+    this.#slowMs = slowNodeMs
   }
 
   /** The number of calls without an answer. */
@@ -51,7 +55,7 @@ export class RpcClient {
   /** Tells whether another replica should be preferred. */
   isSlow(address: string): boolean {
     if (this.#unreachable.size > 0 && this.#failedWithin(address, DOWN_MS)) return true
-    return (this.#connections.get(address)?.silence ?? 0) > SLOW_MS
+    return (this.#connections.get(address)?.silence ?? 0) > this.#slowMs
   }
 
   /** See `Connection.ask`. The address is `http://host:port`, `https://host:port` or a `processAddress`. */

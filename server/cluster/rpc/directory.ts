@@ -14,6 +14,7 @@ export type PartitionDirectoryDeps = {
   client: RpcCaller
   /** The zone of this process. Eventually consistent reads prefer a replica in it. */
   zone: string
+  leaderWaitMs?: number
   /** Finds the partitions of this process. */
   here: { leader(partition: string): WholeLeader | undefined; replica(partition: string): PartitionReader | undefined }
 }
@@ -34,6 +35,10 @@ export class PartitionDirectory implements Leaders {
 
   constructor(deps: PartitionDirectoryDeps) {
     this.#deps = deps
+  }
+
+  get waitMs(): number | undefined {
+    return this.#deps.leaderWaitMs
   }
 
   async start(): Promise<void> {

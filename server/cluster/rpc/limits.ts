@@ -1,4 +1,5 @@
 /** The limits that bound the memory and the waiting time of a connection. */
+import { networkTimeouts } from '../../base/network-timeouts.ts'
 import { MAX_FRAME } from './frames.ts'
 
 export type ConnectionLimits = {
@@ -23,7 +24,7 @@ export const LIMITS: ConnectionLimits = {
   frame: MAX_FRAME,
   calls: 8192,
   unsent: 64 * 1024 * 1024,
-  callMs: 10_000,
+  callMs: networkTimeouts({}).nodeCallMs,
   connectMs: 2000,
   quietMs: 1000,
   deadMs: 4000,

@@ -83,6 +83,8 @@ export interface TransactionLeader {
 }
 
 export interface Leaders {
+  /** How long a request waits for a leader, if that is longer than on a local network. */
+  readonly waitMs?: number
   find(partition: string): PartitionLeader | undefined
   /** Returns the nearest replica, or undefined if that is the leader or unknown. */
   reader?(partition: string): PartitionReader | undefined

@@ -41,11 +41,16 @@ export function onOneNode(node: string, partitionsPerTable: number): Placement {
 }
 
 /** Places partitions on the live nodes. A table's placement record overrides the given defaults. */
-export function overNodes(metadata: Metadata, replicas: number, partitionsPerTable: number): Placement {
+export function overNodes(metadata: Metadata, replicas: number, partitionsPerTable: number, home?: string): Placement {
   return {
     async desired(table) {
       const own = await metadata.get(placementKey(table))
-      return placementOf(own?.value, { pool: DEFAULT_POOL, replicas, partitions: partitionsPerTable })
+      return placementOf(own?.value, {
+        pool: DEFAULT_POOL,
+        replicas,
+        partitions: partitionsPerTable,
+        ...(home && { home }),
+      })
     },
     async place(count, desired) {
       const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
@@ -53,7 +58,7 @@ export function overNodes(metadata: Metadata, replicas: number, partitionsPerTab
       const nodes = live.filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
       const existing = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
-      return spread(nodes, existing, count, desired.replicas)
+      return spread(nodes, existing, count, desired.replicas, desired.home)
     },
   }
 }
@@ -74,6 +79,7 @@ export function placementOf(value: string | undefined, otherwise: PlacementRecor
     replicas: count(replicas, otherwise.replicas),
     partitions: count(partitions, otherwise.partitions),
     ...(Array.isArray(zones) && { zones: zones.map(String) }),
+    ...(otherwise.home && { home: otherwise.home }),
   }
 }
 
@@ -84,9 +90,16 @@ export function isAllowedNode({ pool, zone }: Pick<NodeRecord, 'pool' | 'zone'>,
 
 /**
  * Chooses nodes for `count` partitions. Each partition covers as many zones as possible. Leaders first, and then
- * replicas, are balanced over the nodes, counting the existing partitions.
+ * replicas, are balanced over the nodes, counting the existing partitions. Leaders are in the zone `home` if it has nodes.
  */
-export function spread(nodes: NodeRecord[], existing: PartitionRecord[], count: number, replicas: number): string[][] {
+export function spread(
+  nodes: NodeRecord[],
+  existing: PartitionRecord[],
+  count: number,
+  replicas: number,
+  home?: string,
+): string[][] {
+  const atHome = nodes.filter(({ zone }) => zone === home)
   const leads = new Map(nodes.map(({ node }) => [node, 0]))
   const holds = new Map(leads)
   const add = (loads: Map<string, number>, node: string | undefined) => {
@@ -101,9 +114,9 @@ export function spread(nodes: NodeRecord[], existing: PartitionRecord[], count: 
     while (chosen.length < Math.min(replicas, nodes.length)) {
       const zones = new Set(chosen.map(({ zone }) => zone))
       const left = nodes.filter(node => !chosen.includes(node))
-      const elsewhere = left.filter(({ zone }) => !zones.has(zone))
+      const best = chosen.length === 0 ? atHome : left.filter(({ zone }) => !zones.has(zone))
       const loads = chosen.length === 0 ? [leads, holds] : [holds, leads]
-      chosen.push(leastLoaded(elsewhere.length > 0 ? elsewhere : left, loads))
+      chosen.push(leastLoaded(best.length > 0 ? best : left, loads))
     }
     const names = chosen.map(({ node }) => node)
     add(leads, names[0])

@@ -48,6 +48,8 @@ export type PlacementRecord = {
   partitions: number
   /** The allowed zones. All zones are allowed if this is absent. */
   zones?: string[]
+  /** The zone of the preferred leaders. It is a setting of the servers, and the same for all tables. */
+  home?: string
 }
 
 /** Marks a node whose replicas must move away. `since` is in epoch milliseconds. */

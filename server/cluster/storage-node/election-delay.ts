@@ -1,9 +1,9 @@
 /** Decides how long a replica waits before it competes for a free leader key. */
+
 import type { Clock } from '../../base/clock.ts'
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 
-/** The delay per rank in the partition record's list of replicas. */
-const RANK_MS = 150
 /** The extra delay if the last leader named another successor. */
 const NAMED_MS = 1000
 /** A replica that lags by this many entries, or is stale, waits BEHIND_MS longer. */
@@ -15,14 +15,17 @@ const NEW_MS = 3000
 export class ElectionDelay {
   readonly #node: string
   readonly #clock: Clock
+  /** The delay per rank in the partition record's list of replicas. */
+  readonly #rankMs: number
   /** The monotonic time at which this node may take the key. It is undefined while the key is taken. */
   #due: number | undefined
   #backoffUntil = 0
   #unsureUntil = 0
 
-  constructor(node: string, clock: Clock) {
+  constructor(node: string, clock: Clock, distance: Distance = {}) {
     this.#node = node
     this.#clock = clock
+    this.#rankMs = networkTimeouts(distance).electionRankMs
   }
 
   /** Notes that a non-empty replica was opened. */
@@ -66,6 +69,6 @@ export class ElectionDelay {
     if (next === this.#node) return 0
     const isNamed = next !== undefined && replicas.includes(next)
     const isBehind = isStale || lag > FAR_BEHIND
-    return replicas.indexOf(this.#node) * RANK_MS + (isNamed ? NAMED_MS : 0) + (isBehind ? BEHIND_MS : 0)
+    return replicas.indexOf(this.#node) * this.#rankMs + (isNamed ? NAMED_MS : 0) + (isBehind ? BEHIND_MS : 0)
   }
 }

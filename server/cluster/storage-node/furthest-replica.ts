@@ -1,13 +1,16 @@
 import type { Clock } from '../../base/clock.ts'
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { ReplicaProgress } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
 
-/** The timeout for another node's answer. */
-export const ANSWER_MS = 300
+export type AskingDeps = Distance & { node: string; nodeClient: NodeClient; clock: Clock }
 
-export type AskingDeps = { node: string; nodeClient: NodeClient; clock: Clock }
+/** Limits the wait for another node's answer. */
+export function inTime<T>(deps: AskingDeps, answer: Promise<T>): Promise<T> {
+  return withTimeout(deps.clock, networkTimeouts(deps).replicaAnswerMs, answer)
+}
 
 /** The reachable replicas that have applied more than a given position. */
 export type Further = {
@@ -23,15 +26,14 @@ export type Further = {
 export async function furthest(
   partition: string,
   replicas: string[],
-  { node, nodeClient, clock }: AskingDeps,
+  deps: AskingDeps,
   applied: Position,
 ): Promise<Further> {
+  const { node, nodeClient } = deps
   const others = replicas.filter(other => other !== node)
   const standings = await Promise.all(
     others.map(other =>
-      withTimeout(clock, ANSWER_MS, nodeClient.standings(other, [partition])).catch(
-        () => new Map<string, ReplicaProgress>(),
-      ),
+      inTime(deps, nodeClient.standings(other, [partition])).catch(() => new Map<string, ReplicaProgress>()),
     ),
   )
   const answers = others.flatMap((node, i) => {

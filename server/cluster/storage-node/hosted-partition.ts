@@ -69,7 +69,7 @@ export class HostedPartition {
     this.#record = record
     this.#log = logOf(record)
     this.#deps = deps
-    this.#electionDelay = new ElectionDelay(deps.node, deps.clock)
+    this.#electionDelay = new ElectionDelay(deps.node, deps.clock, deps)
     this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
     this.#leadership = new Leadership(record, deps, {
       onFailure: error => this.#leaderFailed(error),

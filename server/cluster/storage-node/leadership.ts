@@ -1,6 +1,5 @@
 /** Starts, maintains and transfers this node's leadership of one partition. */
 import { retryUntilAborted } from '../../base/retry.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
@@ -9,7 +8,7 @@ import type { Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
-import { ANSWER_MS, furthest } from './furthest-replica.ts'
+import { furthest, inTime } from './furthest-replica.ts'
 import { LeaderKey } from './leader-key.ts'
 import { LeadershipTransfer, type TransferTarget } from './leadership-transfer.ts'
 import { PreferredLeader } from './preferred-leader.ts'
@@ -166,9 +165,8 @@ export class Leadership {
 
   /** Announces a transfer to `node`. Returns undefined if it refuses. */
   async #announceTo(node: string): Promise<TransferTarget | undefined> {
-    const { nodeClient, clock } = this.#deps
     try {
-      await withTimeout(clock, ANSWER_MS, nodeClient.expect(node, this.#record.id))
+      await inTime(this.#deps, this.#deps.nodeClient.expect(node, this.#record.id))
       return { node, isExpecting: true }
     } catch (error) {
       return error instanceof LeaderError ? undefined : { node, isExpecting: false }

@@ -1,6 +1,7 @@
 /** Opens a node's replica from its own file, from the log, or from a copy of another replica's file. */
 
 import { FatalError } from '../../base/fatal-error.ts'
+import type { Distance } from '../../base/network-timeouts.ts'
 import type { ReplicaDeps } from '../../engine/replica/deps.ts'
 import { Behind } from '../../engine/replica/log-recovery.ts'
 import { type NodeClient, noOtherNodes } from '../../engine/replica/node-client.ts'
@@ -14,17 +15,18 @@ import { furthest } from './furthest-replica.ts'
 import type { PartitionFiles } from './partition-files.ts'
 import { receiveSnapshot } from './snapshot-transfer.ts'
 
-export type OpenReplicaDeps = ReplicaDeps & {
-  nodeClient: NodeClient
-  files: PartitionFiles
-  followers: FollowerProgress
-  copies: CopyQueue
-  encryption?: TableKeys
-  /** Returns the format of a new file of a partition on the nodes `holders`. */
-  newFormat(holders: string[]): number
-  /** Whether the partition has a known leader. */
-  isLed(partition: string): boolean
-}
+export type OpenReplicaDeps = ReplicaDeps &
+  Distance & {
+    nodeClient: NodeClient
+    files: PartitionFiles
+    followers: FollowerProgress
+    copies: CopyQueue
+    encryption?: TableKeys
+    /** Returns the format of a new file of a partition on the nodes `holders`. */
+    newFormat(holders: string[]): number
+    /** Whether the partition has a known leader. */
+    isLed(partition: string): boolean
+  }
 
 /** In a cluster every replica keeps this much of its recent entries, even a sole one, to repair the log with. */
 const TAIL_BYTES = 64 * 1024 * 1024

@@ -1,8 +1,7 @@
 /** Decides whether to follow a partition record's request for another leader. */
-import { withTimeout } from '../../base/timeout.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { PartitionRecord } from '../state/records.ts'
-import { ANSWER_MS, type AskingDeps } from './furthest-replica.ts'
+import { type AskingDeps, inTime } from './furthest-replica.ts'
 
 /** Leadership is not transferred to a replica that lags by more entries than this. */
 const NEAR = 500
@@ -20,10 +19,10 @@ export class PreferredLeader {
 
   /** Returns the requested leader, if any, or 'later' if it is unreachable or lags behind `replica`. */
   async of({ id, lead, replicas }: PartitionRecord, replica: Replica): Promise<Preference | undefined> {
-    const { node, nodeClient, clock } = this.#deps
+    const { node, nodeClient } = this.#deps
     if (!replica.leader || !lead || lead.since === this.#lastFollowed) return undefined
     if (lead.node === node || !replicas.includes(lead.node)) return undefined
-    const asked = withTimeout(clock, ANSWER_MS, nodeClient.standings(lead.node, [id]))
+    const asked = inTime(this.#deps, nodeClient.standings(lead.node, [id]))
     const there = (await asked.catch(() => undefined))?.get(id)
     if (!there || there.isStopped || there.isComing || replica.progress.applied - there.applied > NEAR) return 'later'
     this.#lastFollowed = lead.since

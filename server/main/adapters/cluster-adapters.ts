@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { readPem } from '../../base/text-file.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
@@ -24,11 +25,12 @@ import { tlsFailure } from './tls-failure.ts'
 /** Paths of PEM files. */
 export type TlsFiles = { ca: string; certificate: string; key: string }
 
-export type ClusterOptions = {
+export type ClusterOptions = Distance & {
   etcd: string[]
   /** The prefix of the cluster's keys in etcd and subjects in NATS. */
   prefix: string
-  leaseSeconds: number
+  /** By default, it follows from the round trip. */
+  leaseSeconds?: number
   tls: TlsFiles | undefined
 }
 
@@ -84,7 +86,7 @@ async function readFiles(files: TlsFiles): Promise<Tls> {
 
 /** Errors: FatalError, if no member of etcd answers. */
 export async function openMetadata(options: ClusterOptions, tls: Tls | undefined): Promise<Metadata> {
-  const { etcd: endpoints, prefix, leaseSeconds } = options
+  const { etcd: endpoints, prefix, leaseSeconds = networkTimeouts(options).leaseSeconds } = options
   const metadata = new EtcdMetadata({
     ...etcdOptions(options, tls),
     prefix: `${prefix}/`,
@@ -127,7 +129,7 @@ export async function openLogs(
   try {
     if (log === 'etcd')
       return await EtcdLogStore.open({
-        ...etcdOptions({ etcd }, tls),
+        ...etcdOptions({ ...options, etcd }, tls),
         prefix: `${prefix}-log/`,
         made,
         onFull: fullLogReporter(metadata, systemClock),
@@ -137,6 +139,7 @@ export async function openLogs(
       ...natsTls(nats, files),
       prefix,
       replicas,
+      roundTripMs: options.roundTripMs,
       clock: systemClock,
       made,
     })
@@ -152,8 +155,8 @@ export async function openLogs(
 }
 
 /** TLS is used only with https URLs. */
-function etcdOptions({ etcd: endpoints }: Pick<ClusterOptions, 'etcd'>, tls: Tls | undefined) {
-  return { endpoints, ...(endpoints.some(url => url.startsWith('https:')) && { tls }) }
+function etcdOptions({ etcd: endpoints, roundTripMs }: ClusterOptions, tls: Tls | undefined) {
+  return { endpoints, roundTripMs, ...(endpoints.some(url => url.startsWith('https:')) && { tls }) }
 }
 
 /** Returns the first TLS handshake failure among the URLs with this protocol. */

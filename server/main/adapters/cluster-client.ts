@@ -1,5 +1,6 @@
 /** Opens the RPC client and the directory with which a process finds and calls storage nodes. */
 
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { PartitionDirectory, type PartitionDirectoryDeps } from '../../cluster/rpc/directory.ts'
@@ -12,12 +13,18 @@ export type ClusterClient = { client: RpcClient; directory: PartitionDirectory }
 /** `here` finds the partitions of this process, which need no RPC. */
 export function openClusterClient(
   base: Common & { metadata: Metadata },
-  { zone, tls, here }: { zone: string; tls: Tls | undefined; here: PartitionDirectoryDeps['here'] },
+  {
+    zone,
+    tls,
+    here,
+    roundTripMs,
+  }: Distance & { zone: string; tls: Tls | undefined; here: PartitionDirectoryDeps['here'] },
   shutdown: Shutdown,
 ): ClusterClient {
-  const client = new RpcClient({ ...base, tls })
+  const client = new RpcClient({ ...base, tls, roundTripMs })
   shutdown.add(() => client.close())
-  const directory = new PartitionDirectory({ metadata: base.metadata, client, zone, here })
+  const { leaderWaitMs } = networkTimeouts({ roundTripMs })
+  const directory = new PartitionDirectory({ metadata: base.metadata, client, zone, here, leaderWaitMs })
   shutdown.add(() => directory.stop())
   return { client, directory }
 }

@@ -1,5 +1,6 @@
 /** The two ways in which an API server reaches partitions: on its own machine, or on the storage nodes of a cluster. */
 
+import type { Distance } from '../../base/network-timeouts.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import type { RpcClient } from '../../cluster/rpc/client.ts'
@@ -30,8 +31,10 @@ export type Routing = {
   metrics(tables: AllTables): Definition[]
 }
 
-export type ClusterRoutingOptions = {
+export type ClusterRoutingOptions = Distance & {
   zone: string
+  /** The zone in which partitions are led while it is healthy. */
+  homeZone?: string
   /** The number of partitions of a new table and of each of its global indexes. */
   partitions: number
   /** The number of replicas of each partition, if there are enough storage nodes. */
@@ -63,17 +66,17 @@ export function embeddedRouting(
 
 export async function clusterRouting(
   base: Common,
-  { zone, tls, replicas, partitions, indexWaitMs = 0 }: ClusterRoutingOptions,
+  { zone, homeZone, roundTripMs, tls, replicas, partitions, indexWaitMs = 0 }: ClusterRoutingOptions,
   shutdown: Shutdown,
 ): Promise<{ routing: Routing; client: RpcClient }> {
   const { openClusterClient } = await import('../adapters/cluster-client.ts')
   const here = { leader: () => undefined, replica: () => undefined }
-  const { client, directory } = openClusterClient(base, { zone, tls, here }, shutdown)
+  const { client, directory } = openClusterClient(base, { zone, tls, here, roundTripMs }, shutdown)
   await directory.start()
   const routing = {
     leaders: directory,
     peers: peersOf(base, partition => directory.find(partition)),
-    placement: overNodes(base.metadata, replicas, partitions),
+    placement: overNodes(base.metadata, replicas, partitions, homeZone),
     indexWaitMs,
     metrics: () => rpcClientMetrics(client),
   }

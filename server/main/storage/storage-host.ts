@@ -2,6 +2,7 @@
 
 import { type Clock, sleep } from '../../base/clock.ts'
 import type { FileSystem } from '../../base/filesystem.ts'
+import type { Distance } from '../../base/network-timeouts.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
 import { indexPartitions } from '../../cluster/state/leaders.ts'
@@ -49,28 +50,29 @@ export type StorageHost = {
   start(record: NodeRecord): Promise<void>
 }
 
-export type StorageHostOptions = VectorSettings & {
-  node: string
-  find: FindLeader
-  nodeClient: NodeClient
-  /** The limit for copying replicas to this node, in MB per second. */
-  copyRate?: number
-  /** Without these settings, replicas are not compared. */
-  scrubbing?: ScrubSettings
-  /** Returns the newest format that each live node reads. Without it, files keep their format. */
-  formats?: () => ReadonlyMap<string, number>
-  /** The interval between TTL sweeps. */
-  sweepMs?: number
-  /** An artificial delay before rows are sent to global indexes. */
-  indexLagMs?: number
-  /** Sets up the publishing of stream records. */
-  publish?: PreparePublishing
-  /** The limits for keeping the log for followers that are down. */
-  grace?: Grace
-  /** The additional processes of a node are numbered from 1. */
-  childNumber?: number
-  watchPartitions?: HostDeps['watchPartitions']
-}
+export type StorageHostOptions = VectorSettings &
+  Distance & {
+    node: string
+    find: FindLeader
+    nodeClient: NodeClient
+    /** The limit for copying replicas to this node, in MB per second. */
+    copyRate?: number
+    /** Without these settings, replicas are not compared. */
+    scrubbing?: ScrubSettings
+    /** Returns the newest format that each live node reads. Without it, files keep their format. */
+    formats?: () => ReadonlyMap<string, number>
+    /** The interval between TTL sweeps. */
+    sweepMs?: number
+    /** An artificial delay before rows are sent to global indexes. */
+    indexLagMs?: number
+    /** Sets up the publishing of stream records. */
+    publish?: PreparePublishing
+    /** The limits for keeping the log for followers that are down. */
+    grace?: Grace
+    /** The additional processes of a node are numbered from 1. */
+    childNumber?: number
+    watchPartitions?: HostDeps['watchPartitions']
+  }
 
 const SWEEP_MS = 5000
 
@@ -116,6 +118,7 @@ export function createStorageHost(
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
     formats,
+    roundTripMs: options.roundTripMs,
     watchPartitions: options.watchPartitions,
     publishLag: partition => published?.publishing.lag(partition),
     // Without a lease, this node's view of the leaders may be outdated.

@@ -8,11 +8,14 @@ import {
   GRPCInvalidArgumentError,
   GRPCOutOfRangeError,
 } from 'etcd3'
-import { keepAliveClock } from '../../base/clock.ts'
+import { keepAliveClock, systemClock } from '../../base/clock.ts'
+import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
+import { Periodic } from '../../base/periodic.ts'
 import { retry } from '../../base/retry.ts'
+import { nearerMember } from './nearest-member.ts'
 import { type EtcdSpace, FREE_ETCD_SPACE, SpaceReader } from './space.ts'
 
-export type EtcdOptions = {
+export type EtcdOptions = Distance & {
   /** Client URLs such as `https://etcd-0:2379`. Either all use TLS or none. */
   endpoints: string[]
   /** The CA and the optional client certificate, in PEM. The fields are replaced when certificates are renewed. */
@@ -41,9 +44,10 @@ export class EtcdFull extends EtcdUnavailable {
   }
 }
 
-const CALL_TIMEOUT_MS = 2000
 const RETRY_LIMIT_MS = 8000
 const RETRY_MS = 50
+/** The interval between searches for a nearer member, if the members are in different sites. */
+const APPROACH_MS = 2000
 
 const CHANNEL = {
   // etcd closes connections that send keepalive pings more often than every 5 s.
@@ -56,9 +60,11 @@ const CHANNEL = {
 }
 
 export class EtcdClient {
+  readonly timeouts: ReturnType<typeof networkTimeouts>
   readonly #options: EtcdOptions
   readonly #moveListeners = new Set<() => void>()
   readonly #space: SpaceReader
+  readonly #approaching = new Periodic(systemClock, APPROACH_MS, () => this.#approach())
   #members: Etcd3[]
   /** The certificate that the member clients were created with. */
   #certificate: Buffer | undefined
@@ -67,11 +73,13 @@ export class EtcdClient {
 
   constructor(options: EtcdOptions) {
     this.#options = options
+    this.timeouts = networkTimeouts(options)
     this.#space = new SpaceReader(options.endpoints, options.tls)
     this.#members = membersOf(options)
     this.#certificate = options.tls?.certificate
     // A random start spreads clients over the members.
     this.#memberIndex = Math.floor(Math.random() * options.endpoints.length)
+    if (options.roundTripMs && options.endpoints.length > 1) this.#approaching.start()
   }
 
   /** The member to talk to for now. */
@@ -109,7 +117,17 @@ export class EtcdClient {
   /** Switches away from a failing member, and notifies open streams. */
   moveFrom(member: Etcd3): void {
     if (member !== this.member || this.#closed) return
-    this.#memberIndex = (this.#memberIndex + 1) % this.#members.length
+    this.#moveTo((this.#memberIndex + 1) % this.#members.length)
+  }
+
+  async #approach(): Promise<void> {
+    const { member } = this
+    const nearer = await nearerMember(this.#members, member)
+    if (nearer && member === this.member && !this.#closed) this.#moveTo(this.#members.indexOf(nearer))
+  }
+
+  #moveTo(index: number): void {
+    this.#memberIndex = index
     this.#renew()
     for (const listener of [...this.#moveListeners]) listener()
   }
@@ -136,6 +154,7 @@ export class EtcdClient {
 
   close(): void {
     this.#closed = true
+    this.#approaching.stop()
     this.#moveListeners.clear()
     for (const member of this.#members) member.close()
   }
@@ -146,7 +165,8 @@ export function isTransient(error: unknown): boolean {
   return error instanceof EtcdUnavailable && !(error instanceof EtcdFull)
 }
 
-function membersOf({ endpoints, tls }: EtcdOptions): Etcd3[] {
+function membersOf({ endpoints, tls, roundTripMs }: EtcdOptions): Etcd3[] {
+  const { etcdCallMs } = networkTimeouts({ roundTripMs })
   const credentials = tls && { rootCertificate: tls.ca, certChain: tls.certificate, privateKey: tls.key }
   return endpoints.map(
     hosts =>
@@ -156,7 +176,7 @@ function membersOf({ endpoints, tls }: EtcdOptions): Etcd3[] {
         grpcOptions: CHANNEL,
         // The library's retries would also repeat requests that are not idempotent.
         faultHandling: { host: () => noop, global: noop },
-        defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + CALL_TIMEOUT_MS }),
+        defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + etcdCallMs }),
       }),
   )
 }

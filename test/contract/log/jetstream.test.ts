@@ -2,6 +2,8 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import { systemClock } from '../../../server/base/clock.ts'
+import { poll } from '../../../server/base/retry.ts'
+import { JetStream } from '../../../server/ports/log/jetstream/connection.ts'
 import { type JetStreamLogOptions, JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
 import { LogLost, LogUnavailable } from '../../../server/ports/log/log.ts'
 import { startNats, type TestCluster } from '../../helpers/cluster.ts'
@@ -10,7 +12,7 @@ import { logContract } from './contract.ts'
 
 let cluster: TestCluster<NatsCluster>
 
-type Options = Pick<JetStreamLogOptions, 'prefix' | 'made'>
+type Options = Pick<JetStreamLogOptions, 'prefix' | 'made' | 'roundTripMs'> & { servers?: string[] }
 
 async function open(t: ExecutionContext, options: Options): Promise<JetStreamLogStore> {
   const settings = { servers: cluster.urls, replicas: 3, clock: systemClock }
@@ -45,6 +47,27 @@ onClusters(() => {
     }
     const store = await open(t, { prefix, made })
     t.is((await store.open(partition, 0)).end(), 0)
+  })
+
+  test('between distant sites, the leader of a stream follows the process that appends', async t => {
+    const [prefix, partition] = [randomUUID(), randomUUID()]
+    const observer = await JetStream.connect({ servers: cluster.urls })
+    t.teardown(() => observer.close())
+    const leader = async () =>
+      (
+        await observer
+          .leadership(`${prefix}-${partition}`)
+          .members()
+          .catch(() => {})
+      )?.leader
+    for (const [i, url] of cluster.urls.entries()) {
+      const log = await (await open(t, { prefix, servers: [url], roundTripMs: 10 })).open(partition, 0)
+      const hasMoved = await poll(systemClock, { pauseMs: 100, limitMs: 60_000 }, async () => {
+        await log.append(Buffer.from(randomUUID()), log.end())
+        return (await leader()) === cluster.servers[i]!.name
+      })
+      t.true(hasMoved, url)
+    }
   })
 
   test('a lost stream is not recreated', async t => {

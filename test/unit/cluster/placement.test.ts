@@ -2,7 +2,13 @@ import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/state/placement.ts'
-import { type NodeRecord, nodeKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
+import {
+  type NodeRecord,
+  nodeKey,
+  parsePartition,
+  partitionKey,
+  placementKey,
+} from '../../../server/cluster/state/records.ts'
 import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
 import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -133,4 +139,17 @@ test('a cluster without storage nodes makes no partitions', async t => {
 test('a record of a single-node version has one replica', async t => {
   t.deepEqual(parsePartition('{"id":"p","tableId":"t","node":"local"}'), { id: 'p', tableId: 't', replicas: ['local'] })
   t.deepEqual(await onOneNode('local', 4).place(2, await onOneNode('local', 4).desired('T')), [['local'], ['local']])
+})
+
+test('new partitions are led in the home zone, also those of a table with its own placement', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const nodes = [node('a', 'x'), node('b', 'y'), node('c', 'z'), node('d', 'z')]
+  const puts = nodes.map(record => ({ key: nodeKey(record.node), value: JSON.stringify(record) }))
+  await metadata.commit({ guards: [], puts: [...puts, { key: placementKey('Own'), value: '{"replicas":2}' }] })
+  const leaders = async (home: string, table: string) => {
+    const placement = overNodes(metadata, 3, 1, home)
+    return (await placement.place(4, await placement.desired(table))).map(([first]) => first).sort()
+  }
+  for (const table of ['Usual', 'Own']) t.deepEqual(await leaders('z', table), ['c', 'c', 'd', 'd'])
+  t.deepEqual(await leaders('elsewhere', 'Usual'), ['a', 'b', 'c', 'd'])
 })

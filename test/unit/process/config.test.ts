@@ -52,6 +52,14 @@ test('a server and a storage node are told where etcd and NATS are', t => {
   t.like(withTls, { log: 'etcd', tls: { ca: 'ca.pem', certificate: 'me.pem', key: 'me.key' } })
 })
 
+test('a round trip and a home zone are optional, and the round trip is limited', async t => {
+  const server = ['server', '--etcd=http://127.0.0.1:1']
+  t.like(read(...server), { roundTripMs: 0, homeZone: undefined, leaseSeconds: undefined })
+  const given = read(...server, '--round-trip-ms=100', '--home-zone=milan', '--lease-seconds=7')
+  t.like(given, { roundTripMs: 100, homeZone: 'milan', leaseSeconds: 7 })
+  t.regex(await refusal(...server, '--round-trip-ms=101'), /^1 .*from 0 to 100/)
+})
+
 test("triggers know their cluster's own subjects on NATS", t => {
   const cluster = ['--etcd=http://a:1', '--nats=nats://b:2', '--prefix=shop']
   t.like(read('server', ...cluster), { triggerNats: { servers: ['nats://b:2'], prefix: 'shop' } })

@@ -6,7 +6,7 @@ import type {
   PartitionState,
 } from '../../../server/cluster/controller/rebalance/cluster-view.ts'
 import { MOVE_LIMITS, nextSteps, type RebalanceStep } from '../../../server/cluster/controller/rebalance/planner.ts'
-import { holdersOf, type PartitionRecord } from '../../../server/cluster/state/records.ts'
+import { holdersOf, type PartitionRecord, type PlacementRecord } from '../../../server/cluster/state/records.ts'
 
 export type ModelNode = {
   name: string
@@ -30,7 +30,7 @@ export class Model {
   readonly nodes = new Map<string, ModelNode>()
   readonly partitions = new Map<string, PartitionRecord>()
   readonly leaders = new Map<string, string>()
-  readonly desired: { pool: string; replicas: number; partitions: number }
+  readonly desired: PlacementRecord
   /** By partition and node: how many rounds until it has caught up. */
   readonly #behind = new Map<string, number>()
   /** Each partition's healthy replicas before its move, minus later failures. */

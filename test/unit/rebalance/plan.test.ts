@@ -195,3 +195,64 @@ test('a node of an older version gets a replica only as a last resort', t => {
   settle(both)
   t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [2, 2, 2], 'once it is upgraded')
 })
+
+test('every partition ends with a replica and its leader in the home zone, and stays so', t => {
+  const property = fc.property(anyCase, ({ zones, partitions, wished, places, events }) => {
+    const model = make(zones, partitions, wished, places)
+    model.desired.home = zones[0]!
+    for (const event of events) {
+      happen(model, event)
+      model.round()
+    }
+    for (const { name, live } of [...model.nodes.values()]) if (!live) model.revive(name)
+    for (const node of model.nodes.values()) node.draining = false
+    t.true(settle(model) !== undefined, 'it never ends')
+    t.deepEqual(model.broken, [])
+    const zonesOf = (names: Iterable<string>) => new Set([...names].map(name => model.nodes.get(name)!.zone))
+    t.deepEqual([...zonesOf(model.leaders.values())], [zones[0]])
+    for (const { replicas } of model.partitions.values())
+      t.is(zonesOf(replicas).size, Math.min(wished, zonesOf(model.nodes.keys()).size))
+  })
+  fc.assert(property, { numRuns: 60 })
+})
+
+function withHome(zones: string[]): Model {
+  const model = new Model(3)
+  model.desired.home = 'z'
+  for (const [i, zone] of zones.entries()) model.add(`n${i}`, zone)
+  for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['n0', 'n1', 'n2'])
+  settle(model)
+  return model
+}
+
+test('leaders stay where they were elected during an outage of the home zone, and then return', t => {
+  for (const zoneWhileDown of ['z', undefined]) {
+    const model = withHome(ZONES)
+    model.kill('n2')
+    // A controller that died with the zone has not recorded the zone of its nodes.
+    model.nodes.get('n2')!.zone = zoneWhileDown as string
+    t.deepEqual(Array.from({ length: 15 }, () => model.round()).flat(), [])
+    t.false([...model.leaders.values()].includes('n2'))
+    model.nodes.get('n2')!.zone = 'z'
+    model.revive('n2')
+    settle(model)
+    t.deepEqual([...model.leaders.values()], Array(6).fill('n2'))
+  }
+})
+
+test('leaders are balanced within the home zone without leaving it, and are there again after a drain', t => {
+  const model = withHome(ZONES)
+  const leaders = () => [...model.leaders.values()].sort()
+  const run = () => {
+    for (let i = 0; i < 150; i++) {
+      model.round()
+      t.true(leaders().every(node => model.nodes.get(node)!.zone === 'z'))
+    }
+  }
+  model.add('n3', 'z')
+  run()
+  t.deepEqual(leaders(), ['n2', 'n2', 'n2', 'n3', 'n3', 'n3'])
+  model.nodes.get('n2')!.draining = true
+  settle(model)
+  t.deepEqual(leaders(), Array(6).fill('n3'))
+})

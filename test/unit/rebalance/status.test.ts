@@ -235,3 +235,12 @@ test('the conversion of files is shown by node, but not while nodes have differe
   t.deepEqual(others, [])
   t.deepEqual(await problems({ [nodeKey('a')]: { node: 'a', zone: 'z', role: 'storage', format: 5 } }), [])
 })
+
+test('a home zone without a running node is reported with the zones that exist', async t => {
+  const problems = async (home: string) => {
+    const controller = { placement: { pool: 'default', replicas: 3, partitions: 1, home }, repairAfterMs: 600_000 }
+    return (await readStatus({ [CONTROLLER]: controller })).problems.filter(({ reason }) => reason === 'HomeZoneEmpty')
+  }
+  t.deepEqual(await problems('zone-a'), [])
+  t.regex((await problems('zone-x'))[0]!.doing, /one of zone-a, zone-b, zone-d$/)
+})

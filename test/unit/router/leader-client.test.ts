@@ -3,6 +3,7 @@ import test from 'ava'
 import { callLeader } from '../../../server/cluster/router/leader-client.ts'
 import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { clock } from '../replica/fakes.ts'
 
 /** Creates nodes with scripted responses. `first` is the presumed leader. */
@@ -75,4 +76,13 @@ test('an interrupted call is not sent to another node', async t => {
   const { ask, asked } = nodes({ a: interrupted, b: () => 'yes' }, 'a')
   await t.throwsAsync(ask, { instanceOf: Interrupted })
   t.deepEqual(asked, ['a'])
+})
+
+test('between distant sites, a request waits longer for a leader', async t => {
+  const manual = new ManualClock()
+  const find = () => (manual.monotonic() >= 5200 ? ({} as PartitionLeader) : undefined)
+  const ask = (leaders: Leaders) => callLeader(leaders, manual, 'p', () => 'answered').catch(() => 'failed')
+  const answers = Promise.all([ask({ find }), ask({ find, waitMs: 15_000 })])
+  await manual.advance(5300)
+  t.deepEqual(await answers, ['failed', 'answered'])
 })

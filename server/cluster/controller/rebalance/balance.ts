@@ -3,9 +3,9 @@
  * improvement and counts moves in progress as done, so balancing terminates and never oscillates.
  */
 import type { PartitionRecord } from '../../state/records.ts'
-import { candidates, isOlder, mayStay, type NodeStates } from './candidates.ts'
+import { atHome, candidates, isOlder, mayStay, type NodeStates } from './candidates.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
-import { compare, type Places, type PlannedMove, zonesOf } from './replica-checker.ts'
+import { compare, coverage, coverageOf, type Places, type PlannedMove } from './replica-checker.ts'
 
 type Candidate = { partition: PartitionState; need: PlannedMove; rank: number[] }
 
@@ -17,11 +17,11 @@ export function balanceReplicas(
   let best: Candidate | undefined
   const { nodes, loads } = places
   const living = [...nodes.values()].filter(({ live }) => live)
-  const zones = new Set(living.map(({ zone }) => zone)).size
+  const zones = new Set(living.map(({ zone }) => zone))
   const least = Math.min(...living.map(({ name }) => loads.held(name)))
   for (const partition of partitions) {
     const { replicas } = partition.record
-    const isFine = zonesOf(replicas, nodes) >= Math.min(zones, replicas.length)
+    const isFine = coverage(replicas, partition, nodes) >= coverageOf(zones, partition, replicas.length)
     // This shortcut applies to most partitions most of the time.
     if (isFine && replicas.every(node => loads.held(node) < least + 2)) continue
     if (!isCalm(partition, nodes)) continue
@@ -40,12 +40,12 @@ function isCalm(partition: PartitionState, nodes: NodeStates): boolean {
 function improvements(partition: PartitionState, { nodes, loads, isOpen }: Places): Candidate[] {
   const { record, leader } = partition
   const { replicas, tableId } = record
-  const zones = zonesOf(replicas, nodes)
+  const zones = coverage(replicas, partition, nodes)
   const better =
     (leaving: string) =>
     ({ name }: NodeState) => {
       const staying = replicas.filter(node => node !== leaving)
-      const gained = zonesOf([...staying, name], nodes) - zones
+      const gained = coverage([...staying, name], partition, nodes) - zones
       const lighter = loads.held(leaving) - loads.held(name)
       if (gained < 0 || (gained === 0 && lighter < 2) || !isOpen(partition, name)) return []
       const lighterTable = loads.ofTable(leaving, tableId) - loads.ofTable(name, tableId)
@@ -73,16 +73,22 @@ export function balanceLeaders(
     const [first] = record.replicas
     if (leads.has(first!)) leads.set(first!, leads.get(first!)! + 1)
   }
-  const unfit = partitions.find(({ record }) => !stays(record.replicas[0]!) && record.replicas.some(stays))
-  if (unfit) {
-    const successor = unfit.record.replicas.filter(stays).sort((a, b) => leads.get(a)! - leads.get(b)!)[0]!
-    return { partition: unfit, next: preferring(unfit.record, successor) }
+  const choices = (partition: PartitionState) => atHome(partition.record.replicas.filter(stays), partition, nodes)
+  for (const partition of partitions) {
+    const fit = choices(partition)
+    if (fit.length === 0 || fit[0] === partition.record.replicas[0]) continue
+    const successor = fit.sort((a, b) => leads.get(a)! - leads.get(b)!)[0]!
+    return { partition, next: preferring(partition.record, successor) }
   }
-  return shifted(partitions, leads)
+  return shifted(partitions, leads, choices)
 }
 
 /** Finds a chain of changes from a node with many preferred leaders to one with few, and returns one link of it. */
-function shifted(partitions: PartitionState[], leads: Map<string, number>) {
+function shifted(
+  partitions: PartitionState[],
+  leads: Map<string, number>,
+  choices: (partition: PartitionState) => string[],
+) {
   const byFirst = Map.groupBy(partitions, ({ record }) => record.replicas[0]!)
   const heaviest = [...leads.keys()].sort((a, b) => leads.get(b)! - leads.get(a)!)
   for (const from of heaviest) {
@@ -93,7 +99,7 @@ function shifted(partitions: PartitionState[], leads: Map<string, number>) {
         return { partition, next: preferring(partition.record, to) }
       }
       for (const partition of byFirst.get(node) ?? [])
-        for (const to of partition.record.replicas)
+        for (const to of choices(partition))
           if (leads.has(to) && !reached.has(to) && to !== partition.record.move?.leaving)
             reached.set(to, [...path, { partition, to }])
     }

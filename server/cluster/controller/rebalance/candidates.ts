@@ -29,3 +29,14 @@ export function candidates(partition: PartitionState, nodes: NodeStates): NodeSt
   const able = all.filter(node => !isOlder(node, partition, nodes))
   return able.length > 0 ? able : all
 }
+
+/**
+ * Returns those of the nodes that are in the home zone, or all if none is. The zone of a node that is down may be
+ * unknown, and the preferred leader then keeps its place.
+ */
+export function atHome(names: string[], { desired: { home }, record }: PartitionState, nodes: NodeStates): string[] {
+  if (home === undefined) return names
+  const zoneOf = (name: string) => nodes.get(name)?.zone ?? (name === record.replicas[0] ? home : undefined)
+  const own = names.filter(name => zoneOf(name) === home)
+  return own.length > 0 ? own : names
+}

@@ -17,6 +17,8 @@ export type MoveLimits = {
 }
 
 export const MOVE_LIMITS: MoveLimits = { moves: 4, movesPerNode: 2, transfers: 1 }
+/** Between distant sites, a transfer takes seconds, nearly all of which it waits for the network. */
+export const DISTANT_MOVE_LIMITS: MoveLimits = { ...MOVE_LIMITS, transfers: 8 }
 
 const SPREADING: MoveReason[] = ['zones', 'spread']
 

@@ -30,12 +30,22 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
     ...lostLogProblems(partitions.filter(lacksLog)),
     ...(controller ? [] : [NO_CONTROLLER]),
     ...[...nodes.values()].flatMap(node => nodeProblems(node, view, reports, controller)),
+    ...homeProblems(view, controller),
     ...formatProblems(view, reports),
     ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
     ...publicPolicyProblems(partitions.map(({ table }) => table)),
   ]
   return problems.sort(bySeverity)
+}
+
+function homeProblems({ nodes }: ClusterView, controller: ControllerRecord | undefined): Problem[] {
+  const home = controller?.placement.home
+  const zones = new Set([...nodes.values()].flatMap(({ live, zone }) => (live && zone) || []))
+  if (home === undefined || zones.size === 0 || zones.has(home)) return []
+  const what = `no storage node runs in the home zone ${home}, so the partitions are led elsewhere`
+  const doing = `start its nodes, or set --home-zone to one of ${[...zones].sort().join(', ')}`
+  return [{ reason: 'HomeZoneEmpty', level: 'note', what, doing }]
 }
 
 /** Reports each table whose partitions have lost their logs. */

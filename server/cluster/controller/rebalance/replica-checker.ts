@@ -58,8 +58,9 @@ function needless(partition: PartitionState, { nodes, loads }: Places): PlannedM
   const { replicas } = record
   if (replicas.length <= desired.replicas) return undefined
   const rank = (node: string) => [
-    zonesOf(
+    coverage(
       replicas.filter(other => other !== node),
+      partition,
       nodes,
     ),
     loads.held(node),
@@ -75,7 +76,7 @@ function bestTarget(partition: PartitionState, places: Places, leaving: string |
   const { record } = partition
   const staying = record.replicas.filter(node => node !== leaving)
   const rank = ({ name }: NodeState) => [
-    -zonesOf([...staying, name], nodes),
+    -coverage([...staying, name], partition, nodes),
     loads.held(name),
     loads.ofTable(name, record.tableId),
   ]
@@ -83,9 +84,18 @@ function bestTarget(partition: PartitionState, places: Places, leaving: string |
   return open.sort((a, b) => compare(rank(a), rank(b)))[0]
 }
 
-/** Counts the zones of the nodes. Unknown zones count as one. */
-export function zonesOf(names: string[], nodes: NodeStates): number {
-  return new Set(names.map(name => nodes.get(name)?.zone)).size
+/** Rates the zones of the nodes. Unknown zones count as one. */
+export function coverage(names: string[], partition: PartitionState, nodes: NodeStates): number {
+  return coverageOf(new Set(names.map(name => nodes.get(name)?.zone)), partition)
+}
+
+/** Each zone counts 1, for at most `limit` zones. The home zone adds less, so that it only breaks ties. */
+export function coverageOf(
+  zones: Set<string | undefined>,
+  { desired: { home } }: PartitionState,
+  limit = zones.size,
+): number {
+  return Math.min(zones.size, limit) + (home !== undefined && zones.has(home) ? 0.5 : 0)
 }
 
 /** Compares two rankings lexicographically. */

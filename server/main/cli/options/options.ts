@@ -101,6 +101,10 @@ export const servingOptions = (splitRate: number) => [
 
 export const replicationOptions = () => [
   option('--replicas <n>', 'replicas of each partition', integer(1, 7)).default(3),
+  option('--home-zone <zone>', 'zone that leads all partitions while it is healthy', name).default(
+    undefined,
+    'leaders are spread',
+  ),
   option(
     '--repair-after-seconds <n>',
     'seconds that a storage node may be down before its replicas are rebuilt elsewhere',
@@ -116,7 +120,15 @@ export const clusterOptions = () => [
   ),
   option('--prefix <name>', 'prefix of the keys in etcd and the subjects in NATS', name).default('tavola'),
   option('--zone <zone>', 'zone of this process; replicas are placed in different zones', zone).default(NO_ZONE),
-  option('--lease-seconds <n>', 'seconds without contact before another node takes over', integer(2, 60)).default(2),
+  option('--lease-seconds <n>', 'seconds without contact before another node takes over', integer(2, 60)).default(
+    undefined,
+    '2, and up to 5 with --round-trip-ms',
+  ),
+  option(
+    '--round-trip-ms <n>',
+    'longest round trip between zones that are distant sites; timeouts follow from it',
+    integer(0, 100),
+  ).default(0),
   option('--tls-ca <file>', 'PEM file of the authority that signs the certificates of etcd, NATS and Tavola'),
   option('--tls-cert <file>', 'PEM file with the certificate of this process'),
   option('--tls-key <file>', 'PEM file with the key of that certificate'),

@@ -38,8 +38,6 @@ const GROUP_ENTRIES = 500
 /** An append is retried this long, which covers member failures and elections. */
 const RETRY_LIMIT_MS = 15_000
 const RETRY_MS = 50
-/** A transaction is resent after this time, because etcd drops pending proposals when it loses its leader. */
-const RESEND_MS = 400
 /** Fewer entries than this are read without listing their sizes first. */
 const FEW_ENTRIES = 4
 const PAGE_ENTRIES = 1000
@@ -196,7 +194,8 @@ export class EtcdLog extends RemoteLog implements PartitionLog {
           void send()
         }, ms)
       }
-      sendAfter(RESEND_MS)
+      // etcd drops pending proposals when it loses its leader.
+      sendAfter(this.#client.timeouts.etcdResendMs)
       void send()
     })
   }

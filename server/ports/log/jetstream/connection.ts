@@ -11,23 +11,30 @@ import {
   type StreamState,
 } from '@nats-io/jetstream'
 import { connect, createInbox, headers, type NatsConnection } from '@nats-io/transport-node'
-import { keepAliveClock } from '../../../base/clock.ts'
+import { keepAliveClock, systemClock } from '../../../base/clock.ts'
 import { natsTlsOption } from '../../../base/nats-tls.ts'
+import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
+import { Periodic } from '../../../base/periodic.ts'
 import { retry } from '../../../base/retry.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import { pack, unpack } from '../compression.ts'
 import { type LoggedEntry, LogUnavailable, type Position } from '../log.ts'
 import type { AppendOutcome } from './appender.ts'
+import type { StreamLeadership } from './leader-pull.ts'
+import { NearestServer } from './nearest-server.ts'
 
-export type NatsOptions = {
+export type NatsOptions = Distance & {
   servers: string[]
   /** Paths of PEM files. */
   tls?: { caFile: string; certFile?: string; keyFile?: string }
 }
 
-const REQUEST_TIMEOUT_MS = 2000
 const CONNECT_TIMEOUT_MS = 3000
 /** The client switches servers after two unanswered pings. */
 const PING_MS = 1000
+/** The interval between searches for a nearer server, and the time limit of one. */
+const APPROACH_MS = 5000
+const APPROACH_LIMIT_MS = 10_000
 const RETRY_LIMIT_MS = 20_000
 const RETRY_MS = 100
 /** This much of `max_payload` is reserved for headers. */
@@ -45,33 +52,60 @@ type StoredEntry = LoggedEntry & { isPacked: boolean }
 export class JetStream {
   readonly nats: NatsConnection
   readonly #manager: JetStreamManager
+  readonly #requestMs: number
+  /** It runs only if the servers are in different sites. */
+  #approaching: Periodic | undefined
 
   /** Errors: LogUnavailable. */
-  static async connect({ servers, tls }: NatsOptions): Promise<JetStream> {
+  static async connect({ servers, tls, roundTripMs }: NatsOptions): Promise<JetStream> {
+    const common = { ...natsTlsOption(servers, tls), timeout: CONNECT_TIMEOUT_MS, pingInterval: PING_MS, maxPingOut: 2 }
+    const nearest = roundTripMs ? new NearestServer(servers, common) : undefined
     try {
       const nats = await connect({
         servers,
-        ...natsTlsOption(servers, tls),
-        timeout: CONNECT_TIMEOUT_MS,
+        ...common,
+        ...(nearest && { reconnectToServer: nearest.choose }),
         maxReconnectAttempts: -1,
         reconnectTimeWait: 200,
         reconnectJitter: 200,
-        pingInterval: PING_MS,
-        maxPingOut: 2,
         // A leader does not need its own append notices.
         noEcho: true,
         // Async traces would capture two stacks per append.
         noAsyncTraces: true,
       })
-      return new JetStream(nats, await jetstreamManager(nats, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false }))
+      const timeout = networkTimeouts({ roundTripMs }).natsRequestMs
+      const jetstream = new JetStream(nats, await jetstreamManager(nats, { timeout, checkAPI: false }), timeout)
+      if (nearest) await jetstream.#stayAt(nearest)
+      return jetstream
     } catch (error) {
       throw new LogUnavailable(`NATS does not answer: ${(error as Error).message}`)
     }
   }
 
-  private constructor(nats: NatsConnection, manager: JetStreamManager) {
+  private constructor(nats: NatsConnection, manager: JetStreamManager, requestMs: number) {
     this.nats = nats
     this.#manager = manager
+    this.#requestMs = requestMs
+  }
+
+  async #stayAt(nearest: NearestServer): Promise<void> {
+    // It fails only while the connection is lost, and the client then chooses another server anyway.
+    const approach = () => withTimeout(systemClock, APPROACH_LIMIT_MS, nearest.approach(this.nats)).catch(() => {})
+    await approach()
+    this.#approaching = new Periodic(systemClock, APPROACH_MS, approach)
+    this.#approaching.start()
+  }
+
+  /** The requests that show and move a stream's leader. Each is sent once. */
+  leadership(stream: string): StreamLeadership {
+    return {
+      ownServer: () => this.nats.info?.server_name,
+      members: async () => (await this.#manager.streams.info(stream)).cluster,
+      stepDown: async preferred => {
+        const request = JSON.stringify({ placement: { preferred } })
+        await this.nats.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, request, { timeout: this.#requestMs })
+      },
+    }
   }
 
   /** Lists the streams that match a subject. Errors: LogUnavailable. */
@@ -140,7 +174,7 @@ export class JetStream {
     header.set(EXPECTED_LAST_SEQUENCE, String(position - 1))
     if (isPacked) header.set(PACKED, 'zstd')
     try {
-      const options = { timeout: REQUEST_TIMEOUT_MS, headers: header }
+      const options = { timeout: this.#requestMs, headers: header }
       return outcomeOf((await this.nats.request(subject, payload, options)).string(), position)
     } catch (error) {
       return unknown((error as Error).message)
@@ -168,6 +202,7 @@ export class JetStream {
   }
 
   async close(): Promise<void> {
+    this.#approaching?.stop()
     await this.nats.close()
   }
 
@@ -191,7 +226,7 @@ export class JetStream {
           else end(new Error(`${headers?.code} ${headers?.description}`))
         },
       })
-      const timer = setTimeout(() => end(new Error('timeout')), REQUEST_TIMEOUT_MS)
+      const timer = setTimeout(() => end(new Error('timeout')), this.#requestMs)
       this.nats.publish(subject, request, { reply: inbox })
     })
   }

@@ -83,13 +83,13 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   }
 
   #log(partition: string): JetStreamLog {
-    const { prefix, clock } = this.#options
+    const { prefix, clock, roundTripMs } = this.#options
     const names = {
       stream: this.#stream(partition),
       subject: this.#subject(partition),
       news: `${prefix}.news.${partition}`,
     }
-    return new JetStreamLog(this.#jetstream, names, clock)
+    return new JetStreamLog(this.#jetstream, names, clock, roundTripMs)
   }
 
   async #ensureExists(partition: string, base: Position, isRenewal: boolean): Promise<void> {

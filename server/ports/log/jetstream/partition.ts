@@ -15,6 +15,7 @@ import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
 import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
 import { Appender } from './appender.ts'
 import type { JetStream } from './connection.ts'
+import { LeaderPull } from './leader-pull.ts'
 
 /** A stream gets this long to catch up with the applied position. */
 const CATCH_UP_MS = 5000
@@ -34,12 +35,14 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   /** The subscription exists while a follower reads the log. */
   #subscription: Subscription | undefined
 
-  constructor(jetstream: JetStream, { stream, subject, news }: LogNames, clock: Clock) {
+  constructor(jetstream: JetStream, { stream, subject, news }: LogNames, clock: Clock, roundTripMs = 0) {
     super()
     this.#jetstream = jetstream
     this.#stream = stream
+    const pull = roundTripMs > 0 ? new LeaderPull(jetstream.leadership(stream), clock, roundTripMs) : undefined
+    const send = (position: Position, bytes: Uint8Array) => jetstream.send(subject, position, bytes)
     const transport = {
-      send: (position: Position, bytes: Uint8Array) => jetstream.send(subject, position, bytes),
+      send: pull ? (position: Position, bytes: Uint8Array) => pull.around(() => send(position, bytes)) : send,
       stored: (position: Position) => jetstream.entry(stream, position),
     }
     this.#appender = new Appender(transport, clock)

@@ -11,7 +11,6 @@ import type { Lease } from '../metadata.ts'
 
 /** Frequent renewals leave nine tenths of the lease for retries when etcd loses its leader. */
 const RENEWALS_PER_LIFE = 10
-const RENEWAL_TIMEOUT_MS = 1000
 const RETRY_MS = 50
 
 export class EtcdLease implements Lease {
@@ -78,7 +77,8 @@ export class EtcdLease implements Lease {
 
   /** Renews the lease on a new stream, and returns its remaining seconds. */
   async #requestRenewal(): Promise<number> {
-    const stream = await this.#client.member.leaseClient.leaseKeepAlive({ deadline: Date.now() + RENEWAL_TIMEOUT_MS })
+    const { member, timeouts } = this.#client
+    const stream = await member.leaseClient.leaseKeepAlive({ deadline: Date.now() + timeouts.leaseRenewalMs })
     try {
       return await new Promise<number>((resolve, reject) => {
         stream.on('data', ({ TTL }) => resolve(Number(TTL)))

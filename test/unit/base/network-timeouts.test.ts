@@ -1,0 +1,18 @@
+import test from 'ava'
+import { etcdTimeouts, networkTimeouts } from '../../../server/base/network-timeouts.ts'
+
+test('a local network has the timeouts that the manual states', t => {
+  t.like(networkTimeouts({}), { leaseSeconds: 2, leaderWaitMs: 5000, nodeCallMs: 10_000, slowNodeMs: 200 })
+  t.deepEqual(etcdTimeouts({}), { heartbeatMs: 50, electionMs: 500 })
+})
+
+test('at every distance, a lease outlasts an election of etcd, and a request outlasts a lease', t => {
+  for (let roundTripMs = 0; roundTripMs <= 100; roundTripMs++) {
+    const { leaseSeconds, leaseRenewalMs, leaderWaitMs } = networkTimeouts({ roundTripMs })
+    const { electionMs } = etcdTimeouts({ roundTripMs })
+    t.true(electionMs >= 10 * roundTripMs)
+    // A member waits for up to twice the timeout before it calls an election.
+    t.true(leaseSeconds * 1000 >= 2 * electionMs + leaseRenewalMs - 2 * roundTripMs, `${roundTripMs} ms`)
+    t.true(leaderWaitMs > leaseSeconds * 1000 + 3 * electionMs)
+  }
+})
