@@ -94,6 +94,13 @@ tables:
   # Their number of replicas per partition, spread over zones.
   replicas: 3
 
+# For zones that are distant sites. See docs/operate/three-sites.md.
+sites:
+  # The longest round trip between two sites, up to 100. Timeouts follow from it. 0 means a local network.
+  roundTripMs: 0
+  # The zone that leads all partitions while it is healthy. By default, leaders are spread over all zones.
+  home: ''
+
 # Object storage. Without a store, backups and point-in-time recovery are refused.
 backups:
   # The location of backups, as s3://bucket/prefix.

@@ -141,6 +141,9 @@ imagePullSecrets: {{ include "tavola.pullSecrets" $root }}
 {{- /* The operator's --storage-pods as JSON, escaped against variable expansion by Kubernetes. */ -}}
 {{- define "tavola.storagePods" -}}
 {{- $settings := dict "resources" .Values.storage.resources "env" (include "tavola.storageEnv" . | fromJsonArray) -}}
+{{- with include "tavola.roundTripMs" . }}
+{{- $_ := set $settings "env" (prepend $settings.env (dict "name" "TAVOLA_ROUND_TRIP_MS" "value" .)) }}
+{{- end -}}
 {{- $security := include "tavola.podSecurity" (list . "storage") | fromJson -}}
 {{- if $security.volumes }}{{ $_ := merge $settings (omit $security "env") }}{{ end -}}
 {{- with include "tavola.settings" . | fromJson }}
@@ -263,6 +266,9 @@ volumeClaimTemplates:
 - { name: TAVOLA_PREFIX, value: {{ .Values.prefix | quote }} }
 - { name: TAVOLA_REGION, value: {{ .Values.region | quote }} }
 - { name: TAVOLA_LOG_LEVEL, value: {{ .Values.logLevel | quote }} }
+{{- with include "tavola.roundTripMs" . }}
+- { name: TAVOLA_ROUND_TRIP_MS, value: {{ quote . }} }
+{{- end }}
 {{- if (include "tavola.settings" . | fromJson).secrets.tls }}
 - { name: TAVOLA_TLS_CA, value: /tls/ca.crt }
 - { name: TAVOLA_TLS_CERT, value: /tls/tls.crt }

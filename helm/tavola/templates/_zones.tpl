@@ -25,3 +25,8 @@ nodes than NATS.
 {{- define "tavola.waitsForZone" -}}
 {{- if has (index . 1) (list "server" "nats") }}{{ include "tavola.operatorLabelsZones" (index . 0) }}{{ end -}}
 {{- end }}
+
+{{- /* The round trip between sites in milliseconds. It is empty on a local network. */ -}}
+{{- define "tavola.roundTripMs" -}}
+{{- with (.Values.sites).roundTripMs }}{{ int . }}{{ end -}}
+{{- end }}

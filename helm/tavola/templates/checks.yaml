@@ -16,6 +16,11 @@
 {{- if and (or (.Values.scaling).storage (.Values.scaling).servers) (not .Values.operator.enabled) }}
 {{- fail "scaling: the operator does the scaling, so operator.enabled must be true" }}
 {{- end }}
+{{- if include "tavola.roundTripMs" . }}
+{{- if or (not .Values.nats.uniqueZones) (lt (int .Values.nats.replicas) 3) (lt (int .Values.tables.replicas) 2) }}
+{{- fail "sites.roundTripMs: to survive the loss of a site, keep nats.uniqueZones true, nats.replicas at 3 and tables.replicas at 2 or more" }}
+{{- end }}
+{{- end }}
 {{- /* Two operators must not manage the same Tables. `helm template` cannot check this, because it has no cluster. */ -}}
 {{- if .Values.operator.enabled }}
 {{- $own := printf "%s-%s-operator" .Release.Namespace (include "tavola.fullname" .) }}

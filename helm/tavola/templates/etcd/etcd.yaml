@@ -85,9 +85,10 @@ spec:
             - --initial-cluster={{ join "," $peers }}
             - --initial-cluster-token={{ .Release.Namespace }}-{{ $name }}
             - --initial-cluster-state=new
-            # An election must finish within Tavola's lease of two seconds.
-            - --heartbeat-interval=50
-            - --election-timeout=500
+            # An election must finish within Tavola's lease of two seconds, which grows with the round trip too.
+            {{- $heartbeat := max 50 (include "tavola.roundTripMs" . | int) }}
+            - --heartbeat-interval={{ $heartbeat }}
+            - --election-timeout={{ mul 10 $heartbeat }}
             {{- if $hasOldFlags }}
             - --experimental-initial-corrupt-check=true
             {{- else }}

@@ -37,6 +37,11 @@ cluster {
   name: {{ $name }}
   listen: 0.0.0.0:{{ $port }}
   pool_size: 3
+  {{- if include "tavola.roundTripMs" . }}
+  # A server that hears nothing from the other sites must stop sending heartbeats, or they elect no new leaders.
+  ping_interval: "1s"
+  ping_max: 2
+  {{- end }}
   {{- if include "tavola.dialsTls" . }}
   {{ $tls }}
   {{- end }}

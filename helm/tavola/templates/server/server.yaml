@@ -12,6 +12,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.server.service.type }}
+  {{- if include "tavola.roundTripMs" . }}
+  # Clients use the servers of their own site while it has any.
+  trafficDistribution: {{ semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version | ternary "PreferClose" "PreferSameZone" }}
+  {{- end }}
   {{- with .Values.server.service.ipFamilyPolicy }}
   ipFamilyPolicy: {{ . }}
   {{- end }}
@@ -89,6 +93,9 @@ spec:
             {{- end }}
             - { name: TAVOLA_PARTITIONS, value: {{ .Values.tables.partitions | quote }} }
             - { name: TAVOLA_REPLICAS, value: {{ .Values.tables.replicas | quote }} }
+            {{- with (.Values.sites).home }}
+            - { name: TAVOLA_HOME_ZONE, value: {{ quote . }} }
+            {{- end }}
             - { name: TAVOLA_DATA_DIR, value: /data }
             {{- with .Values.backups.store }}
             - { name: TAVOLA_BACKUP_STORE, value: {{ . | quote }} }
