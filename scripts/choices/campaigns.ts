@@ -15,6 +15,7 @@ export const CAMPAIGNS: Choices = {
   partiql: [run('partiql.ts'), 'Statements and the equivalent requests have the same results.'],
   fuzz: [run('fuzz.ts'), 'Malformed requests get proper errors.'],
   faults: [run('faults.ts'), 'A cluster survives process, network and disk faults.'],
+  sites: [run('sites.ts'), 'A cluster in three distant sites loses no write when one dies or is cut off.'],
   disasters: [run('disasters.ts'), 'tavola recover brings a cluster back from each disaster.'],
   logs: [run('logs.ts'), 'Both cluster logs fence deposed writers.'],
   'slow-disk': [run('slow-disk.ts'), 'The request thread does not wait for a throttled or frozen disk.'],

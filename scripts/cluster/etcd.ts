@@ -1,10 +1,12 @@
 /** Runs a local etcd cluster with the settings that Tavola needs. */
+
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { type Distance, etcdTimeouts } from '../../server/base/network-timeouts.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
-export type EtcdOptions = {
+export type EtcdOptions = Distance & {
   /** The program, see `binaries`. */
   binary: string
   folder: string
@@ -19,7 +21,7 @@ export type EtcdOptions = {
 /** A log entry must fit in one request. */
 const MAX_REQUEST_BYTES = 16 * 1024 * 1024
 
-type Place = { name: string; client: string; peer: string; enter: string[] }
+type Place = { name: string; client: string; peer: string; host: string; enter: string[] }
 type Member = { ID: string; peerURLs: string[] }
 
 export class EtcdCluster {
@@ -32,9 +34,12 @@ export class EtcdCluster {
   constructor(options: EtcdOptions) {
     this.#options = options
     this.#places = Array.from({ length: options.members ?? 3 }, (_, i) => {
-      const { host, enter } = zoneAt(options.zones, i)
-      const [client, peer] = [0, 1].map(offset => `http://${host}:${options.port + 2 * i + offset}`) as [string, string]
-      return { name: `etcd-${i + 1}`, client, peer, enter }
+      const { host, front, enter } = zoneAt(options.zones, i)
+      const [client, peer] = [0, 1].map(offset => `http://${front}:${options.port + 2 * i + offset}`) as [
+        string,
+        string,
+      ]
+      return { name: `etcd-${i + 1}`, client, peer, host, enter }
     })
     this.urls = this.#places.map(({ client }) => client)
     this.members = this.#places.map(place => this.#member(place, 'new'))
@@ -70,20 +75,22 @@ export class EtcdCluster {
     await Promise.all(this.members.map(member => member.stop(signal)))
   }
 
-  #member({ name, client, peer, enter }: Place, state: 'new' | 'existing'): Server {
+  #member({ name, client, peer, host, enter }: Place, state: 'new' | 'existing'): Server {
     const { binary, folder } = this.#options
+    const { heartbeatMs, electionMs } = etcdTimeouts(this.#options)
+    const own = (url: string) => `http://${host}:${new URL(url).port}`
     const flags = {
       name,
       'data-dir': join(folder, name),
-      'listen-client-urls': client,
+      'listen-client-urls': own(client),
       'advertise-client-urls': client,
-      'listen-peer-urls': peer,
+      'listen-peer-urls': own(peer),
       'initial-advertise-peer-urls': peer,
       'initial-cluster': this.#places.map(({ name, peer }) => `${name}=${peer}`).join(),
       'initial-cluster-state': state,
-      // With these timeouts, an election takes at most a second, which is shorter than a lease.
-      'heartbeat-interval': 50,
-      'election-timeout': 500,
+      // With these timeouts, an election is shorter than a lease.
+      'heartbeat-interval': heartbeatMs,
+      'election-timeout': electionMs,
       'max-request-bytes': MAX_REQUEST_BYTES,
       'max-txn-ops': 10_000,
       'quota-backend-bytes': this.#options.quotaBytes ?? 8 * 1024 ** 3,
@@ -94,7 +101,7 @@ export class EtcdCluster {
       'log-level': 'warn',
     }
     const command = [...enter, binary, ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)]
-    return new Server({ name, command, log: join(folder, `${name}.log`), ready: () => isHealthy(client) })
+    return new Server({ name, command, log: join(folder, `${name}.log`), ready: () => isHealthy(own(client)) })
   }
 
   /** Asks any member that answers, over etcd's HTTP gateway. */

@@ -1,10 +1,12 @@
 /** Runs a local NATS cluster with the JetStream settings that Tavola needs. */
+
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Distance } from '../../server/base/network-timeouts.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
-export type NatsOptions = {
+export type NatsOptions = Distance & {
   /** The program, see `binaries`. */
   binary: string
   folder: string
@@ -28,13 +30,16 @@ export class NatsCluster {
   readonly #folder: string
   readonly #sync: string
   readonly #maxPayloadMb: number
+  readonly #options: NatsOptions
 
-  constructor({ binary, folder, port, servers = 3, sync = 'always', zones, maxPayloadMb = MAX_PAYLOAD }: NatsOptions) {
+  constructor(options: NatsOptions) {
+    const { binary, folder, port, servers = 3, sync = 'always', zones, maxPayloadMb = MAX_PAYLOAD } = options
+    this.#options = options
     this.#folder = folder
     this.#sync = sync
     this.#maxPayloadMb = maxPayloadMb
     const ports = Array.from({ length: servers }, (_, i) => port + 3 * i)
-    this.urls = ports.map((port, i) => `nats://${zoneAt(zones, i).host}:${port}`)
+    this.urls = ports.map((port, i) => `nats://${zoneAt(zones, i).front}:${port}`)
     this.servers = ports.map((port, i) => {
       const { host, enter } = zoneAt(zones, i)
       const name = `nats-${i + 1}`
@@ -73,7 +78,14 @@ export class NatsCluster {
   }
 
   #config(i: number): string {
-    const [client, route, http] = [0, 1, 2].map(offset => placeOf(this.urls[i]!, offset))
+    const { host, front } = zoneAt(this.#options.zones, i)
+    const url = this.urls[i]!
+    const [client, route, http] = [0, 1, 2].map(offset => placeOf(url, offset, host))
+    const cluster = [
+      ...(front === host ? [] : [`advertise: "${placeOf(url, 1)}"`, 'no_advertise: true']),
+      ...(this.#options.roundTripMs ? ['ping_interval: "1s"', 'ping_max: 2'] : []),
+      'pool_size: 3',
+    ]
     const routes = this.urls.map(url => `nats://${placeOf(url, 1)}`)
     const server = this.servers[i]!
     return `
@@ -93,16 +105,15 @@ jetstream {
 ${
   this.servers.length === 1
     ? ''
-    : `cluster { name: tavola, listen: ${route}, routes: ${JSON.stringify(routes)}, pool_size: 3 }`
+    : `cluster { name: tavola, listen: ${route}, routes: ${JSON.stringify(routes)}, ${cluster.join(', ')} }`
 }
 `
   }
 }
 
 /** Returns `host:port` for a port at an offset from the client port. */
-function placeOf(url: string, offset: number): string {
-  const { hostname, port } = new URL(url)
-  return `${hostname}:${Number(port) + offset}`
+function placeOf(url: string, offset: number, host = new URL(url).hostname): string {
+  return `${host}:${Number(new URL(url).port) + offset}`
 }
 
 async function isHealthy(url: string): Promise<boolean> {

@@ -1,8 +1,10 @@
 /** Runs a local cluster of etcd, NATS, storage nodes and API servers as separate processes. */
+
 import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { Distance } from '../../server/base/network-timeouts.ts'
 import { binaries } from './binaries.ts'
 import { EtcdCluster } from './etcd.ts'
 import { NatsCluster } from './nats.ts'
@@ -10,7 +12,7 @@ import { isFree } from './ports.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
-export type TavolaClusterOptions = {
+export type TavolaClusterOptions = Distance & {
   /** The port of the first API server. The second uses the next port, and the rest lie within the next hundred. */
   port: number
   /** The folder for all data and logs. */
@@ -67,13 +69,19 @@ export class TavolaCluster {
   }
 
   private constructor(options: TavolaClusterOptions, programs: { etcd: string; nats: string }) {
-    const { port, folder, storageNodes = 3, servers = 2, log = 'jetstream', zones } = options
+    const { port, folder, storageNodes = 3, servers = 2, log = 'jetstream', zones, roundTripMs } = options
     this.#options = options
-    this.etcd = new EtcdCluster({ binary: programs.etcd, folder: join(folder, 'etcd'), port: port + PORTS.etcd, zones })
+    const sites = { zones, roundTripMs }
+    this.etcd = new EtcdCluster({
+      binary: programs.etcd,
+      folder: join(folder, 'etcd'),
+      port: port + PORTS.etcd,
+      ...sites,
+    })
     this.nats =
       log === 'etcd'
         ? undefined
-        : new NatsCluster({ binary: programs.nats, folder: join(folder, 'nats'), port: port + PORTS.nats, zones })
+        : new NatsCluster({ binary: programs.nats, folder: join(folder, 'nats'), port: port + PORTS.nats, ...sites })
     const storage = Array.from({ length: storageNodes }, (_, i) => this.#storageNode(i))
     const server = Array.from({ length: servers }, (_, i) => this.#server(i))
     this.#places = { storage, server }
@@ -118,12 +126,13 @@ export class TavolaCluster {
 
   #storageNode(i: number): Place {
     const { port, folder, log = 'jetstream', zones } = this.#options
-    const { host } = zoneAt(zones, i)
+    const { host, front } = zoneAt(zones, i)
     const name = `storage-${i + 1}`
     const [rpc, status] = [port + PORTS.rpc + i, port + PORTS.status + i]
     const flags = {
       ...{ node: name, 'data-dir': join(folder, name), host, 'rpc-host': host, 'rpc-port': rpc, port: status, log },
       ...(this.nats && { nats: this.nats.urls.join() }),
+      ...(front !== host && { advertise: front }),
     }
     return { ...this.#process('storage', name, i, flags), address: `http://${host}:${rpc}` }
   }
@@ -140,10 +149,10 @@ export class TavolaCluster {
 
   /** Defines a process that serves its readiness probe on `flags.port`. */
   #process(role: string, name: string, i: number, flags: Record<string, string | number>) {
-    const { folder, environment, patienceMs, main = MAIN, zones } = this.#options
+    const { folder, environment, patienceMs, main = MAIN, zones, roundTripMs } = this.#options
     const { enter } = zoneAt(zones, i)
     const zone = zoneOf(i)
-    const all = { ...flags, zone, etcd: this.etcd.urls.join() }
+    const all = { ...flags, zone, etcd: this.etcd.urls.join(), ...(roundTripMs && { 'round-trip-ms': roundTripMs }) }
     const words = [role, ...Object.entries(all).map(([flag, value]) => `--${flag}=${value}`)]
     const program = {
       name,

@@ -1,0 +1,131 @@
+/** A cluster with an API server, a storage node, etcd and NATS in each of three sites. The first site is its home. */
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { freePorts } from '../../../scripts/cluster/ports.ts'
+import type { Server } from '../../../scripts/cluster/process.ts'
+import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { type LeaderRecord, tableKey } from '../../../server/cluster/state/records.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
+import { PARTITIONS } from '../faults/table.ts'
+import { Lines, SITES, ZONE } from './lines.ts'
+
+export const HOME = 0
+const PORTS = 60
+const START_MS = 90_000
+const HOME_MS = 90_000
+
+type JetStreamReport = {
+  meta_cluster: { leader?: string }
+  account_details: { stream_detail: { name: string; cluster: { leader?: string } }[] }[]
+}
+
+export class Installation {
+  readonly cluster: TavolaCluster
+  readonly lines: Lines
+  readonly #metadata: EtcdMetadata
+
+  static async prepare(folder: string, roundTripMs: number): Promise<Installation> {
+    const cluster = await TavolaCluster.prepare({
+      ...{ port: await freePorts(PORTS), folder: join(folder, 'cluster'), patienceMs: START_MS },
+      ...{ servers: SITES.length, partitions: PARTITIONS, zones: [ZONE], roundTripMs },
+      // The lines know only the main processes.
+      environment: { TAVOLA_HOME_ZONE: `zone-${HOME + 1}`, TAVOLA_PROCESSES: '1' },
+    })
+    return new Installation(cluster, new Lines(cluster, roundTripMs))
+  }
+
+  private constructor(cluster: TavolaCluster, lines: Lines) {
+    this.cluster = cluster
+    this.lines = lines
+    const endpoints = [cluster.etcd.urls[HOME]!]
+    this.#metadata = new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock })
+  }
+
+  async start(): Promise<void> {
+    await this.lines.open()
+    await this.cluster.start()
+  }
+
+  /** Drops what the site sends, what it receives, or both. */
+  cutOff(site: number, { sending = true, receiving = true } = {}): void {
+    for (const other of SITES.filter(other => other !== site)) {
+      if (sending) this.lines.cut(site, other)
+      if (receiving) this.lines.cut(other, site)
+    }
+  }
+
+  /** The site falls silent as in a power cut, so nobody learns of it from a closed connection. */
+  async kill(site: number): Promise<void> {
+    this.cutOff(site)
+    await Promise.all(this.#processesOf(site).map(server => server.kill()))
+  }
+
+  /** Ends all cuts, and starts what was killed. */
+  async restore(): Promise<void> {
+    this.lines.heal()
+    const start = (servers: Server[]) => Promise.all(servers.filter(({ pid }) => !pid).map(server => server.start()))
+    const { etcd, nats, storage, servers } = this.cluster
+    await start([...etcd.members, ...nats!.servers])
+    await start([...storage, ...servers])
+  }
+
+  /** Makes the site lead etcd. Its loss then takes longest, because a new leader of etcd renews all leases. */
+  async leadEtcdFrom(site: number): Promise<void> {
+    const { urls } = this.cluster.etcd
+    const ask = async (url: string, path: string, body = {}) => {
+      const response = await fetch(`${url}/v3/maintenance/${path}`, { method: 'POST', body: JSON.stringify(body) })
+      if (!response.ok) throw new Error(`etcd refuses ${path}: ${await response.text()}`)
+      return (await response.json()) as { header: { member_id: string }; leader: string }
+    }
+    const states = await Promise.all(urls.map(url => ask(url, 'status')))
+    const leader = states.findIndex(({ header, leader }) => header.member_id === leader)
+    if (leader !== site) await ask(urls[leader]!, 'transfer-leadership', { targetID: states[site]!.header.member_id })
+  }
+
+  /** Waits until the home site leads all partitions, and the logs of `table`, which must be written meanwhile. */
+  async awaitLeadersAtHome(table: string): Promise<void> {
+    const { storage, nats } = this.cluster
+    const key = tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, table)
+    for (const end = performance.now() + HOME_MS; ; await sleep(1000)) {
+      const [record, partitions, leaders, { account_details }] = await Promise.all([
+        this.#metadata.get(key),
+        this.#metadata.list(PARTITION_RECORDS),
+        this.#metadata.list(LEADERS),
+        this.#jetStream(),
+      ])
+      const led = leaders.filter(({ value }) => (JSON.parse(value) as LeaderRecord).node === storage[HOME]!.name)
+      const streams = account_details.flatMap(({ stream_detail }) => stream_detail)
+      const logsAway = (JSON.parse(record!.value) as TableRecord).partitions.filter(
+        ({ id }) => streams.find(({ name }) => name.endsWith(id))?.cluster.leader !== nats!.servers[HOME]!.name,
+      )
+      const away = partitions.length - led.length
+      if (away === 0 && logsAway.length === 0) return
+      if (performance.now() > end) throw new Error(`${away} partitions and ${logsAway.length} logs are not led at home`)
+    }
+  }
+
+  /** Returns the NATS server that manages the streams. */
+  async natsLeader(): Promise<string | undefined> {
+    return (await this.#jetStream()).meta_cluster.leader
+  }
+
+  async close(): Promise<void> {
+    await this.#metadata.close()
+    await Promise.all(SITES.flatMap(site => this.#processesOf(site)).map(server => server.kill()))
+    await this.lines.close()
+  }
+
+  async #jetStream(): Promise<JetStreamReport> {
+    const monitor = Number(new URL(this.cluster.nats!.urls[HOME]!).port) + 2
+    return (await (await fetch(`http://${ZONE.host}:${monitor}/jsz?streams=true`)).json()) as JetStreamReport
+  }
+
+  #processesOf(site: number): Server[] {
+    const { servers, storage, etcd, nats } = this.cluster
+    return [servers, storage, etcd.members, nats!.servers].map(kind => kind[site]!)
+  }
+}
