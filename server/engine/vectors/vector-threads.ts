@@ -17,6 +17,8 @@ export type VectorSettings = {
 }
 
 const MAX_THREADS = 8
+/** A search works on the request thread for this long before other requests get their turn. */
+const TURN_MS = 0.5
 /** By default, vectors may take this share of the memory that the process can use. */
 const MEMORY_SHARE = 1 / 4
 
@@ -36,6 +38,7 @@ export class VectorThreads {
   readonly #waiting: (() => void)[] = []
   #limit: number | undefined
   #lastId = 0
+  #turnEnd = 0
 
   /** The simulation replaces `start`. */
   constructor(clock: Clock, { vectorMemoryMb }: VectorSettings = {}, start = startWorker) {
@@ -81,7 +84,13 @@ export class VectorThreads {
     })
   }
 
+  /** Whether the caller should wait for its next turn. Time counts, not rows, because a row may come from the disk. */
+  get isTurnOver(): boolean {
+    return this.#clock.monotonic() >= this.#turnEnd
+  }
+
   #nextTurn(): void {
+    this.#turnEnd = this.#clock.monotonic() + TURN_MS
     this.#waiting.shift()!()
     if (this.#waiting.length > 0) this.#clock.soon(() => this.#nextTurn())
   }

@@ -28,6 +28,9 @@ function partitionOf(count: number, dimensions: number, firstRow = 0) {
     if (id >= firstRow) rows.set(vectorRowKey(TABLE, index, item).toString('hex'), { json, size: 4 * dimensions + 9 })
   }
   const counts = { scans: 0, rowsByTurn: [] as number[] }
+  // Each step between two looks at the clock takes a tenth of a millisecond.
+  let steps = 0
+  const monotonic = () => steps++ / 10
   const soon = (task: () => void) => {
     counts.rowsByTurn.push(0)
     systemClock.soon(task)
@@ -43,7 +46,7 @@ function partitionOf(count: number, dimensions: number, firstRow = 0) {
   const deps = {
     store: { items: { with: (_: unknown, work: () => unknown) => work() }, reader: { get } },
     vectors: { index, candidates },
-    threads: inlineVectorThreads({ ...systemClock, soon }),
+    threads: inlineVectorThreads({ ...systemClock, soon, monotonic }),
     checkReadable() {},
   } as unknown as SearchDeps
   const search = async (topK: number, projection?: [string][]) => {
@@ -71,13 +74,13 @@ test('the scan is repeated only if its best vectors turn out to be worse than it
   }
 })
 
-test('one turn reads few rows, and prints only a part of a long vector', async t => {
+test('reading rows and printing a long vector continue in later turns', async t => {
   const many = partitionOf(200, 384)
   t.is((await many.search(100)).length, 100)
-  t.true(Math.max(...many.counts.rowsByTurn) <= 16, `${many.counts.rowsByTurn}`)
+  t.true(Math.max(...many.counts.rowsByTurn) <= 6, `${many.counts.rowsByTurn}`)
   const long = partitionOf(2, 4000, 1)
   t.deepEqual(await long.search(1, [['v']]), [{ v: { L: Array(4000).fill({ N: '1' }) } }])
-  t.true(long.counts.rowsByTurn.length >= 8)
+  t.true(long.counts.rowsByTurn.length >= 4)
 })
 
 test('a search waits for a loading index, and then gets an error that SDKs retry', async t => {

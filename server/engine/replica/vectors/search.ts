@@ -34,11 +34,6 @@ const MAX_SEARCHES = 256
 const MAX_CANDIDATES = 10_000
 /** The rows of this many candidates are loaded from the disk at once. */
 const LOADED_ROWS = 32
-/** Work is counted in characters of rows. One turn of the event loop does this much, which takes half a millisecond. */
-const TURN_WORK = 96 * 1024
-/** The work of finding a row, and of printing a float. */
-const ROW_WORK = 4096
-const FLOAT_WORK = 300
 /** A long vector is printed in parts of this many floats. */
 const PRINTED_FLOATS = 256
 
@@ -64,8 +59,6 @@ class Search {
   readonly #best: Neighbour[] = []
   /** The keys that have been read, as Latin-1 text. */
   readonly #seen = new Set<string>()
-  /** The work since the last turn began. */
-  #work = 0
 
   constructor(deps: SearchDeps, request: SearchRequest) {
     const { dimensions, distance } = deps.vectors.index.vector!
@@ -94,36 +87,30 @@ class Search {
   }
 
   async #read({ bounds, keys, ends }: Candidates): Promise<void> {
+    const { store, threads, checkReadable } = this.#deps
     const bytes = Buffer.from(keys.buffer)
     const isNeeded = (at: number) => at < bounds.length && bounds[at]! < this.#limit
     for (let next = 0; isNeeded(next); ) {
       const loaded: Buffer[] = []
       for (let at = next; loaded.length < LOADED_ROWS && isNeeded(at); at++)
         loaded.push(bytes.subarray(ends[at - 1] ?? 0, ends[at]))
-      await this.#deps.store.items.with(loaded, () => this.#nextTurn())
+      await store.items.with(loaded, () => threads.turn())
       for (const key of loaded) {
         if (!isNeeded(next)) return
-        if (this.#work >= TURN_WORK) await this.#nextTurn()
+        if (threads.isTurnOver) await threads.turn()
+        checkReadable()
         this.#consider(key)
         next += 1
       }
     }
   }
 
-  async #nextTurn(): Promise<void> {
-    await this.#deps.threads.turn()
-    this.#work = 0
-  }
-
   #consider(key: Buffer): void {
-    const { store, threads, checkReadable } = this.#deps
-    if (this.#work === 0) checkReadable()
-    this.#work += ROW_WORK
+    const { store, threads } = this.#deps
     const name = key.toString('latin1')
     const image = this.#seen.has(name) ? undefined : store.reader.get(key)
     this.#seen.add(name)
     if (!image) return
-    this.#work += image.json.length
     threads.rowsRead += 1
     const cost = this.#costOf(this.#reader.vectorOf(image.json))
     if (cost < this.#limit && this.#matches?.(parseJson<Item>(this.#reader.itemOf(image.json))) !== false) {
@@ -146,12 +133,12 @@ class Search {
       const item = project(whole)
       return { json: printItem(item), size: itemSize(item) }
     }
-    this.#deps.checkReadable()
+    const { threads, checkReadable } = this.#deps
+    checkReadable()
     let bytes = 0
     for (const result of this.#best) {
       const vector = hasVector ? await this.#printed(this.#reader.vectorOf(result.image.json)) : undefined
-      if (this.#work >= TURN_WORK) await this.#nextTurn()
-      this.#work += result.image.json.length
+      if (threads.isTurnOver) await threads.turn()
       result.image = projected(result.image, vector)
       if ((bytes += result.image.size) > MAX_RESULT_BYTES) throw resultsTooLarge()
     }
@@ -159,12 +146,11 @@ class Search {
   }
 
   async #printed(floats: Float32Array): Promise<AttributeValue> {
+    const { threads } = this.#deps
     const L: AttributeValue[] = []
     while (L.length < floats.length) {
-      if (this.#work >= TURN_WORK) await this.#nextTurn()
-      const part = floats.subarray(L.length, L.length + PRINTED_FLOATS)
-      this.#work += FLOAT_WORK * part.length
-      L.push(...listOf(part).L!)
+      if (threads.isTurnOver) await threads.turn()
+      L.push(...listOf(floats.subarray(L.length, L.length + PRINTED_FLOATS)).L!)
     }
     return { L }
   }
