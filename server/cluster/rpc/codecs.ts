@@ -3,7 +3,7 @@
 import type { RangeRequest, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Action } from '../../engine/partition/transaction.ts'
 import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
-import type { Image, Page } from '../../engine/store/rows.ts'
+import type { Image, Page, Stamp } from '../../engine/store/rows.ts'
 import type { Codec } from './method.ts'
 
 export const nothing: Codec<void> = { write() {}, read() {} }
@@ -83,6 +83,8 @@ export const image: Codec<Image> = {
 }
 
 const images = list(image)
+
+export const stamp = struct<Stamp>({ time: number, origin: text, deletedAt: optional(number) })
 
 export const searchRequest = json<SearchRequest>()
 export const neighbours = list(struct<Neighbour>({ cost: number, image }))

@@ -8,6 +8,7 @@ import * as feeds from './methods/feeds.ts'
 import * as history from './methods/history.ts'
 import * as items from './methods/items.ts'
 import * as replicas from './methods/replicas.ts'
+import * as replication from './methods/replication.ts'
 import * as transactions from './methods/transactions.ts'
 
 /** Its methods fail like those of a local leader, or like `Connection.ask`. */
@@ -21,11 +22,18 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
     bulkPut: request => ask(items.bulkPut, request),
     statistics: () => ask(items.statistics, undefined),
     indexCaughtUp: index => ask(items.indexCaughtUp, index),
-    feed: (source, position, rows) => ask(feeds.feed, { source, position, rows }),
+    feed: (source, position, rows) => ask(rows.some(({ stamp }) => stamp) ? feeds.feedStamped : feeds.feed, { source, position, rows }),
     consumed: source => ask(feeds.consumed, source),
     changes: {
       shard: label => ask(changes.shard, label),
       read: request => ask(changes.read, request),
+    },
+    replication: {
+      pull: request => ask(replication.pull, request),
+      digests: request => ask(replication.digests, request),
+      differences: request => ask(replication.differences, request),
+      merge: request => ask(replication.merge, request),
+      collect: (...request) => ask(replication.collect, request),
     },
     history: {
       rows: after => ask(history.rows, after),

@@ -6,12 +6,13 @@ import * as history from './methods/history.ts'
 import * as items from './methods/items.ts'
 import * as recovery from './methods/recovery.ts'
 import * as replicas from './methods/replicas.ts'
+import * as replication from './methods/replication.ts'
 import * as transactions from './methods/transactions.ts'
 
 export type AnyMethod = Method<unknown, unknown>
 
 export const METHODS: ReadonlyMap<string, AnyMethod> = new Map(
-  [items, changes, history, transactions, feeds, replicas, recovery]
+  [items, changes, history, transactions, feeds, replicas, recovery, replication]
     .flatMap(room => Object.values(room) as AnyMethod[])
     .map(method => [method.name, method] as const),
 )

@@ -1,5 +1,6 @@
 /** The interfaces of a partition's leader, which may run in this process or behind an RPC connection. */
 
+import type { Replication } from '../../engine/replica/regions/replication.ts'
 import type { BulkAnswer, BulkRequest } from '../../engine/partition/bulk-put.ts'
 import type {
   ChangesPage,
@@ -36,6 +37,7 @@ export interface PartitionLeader {
   readonly history: PartitionHistory
   readonly transactions: TransactionLeader
   readonly changes: ChangeLeader
+  readonly replication: Pick<Replication, keyof Replication>
   get(key: Buffer): Image | undefined | Promise<Image | undefined>
   range(request: RangeRequest): Page | Promise<Page>
   search(request: SearchRequest): Promise<Neighbour[]>

@@ -15,6 +15,7 @@ const REVISIONS = {
   'bulk operations': 2,
   'vector indexes': 3,
   'renewed logs': 3,
+  'global tables': 4,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

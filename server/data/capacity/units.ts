@@ -1,4 +1,5 @@
 /** Computes capacity units from item sizes in bytes. */
+import { getOwn, setOwn } from '../model/item.ts'
 
 const READ_UNIT = 4096
 const WRITE_UNIT = 1024
@@ -40,4 +41,21 @@ export function billedVectorBytes(bytes: number): number {
 
 function sizeUnits(bytes: number): number {
   return bytes <= WRITE_UNIT ? 1 : Math.ceil(bytes / WRITE_UNIT)
+}
+
+/** Write units: the table's own, and those of every index touched, by index name. Vector indexes count bytes. */
+export type WriteUnits = { table: number; indexes: Record<string, number>; vectorBytes?: Record<string, number> }
+
+export function noUnits(): WriteUnits {
+  return { table: 0, indexes: {} }
+}
+
+export function addUnits(total: WriteUnits, units: WriteUnits): void {
+  total.table += units.table
+  for (const [name, index] of Object.entries(units.indexes)) {
+    setOwn(total.indexes, name, (getOwn(total.indexes, name) ?? 0) + index)
+  }
+  if (!units.vectorBytes) return
+  const sums = (total.vectorBytes ??= {})
+  for (const [name, bytes] of Object.entries(units.vectorBytes)) setOwn(sums, name, (getOwn(sums, name) ?? 0) + bytes)
 }

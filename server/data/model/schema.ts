@@ -50,6 +50,8 @@ export type TableSchema = {
   stream?: StreamSchema
   /** The name of the TTL attribute, if TTL is enabled. */
   timeToLive?: string
+  /** In a global table, the ID of this replica and the number of members that have left its group. */
+  replica?: { id: string; departures: number }
 }
 
 /** All key attributes, hash first. */

@@ -7,7 +7,7 @@
 
 import { invariant } from '../../base/invariant.ts'
 import { sequenceOf } from '../store/changes.ts'
-import { VECTOR_FORMAT } from '../store/format.ts'
+import { STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { AppliedState, Image } from '../store/rows.ts'
 import type { StoreWriter } from '../store/writer.ts'
 import { imagesOf, type ShownImages } from './changes.ts'
@@ -47,6 +47,7 @@ export function applyEntry(
       applySchema(writer, entry.schema)
       for (const [source, taken] of Object.entries(entry.schema.consumed ?? {})) writer.raiseConsumed(source, taken)
       applyStreams(writer, state.position + 1, entry, schema)
+      if (schema?.table.replica && schema.table.replica.id !== entry.schema.table.replica?.id) writer.stamps.clear()
       return
     case 'write':
       applyWrite(writer, state, entry, bytes, schema)
@@ -63,6 +64,9 @@ export function applyEntry(
       writer.changes.trim(entry.upTo)
       for (const label of entry.streams) writer.changes.forget(label)
       return
+    case 'collect':
+      writer.stamps.collect(entry)
+      return
     case 'format':
       writer.raiseFormat(entry.format)
       return
@@ -76,6 +80,7 @@ export function applyEntry(
 function applySchema(writer: StoreWriter, schema: PartitionSchema): void {
   writer.saveDocument(SCHEMA, schema)
   if (hasVectors(schema)) writer.raiseFormat(VECTOR_FORMAT)
+  if (schema.table.replica) writer.raiseFormat(STAMP_FORMAT)
   for (const index of schema.table.indexes) {
     if (index.kind === 'LOCAL') writer.countLocal(localIndexNumber(schema.table, index.id), 0, 0)
   }
@@ -120,6 +125,13 @@ function applyWrite(
     number += 1
   }
   if (isKept) writer.changes.keep({ last: last!, time: entry.time, ...images, bytes })
+  if (schema?.table.replica) offerOwnWrites(writer, entry, schema.table.replica.id)
+}
+
+/** INV-W2: a write of this region reaches the outbox in the same transaction as its row. */
+function offerOwnWrites(writer: StoreWriter, { effects, time }: Extract<Entry, { kind: 'write' }>, replica: string): void {
+  const keys = effects.filter(({ stamp }) => stamp?.origin === replica).map(({ key }) => key)
+  if (keys.length > 0) writer.stamps.offer(keys, time)
 }
 
 function record(
@@ -144,6 +156,7 @@ function applyEffect(writer: StoreWriter, state: AppliedState, effect: Effect): 
   state.items += (image ? 1 : 0) - (before === undefined ? 0 : 1)
   state.bytes += (image?.size ?? 0) - (before ?? 0)
   if (effect.expires !== undefined) writer.expiries.set(key, effect.expires)
+  if (effect.stamp) writer.stamps.set(key, effect.stamp)
   for (const change of local) applyLocal(writer, change, image)
 }
 

@@ -1,4 +1,5 @@
 /** Requests to a partition and their results. They are plain data, so that they can be sent between processes. */
+import type { WriteUnits } from '../../data/capacity/units.ts'
 import type { Condition, Update } from '../../data/expression/bound.ts'
 import type { Item } from '../../data/model/item.ts'
 import type { ChangeRow, RowRange } from '../store/rows.ts'
@@ -36,8 +37,7 @@ export type CheckCommand = {
   returnOnFailure?: boolean
 }
 
-/** Write units: the table's own, and those of every index touched, by index name. Vector indexes count bytes. */
-export type WriteUnits = { table: number; indexes: Record<string, number>; vectorBytes?: Record<string, number> }
+export type { WriteUnits }
 
 export type WriteOutcome = {
   /** The attributes selected by `returnValues` as JSON text, if there are any. */

@@ -6,14 +6,15 @@
  * INV-P2  Applying depends only on the state and the entry: no clock, randomness, I/O or expression (apply.ts).
  */
 
+import type { Obsolete } from '../store/stamps.ts'
 import { hash } from 'node:crypto'
 // This import omits the native addon, which is slower to load and slower for item images.
 import { Packr } from 'msgpackr/pack'
 import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
-import { checkFormat, ENCRYPTED, FORMAT, VECTOR_FORMAT } from '../store/format.ts'
-import type { Expiry, Image } from '../store/rows.ts'
+import { checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
+import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import { hasVectors, type PartitionSchema } from './schema.ts'
 import { decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
@@ -40,7 +41,12 @@ export type Effect = {
   old?: Difference
   /** In a table with TTL, the item's expiry in epoch seconds, or null if it has none. */
   expires?: number | null
+  /** In a global table, the stamp of the new version. */
+  stamp?: Stamp
 }
+
+/** A row of a backfill. Only the tombstones of a global table have no image. */
+export type BackfillRow = { key: Uint8Array; image: Image | undefined; stamp?: Stamp }
 
 /** Estimates the encoded size of an effect. */
 export function effectBytes({ image, old, local, global }: Effect): number {
@@ -65,11 +71,13 @@ export type EntryBody =
   /** `time` is the leader's wall clock in epoch milliseconds. `steps` change the state of transactions. */
   | { kind: 'write'; time: number; effects: Effect[]; steps?: TransactionStep[] }
   /** One page of a global index backfill, ending at `cursor`. The last page has no cursor. */
-  | { kind: 'backfill'; index: string; rows: { key: Uint8Array; image: Image }[]; cursor: Uint8Array | undefined }
+  | { kind: 'backfill'; index: string; rows: BackfillRow[]; cursor: Uint8Array | undefined }
   /** One page of the TTL index backfill, ending at `cursor`. The last page has no cursor. */
   | { kind: 'expiries'; rows: Expiry[]; cursor: Uint8Array | undefined }
   /** Deletes change records up to `upTo`, and the listed streams, which have no records left. */
   | { kind: 'trim'; upTo: bigint; streams: string[] }
+  /** Deletes some of the tombstones and outbox rows of a global table that are no longer needed. */
+  | ({ kind: 'collect' } & Obsolete)
   /** Raises the format of the log and the files; see engine/store/format.ts. */
   | { kind: 'format'; format: number }
   /** Carries the index rows produced by the entries of partition `source` up to `position`. */
@@ -111,9 +119,17 @@ export function entryKeyId(bytes: Uint8Array): number | undefined {
 function versionOf(body: EntryBody): number {
   switch (body.kind) {
     case 'write':
+      if (body.effects.some(isStamped)) return STAMP_FORMAT
       return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
     case 'schema':
+      if (body.schema.table.replica) return STAMP_FORMAT
       return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
+    case 'feed':
+      return body.effects.some(isStamped) ? STAMP_FORMAT : 1
+    case 'backfill':
+      return body.rows.some(isStamped) ? STAMP_FORMAT : 1
+    case 'collect':
+      return STAMP_FORMAT
     case 'expiries':
     case 'trim':
       return 3
@@ -145,11 +161,13 @@ function encodeBody(body: EntryBody): unknown[] {
         ? [body.time, body.effects.map(encodeEffect), body.steps.map(encodeStep)]
         : [body.time, body.effects.map(encodeEffect)]
     case 'backfill':
-      return [body.index, body.rows.map(row => [row.key, row.image.json, row.image.size]), body.cursor ?? null]
+      return [body.index, body.rows.map(encodeRow), body.cursor ?? null]
     case 'expiries':
       return [body.rows.map(({ key, expires }) => [key, expires]), body.cursor ?? null]
     case 'trim':
       return [body.upTo, body.streams]
+    case 'collect':
+      return [body.tombstonesBefore, body.outboxBefore]
     case 'format':
       return [body.format]
     case 'feed':
@@ -171,10 +189,7 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
       return steps ? { ...write, steps: steps.map(decodeStep) } : write
     }
     case 'backfill': {
-      const rows = (body[1] as [Uint8Array, string, number][]).map(([key, json, size]) => ({
-        key,
-        image: { json, size },
-      }))
+      const rows = (body[1] as PackedRow[]).map(decodeRow)
       return { kind, index: body[0] as string, rows, cursor: (body[2] as Uint8Array | null) ?? undefined }
     }
     case 'expiries': {
@@ -183,6 +198,8 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
     }
     case 'trim':
       return { kind, upTo: BigInt(body[0] as bigint | number), streams: body[1] as string[] }
+    case 'collect':
+      return { kind, tombstonesBefore: body[0] as number, outboxBefore: body[1] as number }
     case 'format':
       return { kind, format: body[0] as number }
     case 'feed': {
@@ -194,8 +211,8 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
 
 /**
  * The optional fields exist from format 3. `recorded` is 0 for no record. `expires` is null for an item without expiry
- * and undefined in a table without TTL. The last three are a `Difference`; without it, the old image is read from the
- * row.
+ * and undefined in a table without TTL. `start`, `end` and `text` are a `Difference`; without it, the old image is read
+ * from the row. `stamp` exists from format 5.
  */
 type PackedEffect = [
   Uint8Array,
@@ -209,7 +226,10 @@ type PackedEffect = [
   start?: number,
   end?: number,
   text?: string,
+  stamp?: PackedStamp,
 ]
+type PackedStamp = [time: number, origin: string, deletedAt?: number]
+type PackedRow = [key: Uint8Array, json: string | null, size: number, stamp?: PackedStamp]
 type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | null, string | null, number, number]
 
 /** Encodes an effect. The size -1 means absent. */
@@ -217,11 +237,35 @@ function encodeEffect(effect: Effect): PackedEffect {
   const { key, image, before, local, global } = effect
   const [json, size] = [image?.json ?? null, image?.size ?? -1]
   const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encodeChange), global.map(encodeChange)]
-  if (!isMarked(effect)) return packed
-  packed.push(effect.recorded === undefined ? 0 : RECORDED.indexOf(effect.recorded) + 1)
-  if (effect.expires !== undefined || effect.old) packed.push(effect.expires)
-  if (effect.old) packed.push(effect.old.start, effect.old.end, effect.old.text)
+  const { recorded, expires, old, stamp } = effect
+  if (!isMarked(effect) && !stamp) return packed
+  packed.push(recorded === undefined ? 0 : RECORDED.indexOf(recorded) + 1)
+  if (expires !== undefined || old || stamp) packed.push(expires)
+  if (old || stamp) packed.push(old?.start, old?.end, old?.text)
+  if (stamp) packed.push(encodeStamp(stamp))
   return packed
+}
+
+function isStamped({ stamp }: { stamp?: Stamp }): boolean {
+  return stamp !== undefined
+}
+
+function encodeStamp({ time, origin, deletedAt }: Stamp): PackedStamp {
+  return deletedAt === undefined ? [time, origin] : [time, origin, deletedAt]
+}
+
+function decodeStamp([time, origin, deletedAt]: PackedStamp): Stamp {
+  return deletedAt === undefined ? { time, origin } : { time, origin, deletedAt }
+}
+
+function encodeRow({ key, image, stamp }: BackfillRow): PackedRow {
+  const packed: PackedRow = [key, image?.json ?? null, image?.size ?? -1]
+  if (stamp) packed.push(encodeStamp(stamp))
+  return packed
+}
+
+function decodeRow([key, json, size, stamp]: PackedRow): BackfillRow {
+  return { key, image: json === null ? undefined : { json, size }, ...(stamp && { stamp: decodeStamp(stamp) }) }
 }
 
 const RECORDED: Recorded[] = ['request', 'service']
@@ -231,7 +275,7 @@ function isMarked({ recorded, expires }: Effect): boolean {
 }
 
 function decodeEffect(packed: PackedEffect): Effect {
-  const [key, json, size, before, local, global, recorded, expires, start, end, text] = packed
+  const [key, json, size, before, local, global, recorded, expires, start, end, text, stamp] = packed
   const effect: Effect = {
     key,
     image: json === null ? undefined : { json, size },
@@ -242,6 +286,7 @@ function decodeEffect(packed: PackedEffect): Effect {
   if (recorded) effect.recorded = RECORDED[recorded - 1]
   if (text !== undefined) effect.old = { start: start!, end: end!, text }
   if (expires !== undefined) effect.expires = expires
+  if (stamp) effect.stamp = decodeStamp(stamp)
   return effect
 }
 

@@ -16,7 +16,7 @@ import { itemSize } from '../../data/model/size.ts'
 import { checkItemSize } from '../../data/model/value.ts'
 import type { Image } from '../store/rows.ts'
 import { mark } from './changes.ts'
-import type { CheckCommand, ReturnValues, WriteCommand, WriteOutcome } from './command.ts'
+import type { CheckCommand, ReturnValues, WriteCommand, WriteOutcome, WriteUnits } from './command.ts'
 import type { Effect } from './entry.ts'
 import { indexEffects, type StoredItem } from './indexes.ts'
 
@@ -84,14 +84,14 @@ function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow
   const after: StoredItem = { json: JSON.stringify(item), size: itemSize(item), item }
   checkItemSize(after.size, refusals.updateTooLarge)
   checkIndexKeys(table, item, 'update', before?.item)
-  if (before && before.json === after.json) return unchanged(command, before)
+  if (before && before.json === after.json) return repeated(table, command, before)
   return change(table, command, before, after)
 }
 
 function evaluateDelete(table: TableSchema, command: Delete, current: CurrentRow): Evaluation {
   const before = stored(current.image())
   checkCondition(command, before)
-  return before ? change(table, command, before, undefined) : unchanged(command, before)
+  return before ? change(table, command, before, undefined) : repeated(table, command, before)
 }
 
 function evaluateCheck(command: CheckCommand, current: CurrentRow): Evaluation {
@@ -107,9 +107,22 @@ export function imageEffect(
   before: Image | undefined,
   image: Image | undefined,
 ): Effect {
+  return imageChange(table, key, before, image).effect
+}
+
+/** Works like `imageEffect`, and also returns the write units. */
+export function imageChange(
+  table: TableSchema,
+  key: Uint8Array,
+  before: Image | undefined,
+  image: Image | undefined,
+): { effect: Effect; units: WriteUnits } {
   const [old, now] = [stored(before), stored(image)]
-  const { local, global } = indexEffects(table, old, now)
-  return mark(table, { key, image, before: before?.size, local, global }, old, now)
+  const { local, global, units, vectorBytes } = indexEffects(table, old, now)
+  return {
+    effect: mark(table, { key, image, before: before?.size, local, global }, old, now),
+    units: { table: writeUnits(before?.size, image?.size), indexes: units, vectorBytes },
+  }
 }
 
 function change(
@@ -133,6 +146,14 @@ function change(
 function unchanged(command: WriteCommand, before: StoredItem | undefined): Evaluation {
   const units = { table: writeUnits(before?.size, before?.size), indexes: {} }
   return { effect: undefined, outcome: { attributes: returned(command, before, before), units } }
+}
+
+/** A write that leaves the item as it is must still win against earlier writes in other regions (INV-W1). */
+function repeated(table: TableSchema, command: WriteCommand, before: StoredItem | undefined): Evaluation {
+  const evaluation = unchanged(command, before)
+  if (!table.replica) return evaluation
+  const image = before && { json: before.json, size: before.size }
+  return { ...evaluation, effect: { key: command.key, image, before: before?.size, local: [], global: [] } }
 }
 
 function stored(image: Image | undefined): StoredItem | undefined {

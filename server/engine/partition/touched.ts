@@ -1,4 +1,5 @@
 /** Lists what applying an entry is going to touch (apply.ts), so that the store can read those pages in advance. */
+import type { TableSchema } from '../../data/model/schema.ts'
 import type { RowTable } from '../store/layout/keyed-rows.ts'
 import type { Touched } from '../store/loading/write-pages.ts'
 import type { Image } from '../store/rows.ts'
@@ -17,8 +18,10 @@ export function touchedBy(entry: Entry, schema: PartitionSchema | undefined): To
       return entry.rows.map(({ key, expires }) => ({ kind: 'expiry', key, time: expires }))
     case 'trim':
       return [{ kind: 'changes', upTo: entry.upTo }]
+    case 'collect':
+      return [{ ...entry, kind: 'obsoleteStamps' }]
     case 'schema':
-      return entry.schema.table.timeToLive === schema?.table.timeToLive ? [] : [{ kind: 'allExpiries' }]
+      return ofSchema(entry.schema.table, schema?.table)
     default:
       return []
   }
@@ -27,12 +30,19 @@ export function touchedBy(entry: Entry, schema: PartitionSchema | undefined): To
 /** Whether an entry may change many rows that no request has used lately. */
 export function isBulk(entry: Entry): boolean {
   if (entry.kind === 'write') return entry.steps?.some(({ kind }) => kind === 'forget') === true
-  return entry.kind === 'trim' || entry.kind === 'expiries' || entry.kind === 'schema'
+  return entry.kind === 'trim' || entry.kind === 'expiries' || entry.kind === 'schema' || entry.kind === 'collect'
 }
 
-function ofEffect({ key, image, before, expires, local }: Effect): Touched[] {
+function ofSchema(now: TableSchema, before: TableSchema | undefined): Touched[] {
+  const touched: Touched[] = now.timeToLive === before?.timeToLive ? [] : [{ kind: 'allExpiries' }]
+  if (before?.replica && before.replica.id !== now.replica?.id) touched.push({ kind: 'allStamps' })
+  return touched
+}
+
+function ofEffect({ key, image, before, expires, stamp, local }: Effect): Touched[] {
   const touched = [row(undefined, key, image, before)]
   if (expires !== undefined) touched.push({ kind: 'expiry', key, time: expires })
+  if (stamp) touched.push({ kind: 'stamp', key })
   for (const { index, remove, put } of local) {
     if (remove) touched.push(row(index as number, remove.key, undefined, remove.size))
     if (put) touched.push(row(index as number, put.key, put.image ?? image, put.before))

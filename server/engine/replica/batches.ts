@@ -3,6 +3,9 @@
  *
  * INV-R3  No answer, not even a refusal, depends on a row that is not yet durable.
  */
+import type { Store } from '../store/store.ts'
+import type { StampReader } from '../store/stamps.ts'
+import { nextStamp, tombstoneOf } from '../partition/versions.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
@@ -11,7 +14,7 @@ import type { CurrentRow } from '../partition/evaluate.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import { stepBytes, type TransactionStep } from '../partition/transaction-steps.ts'
 import type { StoreReader } from '../store/reader.ts'
-import type { Image } from '../store/rows.ts'
+import type { Image, Stamp } from '../store/rows.ts'
 import { LoggedNotApplied, NotLeading } from './errors.ts'
 import { type PendingRow, PendingRows } from './pending.ts'
 import type { Pipeline } from './pipeline.ts'
@@ -38,6 +41,7 @@ type Batch = {
 export class Batches {
   readonly origins = new TraceParents()
   readonly #reader: StoreReader
+  readonly #stamps: StampReader
   readonly #pipeline: Pipeline
   readonly #clock: Clock
   readonly #lease: LeaderLease
@@ -55,7 +59,7 @@ export class Batches {
 
   /** `schema` is the applied schema. */
   constructor(
-    reader: StoreReader,
+    { reader, stamps }: Pick<Store, 'reader' | 'stamps'>,
     pipeline: Pipeline,
     clock: Clock,
     leaderLease: LeaderLease,
@@ -64,6 +68,7 @@ export class Batches {
     this.#schema = schema
     this.#reason = reasonOf(schema)
     this.#reader = reader
+    this.#stamps = stamps
     this.#pipeline = pipeline
     this.#clock = clock
     this.#lease = leaderLease
@@ -142,6 +147,11 @@ export class Batches {
   latest(key: Buffer, applied: Image): Image | undefined {
     const pending = this.#pending.get(key)
     return pending ? pending.image : applied
+  }
+
+  /** Returns the stamp of the row that an evaluation sees. */
+  stamp(key: Buffer): Stamp | undefined {
+    return this.#pending.get(key)?.stamp ?? this.#stamps.get(key)
   }
 
   /** Adds an effect to the current batch and returns the batch's number. Errors: NotLeading. */
@@ -225,9 +235,18 @@ export class Batches {
   }
 
   #put(batch: Batch, effect: Effect): void {
-    this.#pending.set(effect.key as Buffer, effect.image, batch.number)
+    const replica = this.#schema?.table.replica
+    if (replica) this.#stampEffect(effect, replica.id)
+    this.#pending.set(effect.key as Buffer, effect.image, batch.number, effect.stamp)
     batch.effects.push(effect)
     this.#count(batch, effectBytes(effect))
+  }
+
+  /** INV-W1: all writes pass here. Only TTL deletions and versions from other regions bring their own stamps. */
+  #stampEffect(effect: Effect, replica: string): void {
+    const now = this.#clock.now()
+    const stamp = effect.stamp ?? nextStamp(this.stamp(effect.key as Buffer), replica, now)
+    effect.stamp = effect.image ? stamp : tombstoneOf(stamp, now)
   }
 
   #count(batch: Batch, bytes: number): void {

@@ -1,5 +1,6 @@
 /** A partition's leader evaluates all of its writes and serves its strongly consistent reads. */
 
+import { Replication } from './regions/replication.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortedWhen } from '../../base/signal.ts'
@@ -62,6 +63,7 @@ export class Leader {
   readonly transactions: Transactions
   readonly changes: Changes
   readonly expiries: Expiries
+  readonly replication: Replication
   readonly #deps: LeaderDeps
   readonly #pipeline: Pipeline
   readonly #lease: LeaderLease
@@ -114,7 +116,7 @@ export class Leader {
     this.#senders = new IndexSenders({ log, indexes, clock, logger, maxFormat, encryption }, partition)
     const sealed = () => this.#batches.isSealed
     this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, sealed })
-    this.#batches = new Batches(store.reader, this.#pipeline, clock, this.#lease, applier.schema)
+    this.#batches = new Batches(store, this.#pipeline, clock, this.#lease, applier.schema)
     this.#locks = new Locks(clock)
     this.#writes = new Writes(this.#batches, this.#locks, tracer)
     this.changes = new Changes(store, applier, this.#pipeline, this.#lease, clock, this.#batches.origins)
@@ -139,10 +141,12 @@ export class Leader {
     this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, signal })
     const { expiries } = this
     const [pipeline, senders, receiver] = [this.#pipeline, this.#senders, this.#receiver]
+    this.replication = new Replication({ ...shared, pipeline, load: this.#load, grown: ms => this.changes.grown(ms) })
     this.#buildDeps = {
       ...shared,
       reader: store.reader,
       items: store.items,
+      stamps: store.stamps,
       pipeline,
       senders,
       receiver,
@@ -327,6 +331,7 @@ export class Leader {
     // This fails the queued batches, which would otherwise wait forever.
     this.#batches.proposeAll()
     this.transactions.stop()
+    this.changes.wake()
   }
 
   /** Resolves when all evaluated writes and prepared transactions are finished. Errors: NotLeading. */

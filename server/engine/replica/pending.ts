@@ -1,7 +1,7 @@
 /** Holds the rows of writes that are evaluated but not applied. Later evaluations see these instead of the store's. */
-import type { Image } from '../store/rows.ts'
+import type { Image, Stamp } from '../store/rows.ts'
 
-export type PendingRow = { image: Image | undefined; batch: number }
+export type PendingRow = { image: Image | undefined; batch: number; stamp?: Stamp }
 
 export class PendingRows {
   readonly #rows = new Map<string, PendingRow>()
@@ -13,9 +13,9 @@ export class PendingRows {
     return this.#rows.get(this.#nameOf(key))
   }
 
-  set(key: Buffer, image: Image | undefined, batch: number): void {
+  set(key: Buffer, image: Image | undefined, batch: number, stamp?: Stamp): void {
     const name = this.#nameOf(key)
-    this.#rows.set(name, { image, batch })
+    this.#rows.set(name, { image, batch, stamp })
     const names = this.#namesByBatch.get(batch)
     if (names) names.push(name)
     else this.#namesByBatch.set(batch, [name])

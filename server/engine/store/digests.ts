@@ -48,6 +48,8 @@ const ROWS: Rows[] = [
   // Row numbers only define the order, so they are not hashed.
   { table: 'decision', key: ['number'], values: ['tx', 'outcome', 'time', 'participants'] },
   { table: 'token', key: ['number'], values: ['token', 'request', 'expires', 'units'] },
+  { table: 'stamp', key: ['key'], values: ['key', 'time', 'origin', 'deleted_at'] },
+  { table: 'outbox', key: ['last'], values: ['last', 'time', 'keys'] },
 ]
 
 type Value = null | bigint | number | string | Uint8Array
@@ -84,9 +86,14 @@ export class DigestReader {
     return seed => this.page(seed, from, maxBytes, scanned)
   }
 
+  /** Other files than those of global tables lack the last two tables, and keep the digests of earlier versions. */
+  get #tables(): number {
+    return this.#layout.hasStamps ? ROWS.length : ROWS.length - 2
+  }
+
   /** It reads a margin, because ciphertexts are longer than their values. */
   #loadOthers(table: number, key: Value[] | undefined, maxBytes: number): Promise<void> {
-    const queries = ROWS.slice(table).map((rows, at): Query => {
+    const queries = ROWS.slice(table, this.#tables).map((rows, at): Query => {
       const after = at === 0 ? key : undefined
       return [`SELECT * ${this.#rowsAfter(rows, after, '1')}`, ...(after ?? [])]
     })
@@ -98,7 +105,7 @@ export class DigestReader {
     this.#readTransaction.begin()
     const hash = createHash('sha256').update(seed)
     let bytes = 0
-    for (let { table, key } = placeOf(from); table < ROWS.length; table++, key = undefined) {
+    for (let { table, key } = placeOf(from); table < this.#tables; table++, key = undefined) {
       hash.update(`\n${ROWS[table]!.table}\n`)
       for (const [primaryKey, values] of table === 0 ? this.#items(key, scanned) : this.#rows(table, key)) {
         bytes += add(hash, values)

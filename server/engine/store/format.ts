@@ -7,7 +7,8 @@ import { NewerFormatError } from '../../base/fatal-error.ts'
 
 /**
  * The newest format that this version reads. Format 2 added transactions, 3 added streams and TTL, 4 added stream
- * records stored as entries, splits and merges, and 5 added clustered rows, checksums (layout/) and vector indexes.
+ * records stored as entries, splits and merges, and 5 added clustered rows, checksums (layout/), vector indexes
+ * and global tables.
  */
 export const FORMAT = 5
 
@@ -16,6 +17,9 @@ export const CLUSTERED_FORMAT = 5
 
 /** A schema with a vector index needs this format. Earlier versions would take it for a secondary index. */
 export const VECTOR_FORMAT = 5
+
+/** Stamps need this format. Earlier versions would drop them. */
+export const STAMP_FORMAT = 5
 
 /** Files of older formats are upgraded to this one on opening, because they predate format entries. */
 export const FIRST_FORMAT = 4

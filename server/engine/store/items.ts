@@ -87,9 +87,10 @@ export class Items {
   }
 
   #loadOf(keys: Uint8Array[]): Load {
+    const stamps = this.#layout.hasStamps ? keys.map(key => this.#loader.rowPages.stamp(key)) : []
     if (this.#layout.isClustered || keys.length === 0)
-      return { tasks: keys.map(key => this.#loader.rowPages.row(undefined, key)), queries: [] }
-    return { tasks: [], queries: inGroups(inlineRows(this.#layout.rows(undefined), keys)) }
+      return { tasks: keys.map(key => this.#loader.rowPages.row(undefined, key)).concat(stamps), queries: [] }
+    return { tasks: stamps, queries: inGroups(inlineRows(this.#layout.rows(undefined), keys)) }
   }
 }
 

@@ -44,6 +44,12 @@ export type AppliedState = RowStatistics & {
   epoch: number
 }
 
+/**
+ * Orders the versions of an item in a global table. `time` is in epoch microseconds, and `origin` is the ID of the
+ * replica that wrote the version. A tombstone has `deletedAt`, in epoch milliseconds, which differs between regions.
+ */
+export type Stamp = { time: number; origin: string; deletedAt?: number }
+
 /** An item that expires, at a time in epoch seconds. */
 export type Expiry = { key: Uint8Array; expires: number }
 

@@ -4,6 +4,7 @@
  * Any code may use the readers, but only apply may use the writer.
  */
 
+import { StampReader } from './stamps.ts'
 import { DatabaseSync } from 'node:sqlite'
 import { FatalError } from '../../base/fatal-error.ts'
 import { ChangeReader } from './changes.ts'
@@ -52,6 +53,7 @@ export class Store {
   readonly transactions: TransactionReader
   readonly changes: ChangeReader
   readonly expiries: ExpiryReader
+  readonly stamps: StampReader
   readonly digests: DigestReader
   readonly writer: StoreWriter
   /** This is undefined if `tailBytes` is 0. */
@@ -95,6 +97,7 @@ export class Store {
       this.transactions = new TransactionReader(parts)
       this.changes = new ChangeReader(parts)
       this.expiries = new ExpiryReader(parts)
+      this.stamps = new StampReader(parts)
       this.digests = new DigestReader(parts, scans)
       this.writer = new StoreWriter(parts)
       this.tail = tailBytes > 0 ? new LogTail(parts, tailBytes) : undefined

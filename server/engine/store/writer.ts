@@ -5,6 +5,7 @@
  * Readers use the same connection and see uncommitted rows. After a crash those are replayed from the log.
  */
 
+import { StampWriter } from './stamps.ts'
 import { ChangeWriter } from './changes.ts'
 import type { Connection, Statement } from './connection.ts'
 import type { FileEncryption } from './encryption.ts'
@@ -27,6 +28,7 @@ export class StoreWriter {
   readonly transactions: TransactionWriter
   readonly changes: ChangeWriter
   readonly expiries: ExpiryWriter
+  readonly stamps: StampWriter
   readonly #database: Connection
   readonly #layout: Layout
   readonly #written: WrittenKeys
@@ -56,6 +58,7 @@ export class StoreWriter {
       this.#bytes += bytes
     })
     this.expiries = new ExpiryWriter(database)
+    this.stamps = new StampWriter(parts)
     this.#begin = database.prepare('BEGIN IMMEDIATE')
     this.#commit = database.prepare('COMMIT')
     this.#setReadMark = database.prepare('PRAGMA data_version')
@@ -121,6 +124,7 @@ export class StoreWriter {
 
   #rollBack(): void {
     this.#encryption.rolledBack()
+    this.#layout.rolledBack()
     this.#written.noteRollback()
     // Some failures, such as a full disk, have rolled back already.
     if (this.#database.isTransaction) this.#database.exec('ROLLBACK')

@@ -4,6 +4,8 @@
  * writes. The entry includes the cursor, so a new leader continues from there.
  */
 
+import type { StampReader } from '../../store/stamps.ts'
+import { boundsOf } from '../../store/ranges.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
@@ -13,11 +15,11 @@ import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { IndexSchema, TableSchema } from '../../../data/model/schema.ts'
 import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
-import type { EntryBody } from '../../partition/entry.ts'
+import type { BackfillRow, EntryBody } from '../../partition/entry.ts'
 import { indexRow } from '../../partition/indexes.ts'
 import type { Items } from '../../store/items.ts'
 import type { StoreReader } from '../../store/reader.ts'
-import type { Image, Page, RowRange } from '../../store/rows.ts'
+import type { Image, Page, RowRange, Stamp } from '../../store/rows.ts'
 
 const PAGE_ROWS = 200
 const PAGE_BYTES = 1024 * 1024
@@ -45,7 +47,14 @@ export type Backfilled = {
   /** Returns the item's key in this partition. */
   keyOf(item: Item): Buffer
   rowOf(key: Buffer, image: Image): { key: Buffer; image: Image } | undefined
+  /** The successors of a global table's partition also need its stamps and tombstones. */
+  versions?: LatestVersions
 }
+
+/** `latest` returns a row as the next write would see it. */
+export type LatestVersions = { stamps: StampReader; latest(key: Buffer): { image?: Image; stamp?: Stamp } }
+
+type BackfillPage = { rows: BackfillRow[]; cursor: Buffer | undefined }
 
 export function indexBackfill(table: TableSchema, index: IndexSchema): Backfilled {
   return {
@@ -67,13 +76,37 @@ export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<vo
   while (!deps.signal.aborted) {
     const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
     if (state.done) return
-    const read = await deps.items.scan(pageAfter(state.cursor))
+    const read = await loadPage(made, deps, pageAfter(state.cursor))
     await deps.room()
     if (deps.signal.aborted) return
     deps.proposeWrites()
-    const page = rowsOf(made, deps, read())
-    await deps.propose({ kind: 'backfill', index: made.id, ...page })
+    await deps.propose({ kind: 'backfill', index: made.id, ...read() })
     await pause(deps.clock)
+  }
+}
+
+/** Resolves with a function that returns the page as it is when it is called. */
+async function loadPage(made: Backfilled, deps: BackfillDeps, range: RowRange): Promise<() => BackfillPage> {
+  const { versions } = made
+  if (!versions) {
+    const read = await deps.items.scan(range)
+    return () => rowsOf(made, deps, read())
+  }
+  const { from, to } = boundsOf(range)
+  const listed = await versions.stamps.list(from, to, PAGE_ROWS)
+  const keys = listed.keys.map(({ key }) => key)
+  await deps.items.beforeChanging(keys)
+  return () => {
+    const rows: BackfillRow[] = []
+    let bytes = 0
+    for (const key of keys) {
+      const { image, stamp } = versions.latest(key)
+      if (image || stamp?.deletedAt !== undefined) rows.push({ key, image, stamp })
+      bytes += image?.size ?? 0
+      if (bytes >= PAGE_BYTES) return { rows, cursor: key }
+    }
+    // `until` follows the last listed key by one zero byte.
+    return { rows, cursor: listed.until.equals(to) ? undefined : listed.until.subarray(0, -1) }
   }
 }
 
@@ -92,8 +125,8 @@ async function pause(clock: Clock): Promise<void> {
 }
 
 /** There must be no await between proposing the writes and the page, or an old row could overwrite a newer write. */
-function rowsOf(made: Backfilled, deps: BackfillDeps, page: Page) {
-  const rows: { key: Buffer; image: Image }[] = []
+function rowsOf(made: Backfilled, deps: BackfillDeps, page: Page): BackfillPage {
+  const rows: BackfillRow[] = []
   let last: Buffer | undefined
   for (const applied of page.rows) {
     last = made.keyOf(parseJson<Item>(applied.json))

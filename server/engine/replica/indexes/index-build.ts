@@ -1,5 +1,6 @@
 /** Runs a leader's backfills: new global indexes, the TTL index, and the successors of a split or merge. */
 
+import type { StampReader } from '../../store/stamps.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Position } from '../../../ports/log/log.ts'
@@ -10,13 +11,14 @@ import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
 import type { Pipeline } from '../pipeline.ts'
 import type { Expiries } from '../streams/ttl.ts'
-import { type Backfilled, backfill, indexBackfill, wholeBackfill } from './backfill.ts'
+import { type Backfilled, backfill, indexBackfill, type LatestVersions, wholeBackfill } from './backfill.ts'
 import type { IndexReceiver } from './receiver.ts'
 import type { IndexSenders } from './senders.ts'
 
 export type IndexBuildDeps = {
   reader: StoreReader
   items: Items
+  stamps: StampReader
   applier: Applier
   batches: Batches
   receiver: IndexReceiver
@@ -41,9 +43,16 @@ export async function build(deps: IndexBuildDeps): Promise<string[]> {
   await expiries.build()
   const { table, handing, index } = schema
   const made = globalIndexes(table).map(index => indexBackfill(table, index))
-  if (handing !== undefined) made.push(wholeBackfill(table, index, handing))
+  if (handing !== undefined) made.push({ ...wholeBackfill(table, index, handing), versions: table.replica && versionsOf(deps) })
   for (const rows of made) if (schema.backfill.includes(rows.id)) await makeRows(rows, deps)
   return schema.backfill
+}
+
+function versionsOf({ stamps, batches }: IndexBuildDeps): LatestVersions {
+  return {
+    stamps,
+    latest: key => ({ image: batches.current(key, batches.pending(key)).image(), stamp: batches.stamp(key) }),
+  }
 }
 
 async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {

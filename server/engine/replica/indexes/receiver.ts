@@ -75,20 +75,26 @@ export class IndexReceiver {
 
   #effects(rows: FeedRow[]): Effect[] {
     const last = new Map<string, FeedRow>()
-    for (const row of rows) last.set(row.key.toString('latin1'), row)
+    for (const row of rows) {
+      const name = row.key.toString('latin1')
+      // A backfill that began before the table became global repeats items without their stamps.
+      const stamp = row.stamp ?? last.get(name)?.stamp
+      last.set(name, stamp === row.stamp ? row : { ...row, stamp })
+    }
     const effects: Effect[] = []
-    for (const { key, image } of last.values()) {
-      const before = this.#deps.reader.sizeOf(key)
-      if (image || before !== undefined) effects.push(this.#effect(key, image, before))
+    for (const row of last.values()) {
+      const before = this.#deps.reader.sizeOf(row.key)
+      if (row.image || row.stamp || before !== undefined) effects.push(this.#effect(row, before))
     }
     return effects
   }
 
   /** A successor derives local index rows from the items it receives. Global indexes already have theirs. */
-  #effect(key: Buffer, image: Image | undefined, before: number | undefined): Effect {
+  #effect({ key, image, stamp }: FeedRow, before: number | undefined): Effect {
     const { reader, applier } = this.#deps
     const { table, filling } = applier.schema ?? {}
     const effect: Effect = { key, image, before, local: [], global: [] }
+    if (stamp) effect.stamp = stamp
     const hasLocal = filling && table!.indexes.some(({ kind }) => kind === 'LOCAL')
     if (hasLocal) effect.local = imageEffect(table!, key, reader.get(key), image).local
     return effect

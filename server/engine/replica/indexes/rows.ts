@@ -3,10 +3,10 @@ import { hashOfRow } from '../../../data/codec/key.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { Effect, EntryBody } from '../../partition/entry.ts'
-import type { Image } from '../../store/rows.ts'
+import type { Image, Stamp } from '../../store/rows.ts'
 
-/** The new state of an index row. Without an image, the row is deleted. */
-export type FeedRow = { key: Buffer; image: Image | undefined }
+/** The new state of an index row. Without an image, the row is deleted. Successors also get a global table's stamps. */
+export type FeedRow = { key: Buffer; image: Image | undefined; stamp?: Stamp }
 
 /** The rows that one entry changes in one index partition. They are always sent together. */
 export type FeedItem = { position: Position; rows: FeedRow[] }
@@ -26,7 +26,7 @@ export function rowsOfEntry(entry: EntryBody, handing?: string): Map<string, Fee
     if (handing !== undefined)
       rows.set(
         handing,
-        entry.effects.map(({ key, image }) => ({ key: key as Buffer, image })),
+        entry.effects.map(({ key, image, stamp }) => ({ key: key as Buffer, image, ...(stamp && { stamp }) })),
       )
     return rows
   }

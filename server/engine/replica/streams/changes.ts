@@ -102,6 +102,11 @@ export class Changes {
   /** Caches the changes of an applied entry and wakes waiting readers. */
   applied(position: Position, entry: Entry): void {
     if (this.#recent.isFollowed) this.#recent.add(toldBy(entry, position, this.#applier.schema))
+    this.wake()
+  }
+
+  /** Ends all calls of `grown`. */
+  wake(): void {
     if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done()
   }
 

@@ -3,6 +3,7 @@
  * expiry time has changed or a transaction has locked it.
  */
 
+import { expiryStamp } from '../../partition/versions.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { rowKey } from '../../../data/codec/key.ts'
@@ -23,6 +24,9 @@ import type { Locks } from '../transactions/locks.ts'
 const SWEEP_ROWS = 50
 const PAUSE_MS = 5
 const BUSY_PAUSE_MS = 25
+
+/** In a global table, an item's writer deletes it. The other regions wait this long, and then do so too. */
+const OTHER_REGION_SECONDS = 60
 
 const NO_KEY = Buffer.alloc(0)
 
@@ -77,7 +81,11 @@ export class Expiries {
     const expires = image && expiryOf(parseJson<Item>(image.json), batches.table.timeToLive!)
     const { from, before } = expired(clock.now())
     if (expires === undefined || expires < from || expires >= before) return undefined
+    const { replica } = batches.table
+    const stamp = replica && batches.stamp(key)
+    if (stamp?.origin && stamp.origin !== replica!.id && expires >= before - OTHER_REGION_SECONDS) return undefined
     const effect = imageEffect(batches.table, key, image, undefined)
+    if (replica) effect.stamp = expiryStamp(stamp, replica.id)
     if (effect.recorded) effect.recorded = 'service'
     return batches.add(effect)
   }

@@ -5,7 +5,7 @@ import { CLUSTERED_FORMAT, ENCRYPTED } from '../format.ts'
 import { defineChecks, defineChecksum } from '../layout/checksums.ts'
 import { PAGE_SIZE } from '../layout/keyed-rows.ts'
 import { type AnyTable, Layout } from '../layout/layout.ts'
-import { newTables } from '../layout/tables.ts'
+import { isOptional, newTables } from '../layout/tables.ts'
 import { EXPIRY_INDEX, keyedOf, type Row, type Rows } from './old-file.ts'
 
 /** Rows arrive in the order of their pages, so a small cache is enough. */
@@ -52,7 +52,7 @@ export class NewFile {
         const { number, key, image, size } = keyedOf(row)
         this.#layout.rows(number === undefined ? undefined : Number(number)).put(key, image, Number(size))
       }
-    if (table === 'tail' || table === 'encryption') this.#layout.create(table)
+    if (isOptional(table)) this.#layout.create(table)
     const insert = this.#connection.prepare(
       `INSERT INTO ${index ?? table} (${columns}) VALUES (${columns.map(() => '?')})`,
     )

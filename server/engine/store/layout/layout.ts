@@ -16,6 +16,7 @@ export class Layout {
   readonly isClustered: boolean
   readonly #database: Connection
   readonly #rows: KeyedRows[] = []
+  #hasStamps: boolean | undefined
 
   constructor(database: Connection) {
     this.#database = database
@@ -28,7 +29,24 @@ export class Layout {
 
   /** Creates a table that not every file needs, unless it exists. */
   create(table: TableName): void {
-    this.#database.exec(createTable(table, this.isClustered))
+    for (const sql of createTable(table, this.isClustered).split(';')) if (sql) this.#database.exec(sql)
+  }
+
+  /** Whether the file has the tables of a global table (../stamps.ts). */
+  get hasStamps(): boolean {
+    return (this.#hasStamps ??= this.has('stamp'))
+  }
+
+  createStamps(): void {
+    if (this.hasStamps) return
+    this.create('stamp')
+    this.create('outbox')
+    this.#hasStamps = true
+  }
+
+  /** The transaction may have created tables. */
+  rolledBack(): void {
+    this.#hasStamps = undefined
   }
 
   rows(table: RowTable): KeyedRows {

@@ -53,13 +53,19 @@ const TABLES = {
     key: 'key',
     indexes: 'CREATE INDEX expiry_time ON expiry (time, key);',
   },
+  stamp: {
+    columns: ['key BLOB', 'time INTEGER NOT NULL', 'origin TEXT NOT NULL', 'deleted_at INTEGER'],
+    key: 'key',
+    indexes: 'CREATE INDEX IF NOT EXISTS tombstone ON stamp (deleted_at, key) WHERE deleted_at IS NOT NULL;',
+  },
+  outbox: { columns: ['last INTEGER PRIMARY KEY', 'time INTEGER NOT NULL', 'keys BLOB NOT NULL'] },
   tail: { columns: ['position INTEGER PRIMARY KEY', 'bytes BLOB NOT NULL'] },
   encryption: { columns: ['id INTEGER PRIMARY KEY', 'state TEXT NOT NULL'] },
 } satisfies Record<string, Table>
 
 export type TableName = keyof typeof TABLES
 
-/** The tables that formats 1 to 4 added. `tail` and `encryption` are created when they are needed. */
+/** The tables that formats 1 to 4 added. The others are created when they are needed. */
 const ADDED: TableName[][] = [
   ['state', 'local_statistics', 'consumed', 'document'],
   ['prepared', 'lock', 'decision', 'token'],
@@ -86,6 +92,10 @@ const CLUSTERED_ROWS = `
 export function checksumOf(table: TableName): string {
   const names = TABLES[table].columns.map(definition => definition.split(' ')[0])
   return `checksum(${table === 'decision' || table === 'token' ? names.slice(1) : names})`
+}
+
+export function isOptional(table: string): table is TableName {
+  return Object.hasOwn(TABLES, table) && !ADDED.flat().includes(table as TableName)
 }
 
 export function createTable(table: TableName, hasChecksum: boolean): string {

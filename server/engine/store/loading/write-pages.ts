@@ -1,5 +1,6 @@
 /** Reads the pages that changes will need, so that applying them does not wait for the disk. */
 
+import { type Obsolete, obsoleteRows } from '../stamps.ts'
 import type { FileParts } from '../file-parts.ts'
 import { PAGE_SIZE, type RowTable } from '../layout/keyed-rows.ts'
 import type { LogTail } from '../log-tail.ts'
@@ -18,6 +19,9 @@ export type Touched =
   /** `time` is null if the item no longer expires. */
   | { kind: 'expiry'; key: Uint8Array; time: number | null }
   | { kind: 'allExpiries' }
+  | { kind: 'stamp'; key: Uint8Array }
+  | { kind: 'allStamps' }
+  | ({ kind: 'obsoleteStamps' } & Obsolete)
   | { kind: 'changes'; upTo: bigint }
   | ({ kind: 'transaction' } & TransactionRows)
 
@@ -35,7 +39,7 @@ export class WritePages {
    * that no request has used the rows lately. `entryBytes` is what the change adds to the log tail.
    */
   load(touched: () => Touched[], isBulk: boolean, entryBytes: number): Promise<unknown> | undefined {
-    const { loader } = this.#parts
+    const { loader, layout } = this.#parts
     if (loader.isClosed || !(isBulk ? loader.hasColdRows : loader.isCold)) return undefined
     const load: Load = { tasks: [], queries: this.#tail?.pagesToAdd(entryBytes) ?? [] }
     const lookups: Query[] = []
@@ -43,7 +47,11 @@ export class WritePages {
       if (one.kind === 'row') this.#addRow(one, load, lookups)
       else if (one.kind === 'expiry') load.tasks.push(loader.rowPages.expiry(one.key, one.time))
       else if (one.kind === 'transaction') load.tasks.push(...loader.rowPages.transaction(one))
-      else load.queries.push(...(one.kind === 'changes' ? trimmedPages(one.upTo) : ALL_EXPIRIES))
+      else if (one.kind === 'changes') load.queries.push(...trimmedPages(one.upTo))
+      else if (one.kind === 'allExpiries') load.queries.push(...ALL_EXPIRIES)
+      else if (!layout.hasStamps) continue
+      else if (one.kind === 'stamp') load.tasks.push(loader.rowPages.stamp(one.key, true))
+      else load.queries.push({ queries: one.kind === 'allStamps' ? ALL_STAMPS : obsoleteRows(one) })
     }
     return loader.forWrites({ ...load, queries: load.queries.concat(inGroups(lookups)) })
   }
@@ -63,6 +71,8 @@ export class WritePages {
 const ALL_EXPIRIES = ['NOT INDEXED', 'INDEXED BY expiry_time'].map(
   (tree): Queries => ({ queries: [[`SELECT max(time + 0) FROM expiry ${tree}`]] }),
 )
+
+const ALL_STAMPS = ['stamp', 'outbox'].map((table): Query => [`SELECT max(time + 0) FROM ${table}`])
 
 /** Returns the oldest stream records, and the pages after them, with which a nearly empty page is merged. */
 function trimmedPages(upTo: bigint): Queries[] {

@@ -1,5 +1,6 @@
 /** BatchGetItem: up to 100 items, of several tables, by their keys. */
 
+import { noUnits } from '../../../data/capacity/units.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { ProjectionPaths } from '../../../data/expression/bound.ts'
@@ -32,7 +33,6 @@ import {
   requireProgress,
   type TableShare,
 } from './batch.ts'
-import { noUnits } from './consumed.ts'
 import { batchGet } from './permissions.ts'
 import { bindProjection, checkProjectionUse, projectedText } from './projection.ts'
 import { spliceList, spliceMap, spliceObject } from './splice.ts'

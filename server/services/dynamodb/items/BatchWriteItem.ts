@@ -1,5 +1,6 @@
 /** BatchWriteItem: up to 25 independent puts and deletes in one or more tables. */
 
+import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { type DataSchema, tableSchema } from '../../../data/expression/table-schema.ts'
 import { refusals, reworded } from '../../../data/model/error-texts.ts'
@@ -30,7 +31,6 @@ import {
   type TableShare,
 } from './batch.ts'
 import { metricsByTable } from './collection.ts'
-import { addUnits, noUnits } from './consumed.ts'
 import { batchWrite } from './permissions.ts'
 import { Slices } from './slices.ts'
 import { spliceMap, spliceObject } from './splice.ts'

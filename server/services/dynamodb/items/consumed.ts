@@ -1,5 +1,4 @@
 /** Formats ConsumedCapacity as JSON text. */
-import { getOwn, setOwn } from '../../../data/model/item.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { WriteUnits } from '../../../engine/partition/command.ts'
 import { spliceMap } from './splice.ts'
@@ -8,20 +7,6 @@ export type CapacityReport = 'INDEXES' | 'TOTAL' | 'NONE'
 
 /** Read or write units of a table and, by name, of its indexes. */
 export type Units = WriteUnits
-
-export function noUnits(): Units {
-  return { table: 0, indexes: {} }
-}
-
-export function addUnits(total: Units, units: Units): void {
-  total.table += units.table
-  for (const [name, index] of Object.entries(units.indexes)) {
-    setOwn(total.indexes, name, (getOwn(total.indexes, name) ?? 0) + index)
-  }
-  if (!units.vectorBytes) return
-  const sums = (total.vectorBytes ??= {})
-  for (const [name, bytes] of Object.entries(units.vectorBytes)) setOwn(sums, name, (getOwn(sums, name) ?? 0) + bytes)
-}
 
 /**
  * Returns one ConsumedCapacity structure, if it was requested.

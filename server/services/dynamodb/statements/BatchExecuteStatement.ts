@@ -1,5 +1,6 @@
 /** Runs up to 25 single-item statements, either all reads or all writes. Each succeeds or fails independently. */
 
+import { noUnits } from '../../../data/capacity/units.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -11,7 +12,6 @@ import { boolean, type Infer, list, required, structure } from '../../../gateway
 import { retryOnStaleCatalog } from '../../../gateway/stale-catalog.ts'
 import type { Access } from '../../../telemetry/errors.ts'
 import { batchCapacity, DUPLICATE_KEYS, refusalOf } from '../items/batch.ts'
-import { noUnits } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { statementWork } from '../items/work.ts'
 import { bindEntry } from './batch-entry.ts'

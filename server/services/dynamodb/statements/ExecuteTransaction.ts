@@ -1,5 +1,6 @@
 /** Runs up to 100 single-item statements atomically, either all reads or all writes and checks. */
 
+import { noUnits } from '../../../data/capacity/units.ts'
 import type { TransactAction, TransactToken } from '../../../cluster/state/database.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
@@ -15,7 +16,6 @@ import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { type Call, type JsonText, operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { noUnits } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { statementWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'

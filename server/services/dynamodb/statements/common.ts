@@ -1,8 +1,9 @@
 /** The input members and the capacity report that PartiQL operations share. */
+import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { attributeValue, list, required, string } from '../../../gateway/shape/shape.ts'
 import type { TableShare } from '../items/batch.ts'
-import { addUnits, noUnits, type Units } from '../items/consumed.ts'
+import { type Units } from '../items/consumed.ts'
 
 export const statement = required(string({ min: 1, max: 8192 }))
 

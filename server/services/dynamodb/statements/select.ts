@@ -1,5 +1,6 @@
 /** Runs a SELECT as a GetItem, one or more Queries, or a Scan, depending on the WHERE clause. */
 
+import { noUnits } from '../../../data/capacity/units.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { hashRange, queryRange } from '../../../data/codec/range.ts'
@@ -11,7 +12,7 @@ import { checkOrder, type ItemPlan, type Plan, planItem, planSelect } from '../.
 import type { Image } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { JsonText } from '../../../gateway/operation.ts'
-import { type CapacityReport, consumedCapacity, noUnits } from '../items/consumed.ts'
+import { type CapacityReport, consumedCapacity } from '../items/consumed.ts'
 import { keyText, type RowView, viewedTexts } from '../items/page.ts'
 import { type Source, sourceKey } from '../items/source.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'

@@ -1,8 +1,9 @@
 /** Reports the capacity that a transaction consumed. */
+import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { WriteUnits } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
-import { addUnits, type CapacityReport, consumedCapacity, noUnits, type Units } from '../items/consumed.ts'
+import { type CapacityReport, consumedCapacity, type Units } from '../items/consumed.ts'
 import { spliceList } from '../items/splice.ts'
 
 /** `given` is the table name or ARN from the request. */

@@ -87,6 +87,12 @@ export class RowPages {
     yield* this.#trees.siblings(yield* this.#trees.index(this.#root('expiry_time'), entry), bytes)
   }
 
+  /** Loads the page of an item's stamp, and with `grows` those that change if it is full. It suits both layouts. */
+  *stamp(key: Uint8Array, grows = false): Task {
+    const leaves = yield* this.#trees.index(this.#root('stamp'), [key])
+    if (grows) yield* this.#trees.siblings(leaves, key.length + CELL_BYTES)
+  }
+
   /** Returns the tasks that load a transaction's decision and client token. They suit both layouts. */
   transaction({ transaction, token }: TransactionRows): Task[] {
     const tasks: Task[] = []

@@ -1,0 +1,190 @@
+/** A leader's part in a global table: it offers its versions to other regions, and merges theirs. */
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { addUnits, noUnits } from '../../../data/capacity/units.ts'
+import { overloaded } from '../../../data/model/throttling.ts'
+import { imageChange } from '../../partition/evaluate.ts'
+import {
+  type DifferencesRequest,
+  type DigestsPage,
+  digestOf,
+  isLater,
+  type KeysRequest,
+  type MergeAnswer,
+  type MergeRequest,
+  OLDEST,
+  PAGE_BYTES,
+  PAGE_KEYS,
+  type PullPage,
+  type PullRequest,
+  type ReplicaFence,
+  type Version,
+  type VersionsPage,
+} from '../../partition/versions.ts'
+import type { Obsolete } from '../../store/stamps.ts'
+import type { Store } from '../../store/store.ts'
+import type { Applier } from '../applier.ts'
+import type { Batches } from '../batches.ts'
+import { NotLeading } from '../errors.ts'
+import type { LoadSampler } from '../load-sample.ts'
+import type { Pipeline } from '../pipeline.ts'
+import type { LeaderLease } from '../read-guard.ts'
+import type { Locks } from '../transactions/locks.ts'
+
+export type ReplicationDeps = {
+  store: Store
+  applier: Applier
+  pipeline: Pipeline
+  batches: Batches
+  locks: Locks
+  leaderLease: LeaderLease
+  load: LoadSampler
+  clock: Clock
+  /** Resolves when writes may proceed. Returns undefined if they may now. */
+  room(): Promise<void> | undefined
+  /** Resolves when an entry was applied, or after `ms`. */
+  grown(ms: number): Promise<void>
+}
+
+/** Items are loaded in groups of this size, so that a page of large items does not load many more than it returns. */
+const GROUP_KEYS = 32
+const COLLECT_PAUSE_MS = 10
+/** A call ends well before the RPC deadline. */
+const COLLECT_MS = 3000
+
+/** Every method may throw NotLeading, and may be repeated. */
+export class Replication {
+  readonly #deps: ReplicationDeps
+
+  constructor(deps: ReplicationDeps) {
+    this.#deps = deps
+  }
+
+  async pull({ replica, after, waitMs }: PullRequest): Promise<PullPage> {
+    const { store, clock, grown } = this.#deps
+    const start = clock.monotonic()
+    const waited = () => clock.monotonic() - start
+    this.#check(replica)
+    while (store.stamps.head() === after && !this.#hasEnded() && waited() < waitMs) {
+      await grown(Math.ceil(waitMs - waited()))
+      this.#check(replica)
+    }
+    const [head, hasEnded] = [store.stamps.head(), this.#hasEnded()]
+    const page = { versions: [], next: head, head, isLost: false, isFinal: hasEnded, waitedMs: waited(), ageMs: 0 }
+    if (after === head) return page
+    const rows = after === undefined || after > head ? [] : await store.stamps.outbox(after, PAGE_KEYS)
+    const [oldest] = rows
+    if (!oldest || oldest.first > after! + 1) return { ...page, isLost: true }
+    const keys = rows.flatMap(row => row.keys).slice(after! + 1 - oldest.first, after! + 1 - oldest.first + PAGE_KEYS)
+    // A version from another region has replaced the write. That region offers it.
+    const { versions, count } = await this.#read(keys, ({ stamp }) => stamp.origin === replica.id)
+    const next = after! + count
+    const ageMs = Math.max(0, clock.now() - oldest.time)
+    return { ...page, versions, next, head: Math.max(head, next), isFinal: hasEnded && next >= head, ageMs }
+  }
+
+  async digests(request: KeysRequest): Promise<DigestsPage> {
+    const { keys, until } = await this.#list(request)
+    return { digests: keys.map(({ key, stamp = OLDEST }) => digestOf(key, stamp)), until }
+  }
+
+  async differences(request: DifferencesRequest): Promise<VersionsPage> {
+    const { keys, until } = await this.#list(request)
+    const known = new Set(request.known)
+    const unknown = keys.filter(({ key, stamp = OLDEST }) => !known.has(digestOf(key, stamp))).map(({ key }) => key)
+    const { versions, count } = await this.#read(unknown, () => true)
+    return { versions, until: unknown[count] ?? until }
+  }
+
+  /** Resolves when every version is durable, has lost against a durable one, or is locked. Errors: ThrottlingException. */
+  async merge({ replica, versions, notAfter, isRepair }: MergeRequest): Promise<MergeAnswer> {
+    const { store, batches, locks, load, clock, room } = this.#deps
+    await store.items.with(
+      versions.map(({ key }) => key),
+      room,
+    )
+    if (batches.isFull) throw overloaded('log-backlog')
+    const refusal = batches.refusal()
+    if (refusal) throw refusal
+    const own = batches.table.replica
+    // INV-W3: once this partition knows that a member is gone, no version that was read from it can still arrive.
+    if (own?.id !== replica.id || own.departures > replica.departures) throw otherMembers()
+    if (clock.now() > notAfter) throw new NotLeading('the versions are outdated; check the clocks if this repeats')
+    const answer: MergeAnswer = { merged: 0, locked: [], units: noUnits() }
+    for (const [position, version] of versions.entries()) {
+      load.count(version.key)
+      if (locks.size > 0 && locks.holder(version.key)) answer.locked.push(position)
+      else this.#merge(version, isRepair, answer)
+    }
+    await batches.drained()
+    return answer
+  }
+
+  #merge({ key, image, stamp }: Version, isRepair: boolean, answer: MergeAnswer): void {
+    const { batches } = this.#deps
+    const row = batches.current(key, batches.pending(key))
+    const own = batches.stamp(key)
+    const hasItem = row.size() !== undefined
+    if (hasItem || own?.deletedAt !== undefined ? !isLater(stamp, own ?? OLDEST) : isRepair && !image) return
+    const { effect, units } = imageChange(batches.table, key, hasItem ? row.image() : undefined, image)
+    effect.stamp = { time: stamp.time, origin: stamp.origin }
+    batches.add(effect)
+    answer.merged += 1
+    addUnits(answer.units, units)
+  }
+
+  /** Removes obsolete tombstones and outbox rows in small steps, and returns whether it has finished. */
+  async collect(replica: ReplicaFence, obsolete: Obsolete): Promise<boolean> {
+    const { store, pipeline, clock } = this.#deps
+    for (const end = clock.monotonic() + COLLECT_MS; clock.monotonic() < end; await sleep(clock, COLLECT_PAUSE_MS)) {
+      this.#check(replica)
+      if (!(await store.stamps.has(obsolete))) return true
+      await pipeline.propose({ kind: 'collect', ...obsolete })
+    }
+    return false
+  }
+
+  #list({ replica, from, to }: KeysRequest) {
+    const { applier, store } = this.#deps
+    this.#check(replica)
+    if (applier.schema!.sealed) throw new NotLeading('other partitions have taken over')
+    if (applier.schema!.table.replica!.departures < replica.departures) throw otherMembers()
+    return store.stamps.list(from, to, PAGE_KEYS)
+  }
+
+  /** Returns the current versions of the first `count` keys, which are as many as fit into a page. */
+  async #read(keys: Buffer[], isWanted: (version: Version) => boolean) {
+    const { store } = this.#deps
+    const versions: Version[] = []
+    const seen = new Set<string>()
+    let [count, bytes] = [0, 0]
+    for (; count < keys.length && bytes < PAGE_BYTES; count++) {
+      if (count % GROUP_KEYS === 0) await store.items.with(keys.slice(count, count + GROUP_KEYS), () => {})
+      const key = keys[count]!
+      if (seen.size === seen.add(key.toString('latin1')).size) continue
+      const version = { key, image: store.reader.get(key), stamp: store.stamps.get(key) ?? OLDEST }
+      if (!(version.image || version.stamp.deletedAt !== undefined) || !isWanted(version)) continue
+      versions.push(version)
+      bytes += version.image?.json.length ?? 0
+    }
+    return { versions, count }
+  }
+
+  /** Whether no further write can reach the outbox. Prepared transactions are still resolved in a closing partition. */
+  #hasEnded(): boolean {
+    const { applier, locks, batches } = this.#deps
+    const { sealed, closing } = applier.schema!
+    return sealed === true || (closing === true && locks.size === 0 && batches.waitingBytes === 0)
+  }
+
+  /** A deposed leader must not claim that there are no further writes (INV-R7). */
+  #check({ id }: ReplicaFence): void {
+    const { leaderLease, applier } = this.#deps
+    leaderLease.check()
+    if (applier.schema?.table.replica?.id !== id) throw otherMembers()
+    if (applier.schema.filling) throw new NotLeading('the partition is still being filled')
+  }
+}
+
+function otherMembers(): NotLeading {
+  return new NotLeading('the partition knows other members of the global table than the caller')
+}
