@@ -1,8 +1,11 @@
 /** An operation declares everything that the pipeline needs to know about it. */
+
 import type { Streams } from '../cluster/router/streams.ts'
 import type { Database } from '../cluster/state/database.ts'
 import type { ExplainFailure } from '../cluster/state/full-etcd.ts'
 import type { DynamoError } from '../data/model/errors.ts'
+import type { Peer } from '../data/model/replication-group.ts'
+import type { TableRecord } from '../data/model/table.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
 import type { AuthMode } from './access/access-control.ts'
 import type { Caller } from './access/caller.ts'
@@ -48,12 +51,22 @@ export type RequestContext = Authorization & {
   isInternal?: boolean
 }
 
+/** What UpdateTable must ask other regions before it adds or deletes a replica. Errors: ValidationException. */
+export type ReplicaChecks = {
+  regions(): string[]
+  checkNew(table: TableRecord, region: string, key: string | undefined): Promise<void>
+  checkDeletable(table: TableRecord, peer: Peer): Promise<void>
+}
+
 /** The usual call of a handler: the request, and the tables and streams of one account. */
 export type Call = RequestContext & {
   database: Database
   streams: Streams
   region: string
   explainFailure?: ExplainFailure
+  replicas?: ReplicaChecks
+  /** Auto scaling makes the call. */
+  isScaling?: boolean
 }
 
 /** The work of a request, for the fair queue. `table` is the first one that it names. */

@@ -1,4 +1,5 @@
 /** A service adds operations, tasks and metrics to an API server. `main/api/services.ts` lists all of them. */
+
 import type { BackgroundTask } from '../base/background-task.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
@@ -11,6 +12,7 @@ import type { Streams } from '../cluster/router/streams.ts'
 import type { Items } from '../cluster/state/database.ts'
 import type { Leaders } from '../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
+import type { Regions } from '../cluster/state/regions.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { TableKeys } from '../ports/encryption/table-keys.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
@@ -60,6 +62,7 @@ export type BulkWriter = {
 export type Server = Common & {
   tables: AllTables
   leaders: Leaders
+  regions: Regions
   /** Returns the view of one account. Errors: MetadataLost. */
   callOf(context: RequestContext): Call
   streamsOf(account: string): Streams

@@ -26,6 +26,7 @@ const LAYERS = [
   ['services/dynamodb'],
   ['services/streams', 'services/usage'],
   ['services/*'],
+  ['services/global-tables'],
   ['main'],
 ]
 

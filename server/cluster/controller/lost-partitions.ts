@@ -3,6 +3,7 @@
  * are lost too (INV-T3); participants that wait for one are told that the partition is gone.
  */
 
+import { isGlobal } from '../../data/model/replication-group.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { CONTROLLER } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
@@ -26,8 +27,8 @@ export async function removeLostPartitions(
   now: number,
   watchedMs: number,
 ): Promise<LifecycleStep | undefined> {
-  // A final backup must contain all rows, so it waits for the nodes.
-  if (table.status !== 'DELETING' || table.dropped || table.farewell) return undefined
+  // A final backup and the other regions need all rows, so they wait for the nodes.
+  if (table.status !== 'DELETING' || table.dropped || table.farewell || isGlobal(table)) return undefined
   const unled = ownPartitionIds(table).filter(id => !leaders(id))
   const controller = unled.length > 0 && (await metadata.get(CONTROLLER))
   if (!controller) return undefined

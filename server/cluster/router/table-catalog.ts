@@ -7,6 +7,7 @@ import { withTimeout } from '../../base/timeout.ts'
 import { inAccount, qualifiedName } from '../../data/model/account.ts'
 import { dynamo, resourceNotFound } from '../../data/model/errors.ts'
 import { getOwn, setOwn } from '../../data/model/item.ts'
+import { isGlobal, withStatus } from '../../data/model/replication-group.ts'
 import { schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
 import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
@@ -124,8 +125,8 @@ export class TableCatalog implements Tables {
     const key = tableKey(this.#realm, record.name)
     const commit = await tableChanges(metadata, this.#placement, { key, version: 0 }, placed)
     if (!(await this.#commit(placed, commit))) throw exists()
-    // An imported table stays CREATING until it is filled.
-    const isImport = record.filling?.kind === 'import'
+    // An imported table or a replica stays CREATING until it is filled.
+    const isImport = record.filling?.kind === 'import' || record.filling?.kind === 'replica'
     await this.#settled(
       record.name,
       table => (isImport ? table !== undefined : table?.status === 'ACTIVE'),
@@ -154,6 +155,7 @@ export class TableCatalog implements Tables {
       const deletedAt = this.#deps.clock.now()
       const farewell = current.pointInTimeRecovery && this.#finalBackup()
       const { resharding: _, ...rest } = current
+      if (isGlobal(current)) rest.group = withStatus(current.group!, current.group!.self, 'DELETING')
       return { ...withVersionForAll(rest), status: 'DELETING', deletedAt, farewell }
     })
     await this.#settled(name, table => table?.id !== deleted.id, SETTLE_MS)
@@ -206,8 +208,9 @@ export class TableCatalog implements Tables {
     }
   }
 
-  /** Refuses a new vector index while a process would take it for a secondary index. Errors: ValidationException. */
+  /** Refuses a feature while a process would misread its records. Errors: ValidationException. */
   #checkVersions(next: TableRecord, before?: TableRecord): Promise<void> | undefined {
+    if (isGlobal(next) && !(before && isGlobal(before))) return requireEverywhere(this.#deps.metadata, 'global tables')
     const isNew = vectorIndexesOf(next).some(({ id }) => !before?.globalIndexes.some(index => index.id === id))
     return isNew ? requireEverywhere(this.#deps.metadata, 'vector indexes') : undefined
   }
@@ -302,8 +305,9 @@ function removedOnDeletion(table: TableRecord): string[] {
 
 /** Tells whether the change affects the schema of all partitions. */
 function schemaDiffers(before: TableRecord, after: TableRecord): boolean {
-  const { stream: oldStream, timeToLive: oldTime } = schemaOf(before)
-  const { stream, timeToLive } = schemaOf(after)
+  const { stream: oldStream, timeToLive: oldTime, replica: oldReplica } = schemaOf(before)
+  const { stream, timeToLive, replica } = schemaOf(after)
+  if (oldReplica?.id !== replica?.id || oldReplica?.departures !== replica?.departures) return true
   if (oldStream?.label !== stream?.label || oldTime !== timeToLive) return true
   const isArchived = ({ pointInTimeRecovery, filling }: TableRecord) => pointInTimeRecovery !== undefined && !filling
   if (isArchived(before) !== isArchived(after)) return true

@@ -22,7 +22,8 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
     bulkPut: request => ask(items.bulkPut, request),
     statistics: () => ask(items.statistics, undefined),
     indexCaughtUp: index => ask(items.indexCaughtUp, index),
-    feed: (source, position, rows) => ask(rows.some(({ stamp }) => stamp) ? feeds.feedStamped : feeds.feed, { source, position, rows }),
+    feed: (source, position, rows) =>
+      ask(rows.some(({ stamp }) => stamp) ? feeds.feedStamped : feeds.feed, { source, position, rows }),
     consumed: source => ask(feeds.consumed, source),
     changes: {
       shard: label => ask(changes.shard, label),

@@ -1,6 +1,5 @@
 /** The interfaces of a partition's leader, which may run in this process or behind an RPC connection. */
 
-import type { Replication } from '../../engine/replica/regions/replication.ts'
 import type { BulkAnswer, BulkRequest } from '../../engine/partition/bulk-put.ts'
 import type {
   ChangesPage,
@@ -27,6 +26,7 @@ import type { Neighbour, SearchRequest } from '../../engine/partition/vector-sea
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { HistoryPage } from '../../engine/replica/history.ts'
 import type { FeedRow, IndexPartitions } from '../../engine/replica/indexes/rows.ts'
+import type { Replication } from '../../engine/replica/regions/replication.ts'
 import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { Held, Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'

@@ -2,7 +2,9 @@
  * Pure functions that derive partition records from a table record, and the table's next state from the progress of its
  * partitions.
  */
+
 import { isDeepStrictEqual } from 'node:util'
+import { isGlobal } from '../../data/model/replication-group.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
 import type { GlobalIndexRecord, PartitionSlice, Resharding, TableRecord } from '../../data/model/table.ts'
 import { schemaOf } from '../../data/model/table.ts'
@@ -88,7 +90,8 @@ export type LifecycleStep = {
 /** Returns the table's next step, or undefined if it has to wait. */
 export function advance(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
   if (table.farewell || (table.filling && table.status === 'CREATING')) return undefined
-  if (table.status === 'DELETING') return advanceDeletion(table, leaders)
+  // A replica keeps its rows until another region has received its last writes.
+  if (table.status === 'DELETING') return isGlobal(table) ? undefined : advanceDeletion(table, leaders)
   const settled = table.status === 'ACTIVE' && table.globalIndexes.every(index => index.status === 'ACTIVE')
   if (settled || !hasAdopted(table, leaders)) return undefined
   if (table.status === 'CREATING') return advanceCreation(table, leaders)
@@ -178,7 +181,7 @@ function indexSchema(table: TableRecord, index: GlobalIndexRecord, slice: Partit
 }
 
 function indexPartitionSchema(table: TableRecord, { id }: GlobalIndexRecord): PartitionSchema {
-  const { indexes, ...keys } = withoutStreamAndTtl(schemaOf(table))
+  const { indexes, replica: _, ...keys } = withoutStreamAndTtl(schemaOf(table))
   const index = indexes.find(index => index.id === id)
   return { version: table.schemaVersion ?? 0, table: { ...keys, indexes: [] }, index, routes: {}, backfill: [] }
 }

@@ -2,7 +2,9 @@
  * The record of a table in the metadata store. Members that the API returns verbatim keep the API's spelling. Times are
  * epoch milliseconds. The field names are stored and must not change.
  */
+
 import type { ScalarType } from './item.ts'
+import { isGlobal, type ReplicationGroup, replicaOf } from './replication-group.ts'
 import type {
   DistanceFunction,
   IndexSchema,
@@ -126,12 +128,20 @@ export type GlobalIndexRecord = LocalIndexRecord & {
 }
 
 /**
- * The source of a new table's items: a backup or import, identified by its metadata key, or a point-in-time archive.
+ * The source of a new table's items: a backup or import, identified by its metadata key, a point-in-time archive, or
+ * another replica of a global table.
  */
 export type Filling =
   | ({ kind: 'backup'; key: string; backupArn: string } & RestoredFrom)
   | ({ kind: 'archive'; tableId: string; archive: string } & RestoredFrom)
   | { kind: 'import'; key: string }
+  | { kind: 'replica' }
+
+export type Restoring = Extract<Filling, RestoredFrom>
+
+export function isRestoring(filling: Filling | undefined): filling is Restoring {
+  return filling?.kind === 'backup' || filling?.kind === 'archive'
+}
 
 /** `store` is the URL of another installation's backup store, which is only read. */
 type RestoredFrom = { tableArn: string; time: number; store?: string }
@@ -195,6 +205,8 @@ export type TableRecord = {
   kinesisDestinations?: KinesisDestination[]
   /** The mode is stored as requested. It has no effect without replicas. */
   replicationMode?: 'ENABLED' | 'DISABLED'
+  /** The table is global while it has peers in this group. */
+  group?: ReplicationGroup
   timeToLive?: { attribute: string; enabled: boolean; changedAt: number }
   partitions: PartitionSlice[]
   /** The controller sets this while it splits or merges partitions. */
@@ -229,7 +241,7 @@ export function definedNames({ keySchema, vector }: Pick<GlobalIndexRecord, 'key
   return (vector?.searchSchema ?? keySchema).map(({ AttributeName }) => AttributeName)
 }
 
-/** Extracts what partitions need from a record: keys, indexes, stream and TTL. */
+/** Extracts what partitions need from a record: keys, indexes, replication, stream and TTL. */
 export function schemaOf(table: TableRecord): TableSchema {
   const types = new Map(table.attributeDefinitions.map(d => [d.AttributeName, d.AttributeType]))
   const indexes = [
@@ -243,6 +255,7 @@ export function schemaOf(table: TableRecord): TableSchema {
   if (table.keySalt !== undefined)
     for (const attribute of [schema, ...indexes].flatMap(({ key }) => key.hash))
       if (attribute.type !== 'N') attribute.salt = table.keySalt
+  if (isGlobal(table)) schema.replica = replicaOf(table.group!)
   // A recovered table has its settings already, but restoring an item is not a change of it.
   if (table.filling) return schema
   if (table.stream) schema.stream = { label: table.latestStreamLabel!, viewType: table.stream.viewType }

@@ -19,13 +19,13 @@ export const ACTIONS = namesOf({
     DescribeGlobalTableSettings UpdateGlobalTableSettings UpdateGlobalTableVersion
     DescribeTableReplicaAutoScaling UpdateTableReplicaAutoScaling
     AssociateTableReplica CreateTableReplica DeleteTableReplica CreateGlobalTableWitness DeleteGlobalTableWitness
-    ReadDataForReplication WriteDataForReplication ReplicateSettings StartAwsBackupJob RestoreTableFromAwsBackup
+    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings StartAwsBackupJob RestoreTableFromAwsBackup
     GetAbacStatus UpdateAbacStatus InjectError
     DescribeReservedCapacity DescribeReservedCapacityOfferings PurchaseReservedCapacityOfferings`,
   sts: `AssumeRole AssumeRoleWithWebIdentity AssumeRoleWithSAML AssumeRoot TagSession SetSourceIdentity SetContext
     GetCallerIdentity GetSessionToken GetFederationToken GetAccessKeyInfo GetServiceBearerToken
     DecodeAuthorizationMessage`,
-  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics',
+  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics Replicate',
 })
 
 /** A request has several values for these keys. */

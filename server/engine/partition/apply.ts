@@ -129,7 +129,11 @@ function applyWrite(
 }
 
 /** INV-W2: a write of this region reaches the outbox in the same transaction as its row. */
-function offerOwnWrites(writer: StoreWriter, { effects, time }: Extract<Entry, { kind: 'write' }>, replica: string): void {
+function offerOwnWrites(
+  writer: StoreWriter,
+  { effects, time }: Extract<Entry, { kind: 'write' }>,
+  replica: string,
+): void {
   const keys = effects.filter(({ stamp }) => stamp?.origin === replica).map(({ key }) => key)
   if (keys.length > 0) writer.stamps.offer(keys, time)
 }

@@ -6,7 +6,6 @@
  * INV-P2  Applying depends only on the state and the entry: no clock, randomness, I/O or expression (apply.ts).
  */
 
-import type { Obsolete } from '../store/stamps.ts'
 import { hash } from 'node:crypto'
 // This import omits the native addon, which is slower to load and slower for item images.
 import { Packr } from 'msgpackr/pack'
@@ -15,6 +14,7 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
 import { checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
+import type { Obsolete } from '../store/stamps.ts'
 import { hasVectors, type PartitionSchema } from './schema.ts'
 import { decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 

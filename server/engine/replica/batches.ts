@@ -3,9 +3,7 @@
  *
  * INV-R3  No answer, not even a refusal, depends on a row that is not yet durable.
  */
-import type { Store } from '../store/store.ts'
-import type { StampReader } from '../store/stamps.ts'
-import { nextStamp, tombstoneOf } from '../partition/versions.ts'
+
 import type { Clock } from '../../base/clock.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
@@ -13,8 +11,11 @@ import { type Effect, effectBytes } from '../partition/entry.ts'
 import type { CurrentRow } from '../partition/evaluate.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import { stepBytes, type TransactionStep } from '../partition/transaction-steps.ts'
+import { nextStamp, tombstoneOf } from '../partition/versions.ts'
 import type { StoreReader } from '../store/reader.ts'
 import type { Image, Stamp } from '../store/rows.ts'
+import type { StampReader } from '../store/stamps.ts'
+import type { Store } from '../store/store.ts'
 import { LoggedNotApplied, NotLeading } from './errors.ts'
 import { type PendingRow, PendingRows } from './pending.ts'
 import type { Pipeline } from './pipeline.ts'

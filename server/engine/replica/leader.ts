@@ -1,6 +1,5 @@
 /** A partition's leader evaluates all of its writes and serves its strongly consistent reads. */
 
-import { Replication } from './regions/replication.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortedWhen } from '../../base/signal.ts'
@@ -26,6 +25,7 @@ import { IndexSenders } from './indexes/senders.ts'
 import { LoadSampler } from './load-sample.ts'
 import { Pipeline } from './pipeline.ts'
 import { checkServing, LeaderLease } from './read-guard.ts'
+import { Replication } from './regions/replication.ts'
 import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
 import { type PartitionStatistics, statisticsOf } from './statistics.ts'
 import { Changes } from './streams/changes.ts'

@@ -4,7 +4,6 @@
  * Any code may use the readers, but only apply may use the writer.
  */
 
-import { StampReader } from './stamps.ts'
 import { DatabaseSync } from 'node:sqlite'
 import { FatalError } from '../../base/fatal-error.ts'
 import { ChangeReader } from './changes.ts'
@@ -25,6 +24,7 @@ import { LogTail } from './log-tail.ts'
 import { ReadTransaction } from './read-transaction.ts'
 import { StoreReader } from './reader.ts'
 import { Scans } from './scans.ts'
+import { StampReader } from './stamps.ts'
 import type { FileSetup } from './thread-methods.ts'
 import { TransactionReader } from './transactions.ts'
 import { StoreWriter } from './writer.ts'

@@ -5,7 +5,6 @@
  * Readers use the same connection and see uncommitted rows. After a crash those are replayed from the log.
  */
 
-import { StampWriter } from './stamps.ts'
 import { ChangeWriter } from './changes.ts'
 import type { Connection, Statement } from './connection.ts'
 import type { FileEncryption } from './encryption.ts'
@@ -15,6 +14,7 @@ import { ENCRYPTED } from './format.ts'
 import type { Layout } from './layout/layout.ts'
 import type { ReadTransaction } from './read-transaction.ts'
 import type { AppliedState, Image } from './rows.ts'
+import { StampWriter } from './stamps.ts'
 import { TransactionWriter } from './transactions.ts'
 import type { WrittenKeys } from './written-keys.ts'
 

@@ -13,6 +13,7 @@ import { TransactionCoordinator } from '../../cluster/router/transaction-coordin
 import type { Database } from '../../cluster/state/database.ts'
 import { failureExplainer } from '../../cluster/state/full-etcd.ts'
 import { withKeyFailures } from '../../cluster/state/key-failures.ts'
+import { NO_REGIONS, type Regions } from '../../cluster/state/regions.ts'
 import { accountOf, type TableName } from '../../data/model/account.ts'
 import { tableArn } from '../../data/model/arn.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
@@ -34,6 +35,7 @@ import { MetadataLost } from '../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 import { refuseRecoverable } from '../../services/backup/installations/predecessors.ts'
 import { fencedStore } from '../../services/backup/installations/stored-copy.ts'
+import { replicaChecks } from '../../services/global-tables/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { type Step, StepSampler } from '../../telemetry/history/sampler.ts'
 import { serverMetrics } from '../../telemetry/node-metrics.ts'
@@ -53,7 +55,11 @@ type ServiceOptions = (typeof services)[keyof typeof services] extends (server: 
   : never
 
 /** The options are copied to request processes, so they must be plain data. */
-export type ApiOptions = ServiceOptions & ConsoleOptions & AdmissionOptions & ObjectOptions & AccessSettings
+export type ApiOptions = ServiceOptions &
+  ConsoleOptions &
+  AdmissionOptions &
+  ObjectOptions &
+  AccessSettings & { peers?: string }
 
 export type ProcessGroup = MainProcessCalls & {
   /** Resolves when all processes know the metadata changes that this one knows. */
@@ -66,7 +72,14 @@ export type ProcessGroup = MainProcessCalls & {
   objects?: ObjectStore
 }
 
-export type ApiDeps = { routing: Routing; group: ProcessGroup; isReady(): boolean; connections(): Promise<number> }
+export type ApiDeps = {
+  routing: Routing
+  group: ProcessGroup
+  isReady(): boolean
+  connections(): Promise<number>
+  /** It replaces the regions of `peers`. */
+  regions?: Regions
+}
 
 export type AssembledApi = Pick<Server, 'tables' | 'telemetry' | 'stores'> & {
   app: Required<App>
@@ -79,7 +92,7 @@ export type AssembledApi = Pick<Server, 'tables' | 'telemetry' | 'stores'> & {
 export async function assembleApi(
   base: Common,
   options: ApiOptions,
-  { routing, group, isReady, connections }: ApiDeps,
+  { routing, group, isReady, connections, ...given }: ApiDeps,
   shutdown: Shutdown,
 ): Promise<AssembledApi> {
   const { metadata, realm, clock, random, logger, encryption } = base
@@ -123,12 +136,14 @@ export async function assembleApi(
     return new ClusterStreams({ tables: tables.of(account), remains, leaders, clock })
   })
   const explainFailure = withKeyFailures(failureExplainer(metadata, clock), metadata, clock)
+  const regions = given.regions ?? (await openRegions(base, options.peers, shutdown))
+  const replicas = replicaChecks({ ...base, regions })
   function callOf({ account, guest, refusals, requestId, meter, host, isInternal }: RequestContext): Call {
     // The caches of a server that started on an emptied etcd would deny that any table exists.
     if (metadata.isLost?.()) throw new MetadataLost()
     const database = isInternal ? { ...databaseOf(account), items: admission.bulk.items } : databaseOf(account)
     const streams = streamsOf(account)
-    return { database, streams, region, account, guest, refusals, requestId, meter, host, explainFailure }
+    return { database, streams, region, account, guest, refusals, requestId, meter, host, explainFailure, replicas }
   }
 
   const auth = await startAccess(base, options, { tables, writeOutput }, shutdown)
@@ -139,7 +154,20 @@ export async function assembleApi(
   const stores = { objects: group.objects ?? objects, probedStore, storeAt, buckets: withoutBackups(buckets, options) }
 
   const { bulk, queue } = admission
-  const server = { ...base, tables, leaders, callOf, streamsOf, bulk, stores, auth, telemetry, group, shutdown }
+  const server = {
+    ...base,
+    tables,
+    leaders,
+    regions,
+    callOf,
+    streamsOf,
+    bulk,
+    stores,
+    auth,
+    telemetry,
+    group,
+    shutdown,
+  }
   const started: StartedService[] = []
   for (const start of Object.values(services))
     started.push(await start(server, { ...options, auth: authMode(options) }))
@@ -179,4 +207,11 @@ export async function assembleApi(
       ...routing.metrics(tables),
     ],
   }
+}
+
+/** Errors: FatalError. */
+async function openRegions(base: Common, file: string | undefined, shutdown: Shutdown): Promise<Regions> {
+  if (file === undefined) return NO_REGIONS
+  const { HttpRegions } = await import('../adapters/peers/http-regions.ts')
+  return shutdown.start(new HttpRegions(base, file))
 }

@@ -72,6 +72,9 @@ export const TRIGGER_NAMES = key('trigger-names/<account>/<region>/<table>/<labe
 export const RUNNING_SHARDS = key('running/<trigger>/<shard>', 'Leased. The API server that delivers a shard.')
 export const CHECKPOINTS = key('checkpoints/<trigger>/<shard>', 'How far a shard is delivered.')
 
+// Global tables
+export const REPLICATION = key('replication/<replica ID>', 'How far a replica has received the writes of its peers.')
+
 // Scaling, usage and activity
 export const SCALABLE_TARGETS = key('scalable-targets/<account>/<region>/<target>', 'A target of auto scaling.')
 export const SCALING_ACTIVITIES = key('scaling-activities/<account>/<region>/<target>', 'Recent changes.')

@@ -4,8 +4,6 @@
  * writes. The entry includes the cursor, so a new leader continues from there.
  */
 
-import type { StampReader } from '../../store/stamps.ts'
-import { boundsOf } from '../../store/ranges.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
@@ -18,8 +16,10 @@ import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
 import type { BackfillRow, EntryBody } from '../../partition/entry.ts'
 import { indexRow } from '../../partition/indexes.ts'
 import type { Items } from '../../store/items.ts'
+import { boundsOf } from '../../store/ranges.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image, Page, RowRange, Stamp } from '../../store/rows.ts'
+import type { StampReader } from '../../store/stamps.ts'
 
 const PAGE_ROWS = 200
 const PAGE_BYTES = 1024 * 1024

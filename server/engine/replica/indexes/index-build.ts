@@ -1,12 +1,12 @@
 /** Runs a leader's backfills: new global indexes, the TTL index, and the successors of a split or merge. */
 
-import type { StampReader } from '../../store/stamps.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import { globalIndexes } from '../../partition/schema.ts'
 import type { Items } from '../../store/items.ts'
 import type { StoreReader } from '../../store/reader.ts'
+import type { StampReader } from '../../store/stamps.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
 import type { Pipeline } from '../pipeline.ts'
@@ -43,7 +43,8 @@ export async function build(deps: IndexBuildDeps): Promise<string[]> {
   await expiries.build()
   const { table, handing, index } = schema
   const made = globalIndexes(table).map(index => indexBackfill(table, index))
-  if (handing !== undefined) made.push({ ...wholeBackfill(table, index, handing), versions: table.replica && versionsOf(deps) })
+  if (handing !== undefined)
+    made.push({ ...wholeBackfill(table, index, handing), versions: table.replica && versionsOf(deps) })
   for (const rows of made) if (schema.backfill.includes(rows.id)) await makeRows(rows, deps)
   return schema.backfill
 }

@@ -3,7 +3,6 @@
  * expiry time has changed or a transaction has locked it.
  */
 
-import { expiryStamp } from '../../partition/versions.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { rowKey } from '../../../data/codec/key.ts'
@@ -12,6 +11,7 @@ import { parseJson } from '../../../data/model/json.ts'
 import { type BackfillState, EXPIRIES } from '../../partition/apply.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expired, expiryOf } from '../../partition/expiry.ts'
+import { expiryStamp } from '../../partition/versions.ts'
 import type { Expiry, Page } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import type { Applier } from '../applier.ts'

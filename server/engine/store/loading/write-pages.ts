@@ -1,10 +1,10 @@
 /** Reads the pages that changes will need, so that applying them does not wait for the disk. */
 
-import { type Obsolete, obsoleteRows } from '../stamps.ts'
 import type { FileParts } from '../file-parts.ts'
 import { PAGE_SIZE, type RowTable } from '../layout/keyed-rows.ts'
 import type { LogTail } from '../log-tail.ts'
 import type { TransactionRows } from '../rows.ts'
+import { type Obsolete, obsoleteRows } from '../stamps.ts'
 import { inGroups, inlineNeighbours, inlineRows } from './inline-queries.ts'
 import type { Load } from './loader.ts'
 import type { Queries, Query } from './query-methods.ts'

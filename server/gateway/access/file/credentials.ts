@@ -67,7 +67,7 @@ function entriesOf<T extends Identity>(file: Fields, name: string, compile: (ent
 }
 
 /** Unknown fields are refused, because a key with a misspelled `policy` would get full access. */
-function fieldsOf(given: unknown, readers: Record<string, Reader>): Fields {
+export function fieldsOf(given: unknown, readers: Record<string, Reader>): Fields {
   const known = Object.keys(readers)
   if (!isMapping(given)) throw new Error(`expected "field: value" pairs. The fields are ${known.join(', ')}`)
   const fields = Object.entries(given).map(([name, value]) => {
@@ -90,12 +90,12 @@ function unknownField(name: string, value: unknown, known: string[]): string {
   return `${shown} is unknown. The fields are ${known.join(', ')}`
 }
 
-function plain(value: unknown): unknown {
+export function plain(value: unknown): unknown {
   return value instanceof Unquoted ? value.value : value
 }
 
 /** Reads a text, or a list or mapping of texts. */
-function texts(value: unknown, field: string): unknown {
+export function texts(value: unknown, field: string): unknown {
   const parts = isMapping(value) ? Object.values(value) : [value].flat()
   if (!parts.some(part => part instanceof Unquoted)) return value
   throw new Error(`${field} has a value that YAML reads as a number or boolean. Put it in quotes`)

@@ -10,6 +10,9 @@ export const featureOptions = () => [
   ...group('Access control:', accessOptions()),
   ...group('Capacity and usage:', [...capacityOptions(), ...scalingOptions()]),
   ...group('Encryption at rest:', encryptionOptions()),
+  ...group('Global tables:', [
+    option('--peers <file>', 'YAML or JSON file with the other regions; it is reloaded when it changes'),
+  ]),
   ...group('Web console:', consoleOptions()),
 ]
 

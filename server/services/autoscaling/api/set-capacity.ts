@@ -18,5 +18,5 @@ export async function setCapacity(
     IndexName === undefined
       ? { ProvisionedThroughput }
       : { GlobalSecondaryIndexUpdates: [{ Update: { IndexName, ProvisionedThroughput } }] }
-  await updateTable.handle({ TableName, ...change }, call)
+  await updateTable.handle({ TableName, ...change }, { ...call, isScaling: true })
 }

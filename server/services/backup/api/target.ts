@@ -1,7 +1,7 @@
 /** Checks and creates the target table of a restore. */
 
 import { DynamoError, dynamo } from '../../../data/model/errors.ts'
-import type { TableRecord } from '../../../data/model/table.ts'
+import { isRestoring, type TableRecord } from '../../../data/model/table.ts'
 import { describe } from '../../dynamodb/tables/describe.ts'
 import { subscriberLimit } from '../../dynamodb/tables/limits.ts'
 import type { BackupCall } from '../services.ts'
@@ -19,7 +19,7 @@ export function checkTarget(call: BackupCall, name: string): void {
     )
   }
   if (present) throw alreadyExists(name)
-  const restores = tables.list().filter(other => isRestored(tables.find(other)))
+  const restores = tables.list().filter(other => isRestoring(tables.find(other)?.filling))
   if (restores.length >= MAX_RESTORES) {
     throw subscriberLimit(`Only ${MAX_RESTORES} restore operations can be done simultaneously`)
   }
@@ -31,10 +31,6 @@ export async function restoreInto(call: BackupCall, record: TableRecord): Promis
     throw error instanceof DynamoError && error.code === 'ResourceInUseException' ? alreadyExists(record.name) : error
   })
   return { TableDescription: describe(created, call) }
-}
-
-function isRestored(table: TableRecord | undefined): boolean {
-  return table?.filling !== undefined && table.filling.kind !== 'import'
 }
 
 function alreadyExists(name: string): DynamoError {

@@ -179,6 +179,8 @@ async function create(
     ...settings,
     status: 'CREATING',
     schemaVersion: 1,
+    // Archives have no stamps, so a replica of a global table returns as a regional table.
+    group: undefined,
     filling,
     partitions: anew(table.partitions),
     globalIndexes: table.globalIndexes

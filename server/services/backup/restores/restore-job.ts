@@ -7,7 +7,7 @@ import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import type { Filling, TableRecord } from '../../../data/model/table.ts'
+import { isRestoring, type Restoring, type TableRecord } from '../../../data/model/table.ts'
 import { TABLES } from '../../../ports/metadata/keys.ts'
 import { momentOfArchive } from '../archives/archives.ts'
 import type { DepsWith } from '../deps.ts'
@@ -33,7 +33,7 @@ export class RestoreJob implements JobSource {
     const all = tables.list().flatMap(name => tables.find(name) ?? [])
     return all.flatMap(table => {
       const { filling } = table
-      if (table.status !== 'CREATING' || !filling || filling.kind === 'import') return []
+      if (table.status !== 'CREATING' || !isRestoring(filling)) return []
       return {
         key: `restore/${table.id}`,
         job: { kind: 'restore', table: qualifiedName(table) },
@@ -43,12 +43,7 @@ export class RestoreJob implements JobSource {
   }
 
   /** A restore is idempotent and starts again after a crash. If its source is damaged, the table is deleted. */
-  async #restore(
-    table: TableRecord,
-    filling: Exclude<Filling, { kind: 'import' }>,
-    signal: Signal,
-    count: Count,
-  ): Promise<void> {
+  async #restore(table: TableRecord, filling: Restoring, signal: Signal, count: Count): Promise<void> {
     const { tables, logger } = this.#deps
     const current = await tables.latest(qualifiedName(table))
     // Another process has filled it, and its users may have changed it since.
@@ -88,7 +83,7 @@ export class RestoreJob implements JobSource {
     })
   }
 
-  async #moment(filling: Exclude<Filling, { kind: 'import' }>, signal: Signal): Promise<Moment> {
+  async #moment(filling: Restoring, signal: Signal): Promise<Moment> {
     const { metadata } = this.#deps
     const objects = cancellableStore(filling.store ? this.#deps.storeAt!(filling.store) : this.#deps.objects, signal)
     if (filling.kind === 'archive') return momentOfArchive({ metadata, objects }, filling, filling.time)

@@ -1,4 +1,4 @@
-/** Tavola has no global tables, so none is ever found. */
+/** This operation knows only global tables of version 2017.11.29, so none is ever found. */
 
 import { operation } from '../../../gateway/operation.ts'
 import { on } from '../../../gateway/permissions/declare.ts'

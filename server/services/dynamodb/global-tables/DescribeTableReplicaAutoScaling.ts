@@ -1,10 +1,8 @@
-/** DescribeTableReplicaAutoScaling: no table has replicas to scale. */
-
 import { operation } from '../../../gateway/operation.ts'
 import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
-import { replicasNotFound } from './global-table.ts'
+import { describeScaling, findGlobal } from './replica-scaling.ts'
 
 export const describeTableReplicaAutoScaling = operation({
   name: 'DescribeTableReplicaAutoScaling',
@@ -12,6 +10,6 @@ export const describeTableReplicaAutoScaling = operation({
   input: structure({ TableName: required(tableName, MISSING_TABLE_NAME) }),
   permissions: on(namedTable),
   handle({ TableName }, call) {
-    throw replicasNotFound(call, TableName)
+    return describeScaling(findGlobal(call, TableName), call)
   },
 })

@@ -1,4 +1,4 @@
-/** Tavola has no global tables, so the list is empty. */
+/** This operation lists only global tables of version 2017.11.29, so the list is empty. */
 
 import { operation } from '../../../gateway/operation.ts'
 import { anyResource, on } from '../../../gateway/permissions/declare.ts'

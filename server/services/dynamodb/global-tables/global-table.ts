@@ -1,4 +1,4 @@
-/** Defines the shapes and errors of global table operations. Tavola has one region, so no table is global. */
+/** Defines the shapes and errors of global table operations. */
 
 import { tableName } from '../../../data/model/arn.ts'
 import { type DynamoError, dynamo, invalidParameter, resourceNotFound } from '../../../data/model/errors.ts'

@@ -1,7 +1,6 @@
 /** BatchGetItem: up to 100 items, of several tables, by their keys. */
 
-import { noUnits } from '../../../data/capacity/units.ts'
-import { readUnits } from '../../../data/capacity/units.ts'
+import { noUnits, readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { ProjectionPaths } from '../../../data/expression/bound.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'

@@ -1,7 +1,6 @@
 /** Runs up to 25 single-item statements, either all reads or all writes. Each succeeds or fails independently. */
 
-import { noUnits } from '../../../data/capacity/units.ts'
-import { readUnits } from '../../../data/capacity/units.ts'
+import { noUnits, readUnits } from '../../../data/capacity/units.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import type { TableRecord } from '../../../data/model/table.ts'

@@ -1,8 +1,7 @@
 /** Runs up to 100 single-item statements atomically, either all reads or all writes and checks. */
 
-import { noUnits } from '../../../data/capacity/units.ts'
 import type { TransactAction, TransactToken } from '../../../cluster/state/database.ts'
-import { readUnits } from '../../../data/capacity/units.ts'
+import { noUnits, readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'

@@ -3,7 +3,7 @@ import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { attributeValue, list, required, string } from '../../../gateway/shape/shape.ts'
 import type { TableShare } from '../items/batch.ts'
-import { type Units } from '../items/consumed.ts'
+import type { Units } from '../items/consumed.ts'
 
 export const statement = required(string({ min: 1, max: 8192 }))
 

@@ -1,7 +1,6 @@
 /** Runs a SELECT as a GetItem, one or more Queries, or a Scan, depending on the WHERE clause. */
 
-import { noUnits } from '../../../data/capacity/units.ts'
-import { readUnits } from '../../../data/capacity/units.ts'
+import { noUnits, readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { hashRange, queryRange } from '../../../data/codec/range.ts'
 import { getOwn, type Item } from '../../../data/model/item.ts'

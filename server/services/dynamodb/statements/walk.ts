@@ -1,10 +1,11 @@
 /** Reads one page of a SELECT from several key ranges, one after another. */
-import { addUnits, noUnits } from '../../../data/capacity/units.ts'
+
 import type { Database } from '../../../cluster/state/database.ts'
+import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import { type KeyRange, rangeUnder } from '../../../data/codec/range.ts'
 import type { AttributeValue } from '../../../data/model/item.ts'
 import type { Image } from '../../../engine/partition/command.ts'
-import { type Units } from '../items/consumed.ts'
+import type { Units } from '../items/consumed.ts'
 import { evaluatePage, PAGE_SIZE, type RowView, viewedTexts } from '../items/page.ts'
 import { isInside } from '../items/start.ts'
 import { invalidToken, type Place } from './token.ts'

@@ -3,6 +3,7 @@ import { operation } from '../../../gateway/operation.ts'
 import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { tableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
+import { checkNotSource } from '../global-tables/replica-actions.ts'
 import { describeDeleted } from './describe.ts'
 import { findForControl } from './find.ts'
 import { checkDeletable, checkExists } from './in-use.ts'
@@ -21,6 +22,7 @@ export const deleteTable = operation({
           'Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.',
         )
       }
+      if (current.group) checkNotSource(current, current.group.self, call.database.now())
       checkDeletable(current)
     })
     return { TableDescription: describeDeleted(deleted, call) }

@@ -16,10 +16,11 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { boolean, enumeration, required, structure } from '../../../gateway/shape/shape.ts'
 import { replicationMode } from '../global-tables/global-table.ts'
+import { replicaPermissions } from '../global-tables/permissions.ts'
+import { checkWithPeers } from '../global-tables/replica-actions.ts'
 import { describeLive } from './describe.ts'
 import { checkNewKey } from './encryption.ts'
 import { findForControl } from './find.ts'
-import { refuse } from './unsupported.ts'
 import { applyUpdate } from './update/apply.ts'
 import { replicaUpdates, witnessUpdates } from './update/replicas.ts'
 import { checkUpdateRequest, withoutEmpty } from './update/request.ts'
@@ -50,19 +51,31 @@ export const updateTable = operation({
   name: 'UpdateTable',
   kind: 'table',
   input,
-  permissions: on(namedTable, 'shared'),
+  permissions: (input, resources, action) => [
+    ...on(namedTable, 'shared')(input, resources, action),
+    ...replicaPermissions(input, resources),
+  ],
   async handle(given, call) {
-    const { DisassociationProtectionEnabled, ...supported } = given
-    refuse({ DisassociationProtectionEnabled })
-    const request = withoutEmpty(supported)
+    const request = withoutEmpty(given)
     checkUpdateRequest(request, call)
     let shown: TableRecord = findForControl(call, given.TableName)
     await checkNewKey(shown, request.SSESpecification, call)
+    if (request.ReplicaUpdates) {
+      // The request's own faults are reported before another region is asked.
+      const latest = (await call.database.tables.latest(shown.name)) ?? shown
+      applyUpdate(latest, request, { call, now: call.database.now() })
+      await checkWithPeers(latest, request, call)
+    }
     await call.database.tables.change(shown.name, (current, now) => {
       const change = applyUpdate(current, request, { call, now })
       shown = change.shown
       return change.record
     })
-    return { TableDescription: await describeLive(shown, call) }
+    const description = await describeLive(shown, call)
+    const added = request.ReplicaUpdates?.find(({ Create }) => Create)?.Create?.RegionName
+    if (added === undefined) return { TableDescription: description }
+    // DynamoDB lists the new replica only in later descriptions.
+    const Replicas = description.Replicas?.filter(({ RegionName }) => RegionName !== added)
+    return { TableDescription: { ...description, Replicas } }
   },
 })

@@ -4,6 +4,7 @@ import { type Call, operation } from '../../../gateway/operation.ts'
 import { namedTable, on } from '../../../gateway/permissions/declare.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { withSharedChanges } from '../global-tables/settings.ts'
 import { findForControl } from './find.ts'
 import { inUse } from './in-use.ts'
 
@@ -29,7 +30,7 @@ export const updateTimeToLive = operation({
     await call.database.tables.change(name, (current, now) => {
       checkTimeToLive(current, TimeToLiveSpecification)
       const { Enabled: enabled, AttributeName: attribute } = TimeToLiveSpecification
-      return { ...current, timeToLive: { attribute, enabled, changedAt: now } }
+      return withSharedChanges(current, { ...current, timeToLive: { attribute, enabled, changedAt: now } }, call)
     })
     return { TimeToLiveSpecification }
   },

@@ -10,8 +10,9 @@ import type {
   TableRecord,
   WarmThroughput,
 } from '../../../data/model/table.ts'
-import { secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
+import { isRestoring, secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
+import { describeGroup, isChangingReplicas } from '../global-tables/describe.ts'
 import { describeEncryption, describeStatus } from './encryption.ts'
 import { SECOND, since, startOfDay } from './limits.ts'
 import type { CreateRequest, WarmRequest } from './request.ts'
@@ -28,7 +29,7 @@ export type ShownTable = TableRecord & {
 }
 
 /** Describes the table with its current sizes. */
-export async function describeLive(table: ShownTable, call: Call): Promise<object> {
+export async function describeLive(table: ShownTable, call: Call) {
   const hasRows = table.status === 'ACTIVE' || table.status === 'UPDATING'
   return describe(table, call, hasRows ? await call.database.tables.statistics(table) : NOTHING_YET)
 }
@@ -40,7 +41,10 @@ export function describe(table: ShownTable, call: Call, statistics: TableStatist
     TableName: table.name,
     TableArn: tableArn(call, table.name),
     TableId: table.id,
-    TableStatus: describeStatus(table, call),
+    TableStatus: describeStatus(
+      table.status === 'ACTIVE' && isChangingReplicas(table) ? { ...table, status: 'UPDATING' } : table,
+      call,
+    ),
     CreationDateTime: seconds(table.createdAt),
     AttributeDefinitions: table.attributeDefinitions,
     KeySchema: table.keySchema,
@@ -64,6 +68,7 @@ export function describe(table: ShownTable, call: Call, statistics: TableStatist
     DeletionProtectionEnabled: table.deletionProtection,
     RestoreSummary: describeRestore(table),
     GlobalTableSettingsReplicationMode: table.replicationMode === 'ENABLED' ? 'ENABLED' : undefined,
+    ...describeGroup(table, call),
   }
 }
 
@@ -170,7 +175,7 @@ function billingModeSummary({ status, billingMode, lastUpdateToPayPerRequest }: 
 
 /** RestoreSummary is present only while the restore runs. */
 function describeRestore({ filling }: TableRecord) {
-  if (!filling || filling.kind === 'import') return undefined
+  if (!isRestoring(filling)) return undefined
   return {
     SourceBackupArn: filling.kind === 'backup' ? filling.backupArn : undefined,
     SourceTableArn: filling.tableArn,

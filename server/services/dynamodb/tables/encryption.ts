@@ -8,7 +8,7 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import type { CreateRequest, EncryptionRequest } from './request.ts'
 
-const DEFAULT_ALIAS = 'alias/aws/dynamodb'
+export const DEFAULT_ALIAS = 'alias/aws/dynamodb'
 const KEYS_TAG = 'tavola:partition-keys'
 
 /** Returns undefined for the default key that the service owns. @throws ValidationException */
@@ -42,7 +42,7 @@ function namesDefaultKey(key: string, call: Call): boolean {
 
 /** Checks that the provider can wrap and unwrap with the key that an UpdateTable names. @throws ValidationException */
 export async function checkNewKey(
-  table: TableRecord,
+  table: Pick<TableRecord, 'id'>,
   requested: EncryptionRequest | undefined,
   call: Call,
 ): Promise<void> {

@@ -67,10 +67,28 @@ export type IndexUpdateRequest = {
 
 type RegionRequest = { RegionName: string }
 
+type ReadOverrides = {
+  ProvisionedThroughputOverride?: { ReadCapacityUnits?: number }
+  OnDemandThroughputOverride?: OnDemandThroughput
+}
+
+export type MemberRequest = RegionRequest &
+  ReadOverrides & {
+    KMSMasterKeyId?: string
+    TableClassOverride?: TableClass
+    GlobalSecondaryIndexes?: (ReadOverrides & { IndexName: string })[]
+  }
+
 export type UpdateRequest = Settings & {
   GlobalSecondaryIndexUpdates?: IndexUpdateRequest[]
   VectorIndexUpdates?: { Create?: VectorIndexRequest; Delete?: { IndexName: string } }[]
-  ReplicaUpdates?: { Create?: RegionRequest; Update?: RegionRequest; Delete?: RegionRequest; Disassociate?: object }[]
+  ReplicaUpdates?: {
+    Create?: MemberRequest
+    Update?: MemberRequest
+    Delete?: RegionRequest
+    Disassociate?: RegionRequest
+  }[]
+  DisassociationProtectionEnabled?: boolean
   MultiRegionConsistency?: 'EVENTUAL' | 'STRONG'
   GlobalTableWitnessUpdates?: object[]
 }

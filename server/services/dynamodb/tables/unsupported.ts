@@ -1,14 +1,10 @@
 /** Features of the API model that Tavola does not have. Requests for them are refused, never silently ignored. */
 import { validation } from '../../../data/model/errors.ts'
 
-const NO_GLOBAL_TABLES = 'Tavola has no global tables'
-
 const REASONS = {
-  GlobalTableSourceArn: NO_GLOBAL_TABLES,
-  Disassociate: NO_GLOBAL_TABLES,
-  GlobalTableWitnessUpdates: NO_GLOBAL_TABLES,
-  MultiRegionConsistency: NO_GLOBAL_TABLES,
-  DisassociationProtectionEnabled: NO_GLOBAL_TABLES,
+  GlobalTableSourceArn: 'the replicas of a global table must be in one account',
+  GlobalTableWitnessUpdates: 'Tavola has no strongly consistent global tables',
+  MultiRegionConsistency: 'it applies only to new replicas',
 }
 
 type Member = keyof typeof REASONS

@@ -1,12 +1,14 @@
 /** Applies an UpdateTable request to a table record. */
 
 import type { TableRecord, UpdateCause } from '../../../../data/model/table.ts'
+import { changeReplicas, checkMembersSettled } from '../../global-tables/replica-actions.ts'
+import { withSharedChanges } from '../../global-tables/settings.ts'
 import { checkExists, checkFree } from '../in-use.ts'
 import type { UpdateRequest } from '../request.ts'
 import { checkVectorIndexes } from '../vector-indexes.ts'
 import type { Change, Context, Step } from './change.ts'
 import { changeIndexes, changeVectorIndexes } from './indexes.ts'
-import { changeReplicas, changeReplicationMode } from './replicas.ts'
+import { changeReplicationMode } from './replicas.ts'
 import {
   changeCeilings,
   changeEncryption,
@@ -37,11 +39,13 @@ const STEPS: Step[] = [
  */
 export function applyUpdate(current: TableRecord, request: UpdateRequest, context: Context): Change {
   checkExists(current)
+  // Copying a large table takes hours, in which its capacity must still follow the load.
+  if (!request.ReplicaUpdates && !context.call.isScaling) checkMembersSettled(current)
   for (const wanted of kindsOf(request)) checkFree(current, wanted)
   const unchanged: Change = { record: current, shown: current }
   const changed = STEPS.reduce((change, step) => step(change, request, context), unchanged)
   checkVectorIndexes(changed.record)
-  return changed
+  return { ...changed, record: withSharedChanges(current, changed.record, context.call) }
 }
 
 /**

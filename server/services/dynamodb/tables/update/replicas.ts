@@ -1,13 +1,15 @@
-/** Validates and refuses the replica actions of UpdateTable. Tavola has no other regions. */
+/** The shapes of UpdateTable's replica actions, and the checks that need no table. */
 
-import { type DynamoError, validation } from '../../../../data/model/errors.ts'
+import { validation } from '../../../../data/model/errors.ts'
+import { isGlobal } from '../../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../../data/model/table.ts'
 import { indexName, onDemandThroughput, tableClass } from '../../../../gateway/shape/common.ts'
 import { enumeration, list, long, required, string, structure } from '../../../../gateway/shape/shape.ts'
 import { regionName } from '../../global-tables/global-table.ts'
+import { noActions } from '../../global-tables/replica-actions.ts'
 import type { UpdateRequest } from '../request.ts'
 import { refuse } from '../unsupported.ts'
-import { type Change, type Context, done } from './change.ts'
+import { type Change, done } from './change.ts'
 
 const throughputOverride = structure({ ReadCapacityUnits: long({ min: 1 }) }, { name: 'ProvisionedThroughputOverride' })
 
@@ -76,10 +78,9 @@ export function checkReplicaUpdates(request: UpdateRequest): void {
       'MultiRegionConsistency must be set as STRONG when GlobalTableWitnessUpdates parameter is present.',
     )
   }
-  for (const { Disassociate } of updates) refuse({ Disassociate })
-  const kinds = updates.flatMap(kindsOf)
-  if (kinds.length === 0)
-    throw validation('There are no actions specified in the Replica Update Action of the request.')
+  // Identical actions count as one.
+  const kinds = [...new Map(updates.map(update => [JSON.stringify(update), update])).values()].flatMap(kindsOf)
+  if (kinds.length === 0) throw noActions()
   if (new Set(kinds).size > 1) {
     throw validation('Update table operation with more than one type of replica actions not allowed.')
   }
@@ -97,7 +98,7 @@ function kindsOf(update: ReplicaUpdate): Kind[] {
 
 type ReplicaUpdate = NonNullable<UpdateRequest['ReplicaUpdates']>[number]
 type Kind = keyof ReplicaUpdate
-const KINDS: Kind[] = ['Create', 'Update', 'Delete']
+const KINDS: Kind[] = ['Create', 'Update', 'Delete', 'Disassociate']
 
 /** Returns the requested mode if a table without replicas can have it. */
 export function checkReplicationMode({
@@ -109,37 +110,10 @@ export function checkReplicationMode({
   )
 }
 
-/** Refuses all replicas: this region is the only one. */
-export function changeReplicas(change: Change, request: UpdateRequest, { call }: Context): Change {
-  const update = request.ReplicaUpdates?.find(update => kindsOf(update).length > 0)
-  if (!update) return change
-  const region = (update.Create ?? update.Update ?? update.Delete)!.RegionName
-  if (region === call.region && !update.Update) {
-    throw validation(
-      'Cannot add or delete the local region through ReplicaUpdates. Use CreateTable, DeleteTable, or UpdateTable as required.',
-    )
-  }
-  throw update.Create ? unsupportedRegion(region, request, call.region) : noReplica(region)
-}
-
-function unsupportedRegion(region: string, { MultiRegionConsistency }: UpdateRequest, own: string): DynamoError {
-  return MultiRegionConsistency === 'STRONG'
-    ? validation(
-        `Unsupported Region(s) specified for global tables with MultiRegionConsistency set to STRONG: [${region}].`,
-      )
-    : validation(
-        `Region ${region} is not supported. The latest version of global tables are only supported in the following regions: [${own}]`,
-      )
-}
-
-function noReplica(region: string): DynamoError {
-  return validation(
-    `Update global table operation failed because one or more replicas were not part of the global table. Please retry the request without these replicas: [${region}].`,
-  )
-}
-
-/** The mode is stored as in DynamoDB, although it has no effect without replicas. */
+/** The mode is stored as in DynamoDB, although only groups across accounts would use it. */
 export function changeReplicationMode(change: Change, request: UpdateRequest): Change {
   const mode = request.GlobalTableSettingsReplicationMode
+  if (mode && isGlobal(change.record))
+    throw validation('GlobalTableSettingsReplicationMode cannot be changed while the table has replicas.')
   return mode === 'ENABLED' || mode === 'DISABLED' ? done(change, { replicationMode: mode }) : change
 }

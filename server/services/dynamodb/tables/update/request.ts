@@ -22,6 +22,7 @@ const CHANGES = [
   'OnDemandThroughput',
   'WarmThroughput',
   'GlobalTableSettingsReplicationMode',
+  'DisassociationProtectionEnabled',
 ] as const
 
 /** These changes must be alone in a request. They are listed in order of precedence, with their names in the error. */
@@ -31,6 +32,7 @@ const EXCLUSIVE_CHANGES = {
   TableClass: 'TableClass modification',
   DeletionProtectionEnabled: 'DeletionProtection modification',
   WarmThroughput: 'WarmThroughput',
+  DisassociationProtectionEnabled: 'DisassociationProtection modification',
 } as const
 
 /** The error for an empty request lists these names, some of which are internal to DynamoDB. */

@@ -1,6 +1,8 @@
 /** Applies changes of the stream, encryption, table class, deletion protection, on-demand and warm throughput. */
+
 import { RETENTION_MS } from '../../../../cluster/state/table-streams.ts'
 import { invalidParameter, validation } from '../../../../data/model/errors.ts'
+import { isGlobal } from '../../../../data/model/replication-group.ts'
 import { checkHashedStream, defineEncryption } from '../encryption.ts'
 import { DAY, formatTime, HOUR, SECOND, since, subscriberLimit } from '../limits.ts'
 import { checkCeilings, effectiveCeilings, warm } from '../on-demand.ts'
@@ -29,6 +31,7 @@ export function changeStream(
     }
     return updating(change, 'STREAM', next, next)
   }
+  if (isGlobal(change.record)) throw invalidParameter('Disabling Stream is not allowed for a Global Table replica.')
   if (!stream) throw validation(`Table has no stream to disable: TableName: ${name}`)
   const past = { label: latestStreamLabel!, viewType: stream.viewType, endedAt: now }
   const readable = pastStreams.filter(({ endedAt }) => endedAt > now - RETENTION_MS)

@@ -1,0 +1,106 @@
+/**
+ * What a replica of a global table knows about its group. Regions share no store, so every part can be merged: a
+ * member's status only advances, and the later version of a setting wins. The member names are stored and sent to peers.
+ */
+import { getOwn } from './item.ts'
+
+/** A replica that is LEAVING keeps its table. LEFT is the orderly end, and REMOVED the forced one. */
+export const MEMBER_STATUSES = ['CREATING', 'ACTIVE', 'LEAVING', 'DELETING', 'LEFT', 'REMOVED'] as const
+export type MemberStatus = (typeof MEMBER_STATUSES)[number]
+
+/** `source` is the ID of the replica that created this one. `createdAt` is in epoch milliseconds. */
+export type Member = { region: string; status: MemberStatus; createdAt: number; source?: string }
+
+/** `value` is JSON text, and `by` is the ID of the replica that has set it. */
+export type Setting = { value: string; version: number; by: string }
+
+/** Members are listed by ID. A region that leaves and returns gets a new one. */
+export type SharedState = { members: Record<string, Member>; settings: Record<string, Setting> }
+
+export type ReplicationGroup = SharedState & {
+  /** The ID of this replica. */
+  self: string
+  /** DisassociationProtectionEnabled was set to false for this replica. */
+  mayDisassociate?: boolean
+}
+
+export type Peer = Member & { id: string }
+
+type Grouped = { group?: ReplicationGroup }
+
+export function isGone({ status }: Pick<Member, 'status'>): boolean {
+  return status === 'LEFT' || status === 'REMOVED'
+}
+
+export function selfOf(group: ReplicationGroup): Member {
+  return group.members[group.self]!
+}
+
+/** Returns the other members that are not gone, oldest first. A replica that is gone itself has none. */
+export function peersOf({ group }: Grouped): Peer[] {
+  if (!group || isGone(selfOf(group))) return []
+  return Object.entries(group.members)
+    .filter(([id, member]) => id !== group.self && !isGone(member))
+    .map(([id, member]) => ({ id, ...member }))
+    .sort((a, b) => a.createdAt - b.createdAt)
+}
+
+/** A table keeps its last group after it has become regional again. */
+export function isGlobal(table: Grouped): boolean {
+  return peersOf(table).length > 0
+}
+
+export function departedOf({ members }: SharedState): string[] {
+  return Object.keys(members).filter(id => isGone(members[id]!))
+}
+
+/** Returns what partitions need to know. The number of departures only grows. */
+export function replicaOf(group: ReplicationGroup): { id: string; departures: number } {
+  return { id: group.self, departures: departedOf(group).length }
+}
+
+/** Advances the status of a member. It has no effect if the member has a later status already. */
+export function withStatus(group: ReplicationGroup, id: string, status: MemberStatus): ReplicationGroup {
+  return merged(group, { members: { [id]: { ...group.members[id]!, status } }, settings: {} })
+}
+
+export function isLaterSetting(a: Setting, b: Setting | undefined): boolean {
+  return !b || (a.version === b.version ? a.by > b.by : a.version > b.version)
+}
+
+/** Returns `group` itself if `other` adds nothing. The result does not depend on the order of merges. */
+export function merged(group: ReplicationGroup, other: SharedState): ReplicationGroup {
+  const rank = (member: Member | undefined) => (member ? MEMBER_STATUSES.indexOf(member.status) : -1)
+  const members = Object.entries(other.members)
+    .filter(([id, member]) => rank(member) > rank(getOwn(group.members, id)))
+    .map(([id, member]) => [id, { ...member, ...getOwn(group.members, id), status: member.status }] as const)
+  const settings = Object.entries(other.settings).filter(([name, setting]) =>
+    isLaterSetting(setting, getOwn(group.settings, name)),
+  )
+  if (members.length + settings.length === 0) return group
+  return {
+    ...group,
+    members: { ...group.members, ...Object.fromEntries(members) },
+    settings: { ...group.settings, ...Object.fromEntries(settings) },
+  }
+}
+
+/** Sets values by name, with a version above all that this replica knows. */
+export function withSettings(group: ReplicationGroup, values: [name: string, value: unknown][]): ReplicationGroup {
+  const version = Object.values(group.settings).reduce((most, setting) => Math.max(most, setting.version), 0) + 1
+  const settings = values.map(([name, value]) => [name, { value: JSON.stringify(value), version, by: group.self }])
+  return merged(group, { members: {}, settings: Object.fromEntries(settings) })
+}
+
+/** Returns the name of the setting that overrides `name` for one replica. */
+export function overrideOf(name: string, replica: string): string {
+  return `${name}@${replica}`
+}
+
+/** Returns the value for `replica`, or without one the common value. A later common value ends an override. */
+export function settingOf<T>({ settings }: SharedState, name: string, replica?: string): T | undefined {
+  const common = getOwn(settings, name)
+  const override = replica === undefined ? undefined : getOwn(settings, overrideOf(name, replica))
+  const setting = override && isLaterSetting(override, common) ? override : common
+  return (setting && (JSON.parse(setting.value) as T | null)) ?? undefined
+}

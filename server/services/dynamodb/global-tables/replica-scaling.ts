@@ -1,0 +1,61 @@
+/** The auto scaling of a global table, as its replicas share it. The controller of each region applies it. */
+import { tableName } from '../../../data/model/arn.ts'
+import { isGlobal, peersOf, selfOf, settingOf } from '../../../data/model/replication-group.ts'
+import { secondaryIndexesOf, type TableRecord } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import { maybeStale } from '../../../gateway/stale-catalog.ts'
+import { replicaStatus } from './describe.ts'
+import { replicasNotFound } from './global-table.ts'
+import { type ScalingSetting, settingName } from './settings.ts'
+
+const ROLE =
+  'role/aws-service-role/dynamodb.application-autoscaling.amazonaws.com/AWSServiceRoleForApplicationAutoScaling_DynamoDBTable'
+
+/** Errors: ResourceNotFoundException, also for a regional table. */
+export function findGlobal(call: Call, given: string): TableRecord {
+  const name = tableName(call, given)
+  const table = call.database.tables.find(name)
+  if (!table || !isGlobal(table)) throw maybeStale(name, replicasNotFound(call, given))
+  call.meter.touched(table)
+  return table
+}
+
+/** Lists all regions in alphabetical order, including this one. */
+export function describeScaling(table: TableRecord, { account }: Call) {
+  const group = table.group!
+  const settingsOf = (replica: string, index?: string) => {
+    const show = (kind: string) => {
+      const setting = settingOf<ScalingSetting>(group, settingName(kind, index), replica)
+      if (!setting || table.billingMode !== 'PROVISIONED') return { AutoScalingDisabled: true, ScalingPolicies: [] }
+      const { name: PolicyName, ...configuration } = setting.policy ?? {}
+      return {
+        MinimumUnits: setting.min,
+        MaximumUnits: setting.max,
+        AutoScalingRoleArn: `arn:aws:iam::${account}:${ROLE}`,
+        ScalingPolicies: setting.policy
+          ? [{ PolicyName, TargetTrackingScalingPolicyConfiguration: configuration }]
+          : [],
+      }
+    }
+    return { read: show('readScaling'), write: show('writeScaling') }
+  }
+  const members = [{ ...selfOf(group), id: group.self }, ...peersOf(table)]
+  const Replicas = members
+    .sort((a, b) => (a.region < b.region ? -1 : 1))
+    .map(member => {
+      const { read, write } = settingsOf(member.id)
+      return {
+        RegionName: member.region,
+        ReplicaStatus: replicaStatus(member),
+        ReplicaProvisionedReadCapacityAutoScalingSettings: read,
+        ReplicaProvisionedWriteCapacityAutoScalingSettings: write,
+        GlobalSecondaryIndexes: secondaryIndexesOf(table).map(({ name, status }) => ({
+          IndexName: name,
+          IndexStatus: status,
+          ProvisionedReadCapacityAutoScalingSettings: settingsOf(member.id, name).read,
+          ProvisionedWriteCapacityAutoScalingSettings: settingsOf(member.id, name).write,
+        })),
+      }
+    })
+  return { TableAutoScalingDescription: { TableName: table.name, TableStatus: table.status, Replicas } }
+}

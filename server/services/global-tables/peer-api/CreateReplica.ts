@@ -1,0 +1,43 @@
+import { slices } from '../../../cluster/state/table-partitions.ts'
+import { validation } from '../../../data/model/errors.ts'
+import { getOwn } from '../../../data/model/item.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { defineTable } from '../../dynamodb/tables/define.ts'
+import { withAdoptedSettings, withNextIndexChange } from '../adopt-settings.ts'
+import { hashedKeysNeedEncryption } from './CheckNew.ts'
+import { peerOperation } from './operation.ts'
+
+/** More than a table can have. */
+const MAX_INDEXES = 64
+
+export const createReplica = peerOperation('CreateReplica', async (request, { server, context }) => {
+  const { account, table: name, from, to, state, definition, keySalt, partitions } = request
+  const call = server.callOf({ ...context, account })
+  const { tables } = call.database
+  const isThere = async () => (await tables.latest(name))?.group?.self === to
+  if (await isThere()) return {}
+  const [source, self] = [getOwn(state.members, from), getOwn(state.members, to)]
+  const isNew = self?.region === request.toRegion && self.status === 'CREATING' && self.source === from
+  if (!isNew || source?.region !== request.fromRegion || !definition.StreamSpecification.StreamEnabled)
+    throw validation('The request does not describe a new replica of the caller.')
+  if (keySalt !== undefined && !server.encryption?.isEnabled) throw hashedKeysNeedEncryption()
+
+  let record: TableRecord = {
+    ...defineTable(name, { ...definition, BillingMode: 'PAY_PER_REQUEST' }, call),
+    keySalt,
+    group: { ...state, self: to },
+    filling: { kind: 'replica' },
+    // A table is not split while it is filled.
+    partitions: partitions > 1 ? slices(partitions, () => server.random.uuid()) : [],
+  }
+  for (let next = withNextIndexChange(record, call); next !== record; next = withNextIndexChange(record, call)) {
+    if (next.globalIndexes.length > MAX_INDEXES) throw validation('The table has too many indexes.')
+    record = next
+  }
+  record = { ...withAdoptedSettings(record, call, server.clock.now()), sseChanges: undefined }
+  if (record.billingMode === 'PROVISIONED') record.lastUpdateToPayPerRequest = undefined
+  await tables.create(record).catch(async error => {
+    if (!(await isThere())) throw error
+  })
+  return {}
+})

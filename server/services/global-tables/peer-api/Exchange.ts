@@ -1,0 +1,50 @@
+import { tableKey } from '../../../cluster/state/records.ts'
+import { progressKey, type ReplicaProgress } from '../../../cluster/state/regions.ts'
+import { qualifiedName } from '../../../data/model/account.ts'
+import { isGlobal, isGone, merged } from '../../../data/model/replication-group.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { MetadataLost } from '../../../ports/metadata/metadata.ts'
+import type { Answer } from '../peer-client.ts'
+import { callerIn, notShared, peerOperation } from './operation.ts'
+
+export const exchange = peerOperation('Exchange', async (request, { server }): Promise<Answer<'Exchange'>> => {
+  const { metadata, tables, realm, clock } = server
+  const { account, table: name, to, state } = request
+  if (metadata.isLost?.()) throw new MetadataLost()
+  const read = async <T>(key: string) => JSON.parse((await metadata.get(key))?.value ?? 'null') as T | null
+  // The progress is read first, so the answer names at least the members that it accounts for.
+  const progress = await read<ReplicaProgress>(progressKey(to))
+  let table = (await read<TableRecord>(tableKey({ account, region: realm.region }, name))) ?? undefined
+
+  const caller = callerIn(table, request)
+  if (!caller) {
+    // Only a record of this replica shows that it has left. Without one, the region may have lost its metadata.
+    if (table?.group?.self === to || progress?.table !== qualifiedName({ account, name })) throw notShared(request)
+    return { now: clock.now(), hasLeft: true }
+  }
+  const isShared = (current: TableRecord) =>
+    isGlobal(current) && !isGone(callerIn(current, request) ?? { status: 'LEFT' })
+  if (isShared(table!) && merged(table!.group!, state) !== table!.group)
+    table = await tables
+      .of(account)
+      .change(name, current => (isShared(current) ? { ...current, group: merged(current.group!, state) } : current))
+
+  const now = clock.now()
+  if (!isShared(table!)) {
+    const { status } = callerIn(table, request) ?? caller
+    return { now, hasLeft: !isGlobal(table!), callerIs: status === 'LEFT' || status === 'REMOVED' ? status : undefined }
+  }
+  const { group, partitions, retired = [], deletionProtection, status } = table!
+  const { at, members } = progress?.synchronized ?? {}
+  return {
+    now,
+    state: { members: group!.members, settings: group!.settings },
+    isProtected: deletionProtection,
+    isClosing: status === 'DELETING',
+    partitions: [
+      ...retired.map(({ id, from, to, heirs }) => ({ id, from, to, heirs })),
+      ...partitions.map(({ id, from, to }) => ({ id, from, to })),
+    ],
+    synchronized: members && { ageMs: now - at!, members },
+  }
+})

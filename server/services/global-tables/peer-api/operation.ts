@@ -1,0 +1,47 @@
+/** What the operations between regions share. The protocol has already verified `fromRegion`. */
+
+import { type DynamoError, resourceNotFound } from '../../../data/model/errors.ts'
+import { getOwn } from '../../../data/model/item.ts'
+import { isGlobal, isGone } from '../../../data/model/replication-group.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { type Answer, operation, type RequestContext } from '../../../gateway/operation.ts'
+import type { Server } from '../../../gateway/service.ts'
+import { MESSAGES, type MessageName } from '../messages.ts'
+import type { Request } from '../peer-client.ts'
+
+export type PeerCall = { server: Server; context: RequestContext }
+
+type Address = Pick<Request<'Exchange'>, 'fromRegion' | 'account' | 'table' | 'from' | 'to'>
+
+export function peerOperation<Name extends MessageName>(
+  name: Name,
+  handle: (request: Request<Name>, call: PeerCall) => Answer | Promise<Answer>,
+) {
+  return operation({
+    name,
+    kind: 'control',
+    input: MESSAGES[name].request,
+    isPublic: () => true,
+    permissions: 'handler',
+    handle: (request, call: PeerCall) => handle(request as Request<Name>, call),
+  })
+}
+
+/** Returns the caller's entry in the group of the replica that it names. */
+export function callerIn(table: TableRecord | undefined, { fromRegion, from, to }: Address) {
+  const caller = table?.group?.self === to ? getOwn(table.group.members, from) : undefined
+  return caller?.region === fromRegion ? caller : undefined
+}
+
+/** INV-W4: a region reaches only the tables in whose group it is a member. Errors: ResourceNotFoundException. */
+export function findReplica({ tables }: Server, address: Address): TableRecord {
+  const table = tables.findIn(address.account, address.table)
+  const caller = callerIn(table, address)
+  if (!caller || isGone(caller) || !isGlobal(table!)) throw notShared(address)
+  return table!
+}
+
+/** The error is the same whether or not a table of that name exists. */
+export function notShared({ table, fromRegion }: Address): DynamoError {
+  return resourceNotFound(`It has no replica of the table ${table} that it shares with ${fromRegion}.`)
+}

@@ -1,0 +1,20 @@
+import type { Signal } from '../../../base/signal.ts'
+import type { LeaderClient } from '../../../cluster/router/leader-client.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Call } from '../../../gateway/operation.ts'
+import type { Server } from '../../../gateway/service.ts'
+import type { Timing } from '../timing.ts'
+
+/** What the parts of one replica's run share. */
+export type RunDeps = Pick<Server, 'metadata' | 'regions' | 'realm' | 'clock' | 'random' | 'logger'> & {
+  routes: LeaderClient
+  timing: Timing
+  /** It is aborted when this process is no longer the controller, or the part has ended. */
+  signal: Signal
+  /** Returns the newest known record of the replica. */
+  table(): TableRecord
+  /** Changes the record if it is still that of a member. Errors: those of `Tables.change`. */
+  change(change: (current: TableRecord) => TableRecord): Promise<void>
+  /** Returns a call in the table's account, which does not count as a client's request. */
+  call(): Call
+}

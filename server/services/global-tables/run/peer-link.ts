@@ -1,0 +1,184 @@
+/** A replica's connection to one peer: it creates the peer if necessary, exchanges the group's state, and receives. */
+import { Periodic } from '../../../base/periodic.ts'
+import { abortedWhen } from '../../../base/signal.ts'
+import { PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
+import {
+  isGlobal,
+  type Member,
+  merged,
+  type Peer,
+  peersOf,
+  type ReplicationGroup,
+  selfOf,
+  withStatus,
+} from '../../../data/model/replication-group.ts'
+import { definedNames, type TableRecord } from '../../../data/model/table.ts'
+import { type Answer, addressOf, callRegion } from '../peer-client.ts'
+import type { RunDeps } from './deps.ts'
+import { Receiver } from './receiver.ts'
+
+/** A peer that refuses its replica with one of these errors would do so again. */
+const FINAL_REFUSALS = ['ValidationException', 'ResourceInUseException', 'LimitExceededException']
+const MAX_FIRST_PARTITIONS = 1024
+
+export class PeerLink {
+  readonly receiver: Receiver
+  /** What the peer has received, in this region's time. */
+  synchronized: Synchronized | undefined
+  /** Is called if the peer refuses to create its replica. */
+  onRefused: (error: Error) => void = () => {}
+  readonly #deps: RunDeps
+  readonly #peer: Peer
+  readonly #exchanges: Periodic
+  readonly #figures: Omit<PeerProgress, 'inbox' | 'region' | 'error'>
+  #measuredAt: number
+  #error: Error | undefined
+  #failures = 0
+  #isCreated = false
+  #isClosing = false
+  /** The state that the peer is known to have. */
+  #shared = ''
+
+  constructor(deps: RunDeps, peer: Peer, saved: PeerProgress | undefined) {
+    const { clock } = deps
+    this.#exchanges = new Periodic(clock, () => this.#pauseMs(), this.#exchange, this.#failed)
+    this.#deps = { ...deps, signal: abortedWhen(() => deps.signal.aborted || !this.#exchanges.isStarted) }
+    this.#peer = peer
+    const { lagMs = 0, backlog = 0, clockOffsetMs = 0, awayMs = 0 } = saved ?? {}
+    this.#figures = { lagMs, backlog, clockOffsetMs, awayMs }
+    this.#measuredAt = clock.monotonic()
+    this.receiver = new Receiver(this.#deps, peer, saved?.inbox)
+    this.receiver.onFinal = () => this.#exchanges.runAfter(0)
+    this.#exchanges.start()
+    this.#exchanges.runAfter(0)
+  }
+
+  stop(): void {
+    this.#exchanges.stop()
+  }
+
+  /** Tells the peer of a change without waiting for the next exchange. */
+  share(): void {
+    if (this.#failures === 0 && stateOf(this.#deps.table().group!) !== this.#shared) this.#exchanges.runAfter(0)
+  }
+
+  /** Whether the peer is being deleted, and all of its writes have arrived. */
+  get isDrained(): boolean {
+    return this.#isClosing && this.receiver.hasEnded
+  }
+
+  progress(): PeerProgress {
+    const { clock, timing } = this.#deps
+    const figures = this.#figures
+    // A frozen process has not seen the peer fail.
+    const passedMs = Math.round(Math.min(clock.monotonic() - this.#measuredAt, 2 * timing.exchangeMs))
+    this.#measuredAt = clock.monotonic()
+    const errors = [this.#error, ...this.receiver.errors.values()].filter(error => error !== undefined)
+    figures.awayMs = errors.some(error => error instanceof PeerError) ? figures.awayMs + passedMs : this.#awayMs()
+    const unmeasured = { lagMs: this.#error ? figures.lagMs + passedMs : 0 }
+    Object.assign(figures, this.receiver.measure() ?? unmeasured)
+    return { region: this.#peer.region, inbox: this.receiver.inbox, ...figures, error: errors[0]?.message }
+  }
+
+  /** A new controller keeps the count until the peer has answered. */
+  #awayMs(): number {
+    return this.#shared === '' ? this.#figures.awayMs : 0
+  }
+
+  #member(): Member {
+    return this.#deps.table().group!.members[this.#peer.id]!
+  }
+
+  #pauseMs(): number {
+    const { busyMs, exchangeMs } = this.#deps.timing
+    if (this.#failures > 0) return Math.min(busyMs * 2 ** this.#failures, exchangeMs)
+    const isLeaving = selfOf(this.#deps.table().group!).status === 'LEAVING'
+    const isBusy = isLeaving || this.#member().status === 'DELETING' || this.receiver.awaitsSuccessors
+    return isBusy ? busyMs : exchangeMs
+  }
+
+  readonly #failed = (err: Error): void => {
+    this.#error = err
+    if (++this.#failures === 5)
+      this.#deps.logger.warn({ err, table: this.#deps.table().name }, 'a peer of a global table fails; retrying')
+  }
+
+  readonly #exchange = async (): Promise<void> => {
+    const { clock, timing, signal } = this.#deps
+    const table = this.#deps.table()
+    if (signal.aborted || !isGlobal(table)) return
+    const { status, source } = this.#member()
+    if (status === 'CREATING' && source === table.group!.self && !this.#isCreated) await this.#create(table)
+    const [sentAt, start] = [clock.now(), clock.monotonic()]
+    const request = { ...addressOf(table, this.#peer), state: table.group! }
+    const answer = await callRegion(this.#deps, this.#peer.region, 'Exchange', request, timing.timeoutMs)
+    this.#noteClock(answer.now - sentAt, clock.monotonic() - start)
+    const next = (current: TableRecord) => this.#learn(current, answer)
+    if (next(this.#deps.table()).group !== this.#deps.table().group) await this.#deps.change(next)
+    this.#error = undefined
+    this.#failures = 0
+    const { state, partitions, synchronized } = answer
+    if (!state || !partitions || signal.aborted) return
+    this.#shared = stateOf({ ...table.group!, ...state })
+    this.synchronized = synchronized && { at: sentAt - synchronized.ageMs, members: synchronized.members }
+    // A replica that is being filled has no writes yet, and one that is being deleted takes none.
+    if (this.#member().status === 'CREATING' || this.#deps.table().status === 'DELETING') return
+    this.receiver.follow(partitions, this.#peer.createdAt > selfOf(table.group!).createdAt)
+    this.#isClosing = answer.isClosing === true
+  }
+
+  /** The peer read its clock at some time during the call, so smaller offsets than half of it cannot be told from none. */
+  #noteClock(aheadMs: number, callMs: number): void {
+    const offset = aheadMs - callMs / 2
+    const known = this.#figures.clockOffsetMs
+    if (Math.abs(offset - known) > callMs / 2 + 10) this.#figures.clockOffsetMs = Math.round(offset)
+  }
+
+  #learn(table: TableRecord, { state, hasLeft, callerIs }: Answer<'Exchange'>): TableRecord {
+    let group = state ? merged(table.group!, state) : table.group!
+    if (hasLeft) group = withStatus(group, this.#peer.id, 'LEFT')
+    // A region that has ended its own part in the group does not decide about the remaining members.
+    if (callerIs && !(hasLeft && peersOf({ group }).length > 0)) group = withStatus(group, group.self, callerIs)
+    return { ...table, group }
+  }
+
+  async #create(table: TableRecord): Promise<void> {
+    const request = { ...addressOf(table, this.#peer), state: table.group!, ...definitionOf(table) }
+    try {
+      await callRegion(this.#deps, this.#peer.region, 'CreateReplica', request, this.#deps.timing.timeoutMs)
+      this.#isCreated = true
+    } catch (error) {
+      if (!(error instanceof PeerError) || !FINAL_REFUSALS.includes(error.code ?? '')) throw error
+      this.onRefused(error)
+      await this.#deps.change(current => ({ ...current, group: withStatus(current.group!, this.#peer.id, 'REMOVED') }))
+      throw error
+    }
+  }
+}
+
+/** Equal states give equal texts, because statuses and versions only advance. */
+function stateOf({ members, settings }: ReplicationGroup): string {
+  const statuses = Object.entries(members).map(([id, { status }]) => id + status)
+  const versions = Object.entries(settings).map(([name, { version, by }]) => name + version + by)
+  return [...statuses, ...versions].sort().join()
+}
+
+/** Returns what never changes in a table. */
+function definitionOf({ attributeDefinitions, keySchema, localIndexes, stream, keySalt, partitions }: TableRecord) {
+  const names = [{ keySchema }, ...localIndexes].flatMap(definedNames)
+  const locals = localIndexes.map(index => ({
+    IndexName: index.name,
+    KeySchema: index.keySchema,
+    Projection: index.projection,
+  }))
+  return {
+    definition: {
+      AttributeDefinitions: attributeDefinitions.filter(({ AttributeName }) => names.includes(AttributeName)),
+      KeySchema: keySchema,
+      LocalSecondaryIndexes: locals.length > 0 ? locals : undefined,
+      StreamSpecification: { StreamEnabled: true, StreamViewType: stream!.viewType },
+    },
+    keySalt,
+    partitions: Math.min(partitions.length, MAX_FIRST_PARTITIONS),
+  }
+}

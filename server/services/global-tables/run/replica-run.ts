@@ -1,0 +1,174 @@
+/** The controller's work for one replica: its links to the peers, its status, its settings and its progress record. */
+import { Periodic } from '../../../base/periodic.ts'
+import { abortedWhen } from '../../../base/signal.ts'
+import { progressKey, type ReplicaProgress } from '../../../cluster/state/regions.ts'
+import { DynamoError } from '../../../data/model/errors.ts'
+import { isGlobal, peersOf, selfOf } from '../../../data/model/replication-group.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { withAdoptedSettings, withNextIndexChange } from '../adopt-settings.ts'
+import type { PeerReport } from '../metrics.ts'
+import { Collector } from './collector.ts'
+import type { RunDeps } from './deps.ts'
+import { advanceMembers, commonTime, isLeaving, sourceOf } from './membership.ts'
+import { PeerLink } from './peer-link.ts'
+import { shareScaling } from './share-scaling.ts'
+
+/** The record of an idle replica is written after this many exchanges, only to move `synchronized` on. */
+const IDLE_EXCHANGES = 12
+
+export class ReplicaRun {
+  readonly progress: ReplicaProgress
+  readonly #deps: RunDeps
+  readonly #links = new Map<string, PeerLink>()
+  readonly #rounds: Periodic
+  readonly #collector: Collector
+  #saved = { text: '', at: Number.NEGATIVE_INFINITY }
+  #leavingSince: number | undefined
+  #scaled = { table: undefined as TableRecord | undefined, at: 0 }
+
+  constructor(deps: RunDeps, progress: ReplicaProgress) {
+    const { clock, logger, timing } = deps
+    const onError = (err: Error) => logger.warn({ err, table: progress.table }, 'replication was interrupted; retrying')
+    const pauseMs = () => (this.#isBusy() ? timing.busyMs : timing.exchangeMs)
+    this.#rounds = new Periodic(clock, pauseMs, () => this.#round(), onError)
+    this.#deps = { ...deps, signal: abortedWhen(() => deps.signal.aborted || !this.#rounds.isStarted) }
+    this.progress = progress
+    this.#collector = new Collector(this.#deps)
+    this.#collector.start()
+    this.#rounds.start()
+    this.wake()
+  }
+
+  wake(): void {
+    this.#rounds.runAfter(0)
+  }
+
+  stop(): void {
+    this.#rounds.stop()
+    this.#collector.stop()
+    for (const link of this.#links.values()) link.stop()
+  }
+
+  reports(): PeerReport[] {
+    return [...this.#links.values()].map(link => ({
+      ...link.progress(),
+      ...link.receiver.counters,
+      table: this.progress.table,
+    }))
+  }
+
+  #isBusy(): boolean {
+    const table = this.#deps.table()
+    return selfOf(table.group!).status === 'CREATING' || this.#isSomeoneLeaving(table)
+  }
+
+  #isSomeoneLeaving(table: TableRecord): boolean {
+    return [selfOf(table.group!), ...peersOf(table)].some(({ status }) => status === 'LEAVING' || status === 'DELETING')
+  }
+
+  async #round(): Promise<void> {
+    if (this.#deps.signal.aborted || !isGlobal(this.#deps.table())) return
+    // Peers learn that this replica has left from its record, so the record comes first.
+    if (this.#saved.text === '') await this.#save()
+    if (selfOf(this.#deps.table().group!).status !== 'CREATING') await this.#adoptSettings()
+    if (this.#deps.signal.aborted || !isGlobal(this.#deps.table())) return
+    this.#updateLinks()
+    this.#measure()
+    await this.#advance()
+    await this.#save()
+  }
+
+  #updateLinks(): void {
+    const table = this.#deps.table()
+    const peers = peersOf(table)
+    for (const [id, link] of this.#links) {
+      if (peers.some(peer => peer.id === id)) continue
+      link.stop()
+      this.#links.delete(id)
+    }
+    for (const peer of peers) {
+      const link = this.#links.get(peer.id) ?? new PeerLink(this.#deps, peer, this.progress.peers[peer.id])
+      this.#links.set(peer.id, link)
+      if (peer.status === 'CREATING') this.progress.creationError = undefined
+      link.onRefused = ({ message }) => (this.progress.creationError = message)
+      link.share()
+      // While the table is filled from one peer, the others would only send the same items.
+      link.receiver.advance(table.status !== 'DELETING' && (!table.filling || peer.id === sourceOf(table)?.id))
+    }
+  }
+
+  #measure(): void {
+    const table = this.#deps.table()
+    this.progress.peers = Object.fromEntries([...this.#links].map(([id, link]) => [id, link.progress()]))
+    const times = [...this.#links.values()].map(({ receiver }) => receiver.caughtUpAt())
+    if (!times.includes(undefined))
+      this.progress.synchronized = { at: Math.min(...(times as number[])), members: Object.keys(table.group!.members) }
+    this.#collector.observe(this.#commonTime(table))
+  }
+
+  #commonTime(table: TableRecord): number | undefined {
+    const reports = peersOf(table).map(({ id }) => this.#links.get(id)?.synchronized)
+    return commonTime(table, [this.progress.synchronized, ...reports])
+  }
+
+  async #advance(): Promise<void> {
+    const { clock, timing, call } = this.#deps
+    const table = this.#deps.table()
+    if (isLeaving(table)) this.#leavingSince ??= clock.now() + timing.busyMs
+    else if (selfOf(table.group!).status === 'DELETING' && table.status !== 'DELETING') {
+      const check = (current: TableRecord) => {
+        if (current.id !== table.id || current.status === 'DELETING' || current.deletionProtection)
+          throw new Error('the table has changed')
+      }
+      return void (await call().database.tables.delete(table.name, check))
+    }
+    const next = (current: TableRecord) =>
+      advanceMembers(current, {
+        hasCopied: id => this.#links.get(id)?.receiver.caughtUpAt() !== undefined,
+        isDrained: id => this.#links.get(id)?.isDrained === true,
+        isOverdue: id => (this.progress.peers[id]?.awayMs ?? 0) > timing.awayMs,
+        mayLeave: (this.#commonTime(current) ?? 0) > (this.#leavingSince ?? Number.POSITIVE_INFINITY),
+      })
+    if (next(table) !== table) await this.#deps.change(next)
+  }
+
+  /** A setting that cannot be adopted is reported, and holds back neither the others nor the items. */
+  async #adoptSettings(): Promise<void> {
+    const { clock, timing, table, change, call } = this.#deps
+    if (table().status === 'CREATING' || table().status === 'DELETING') return
+    const isIdle = ({ status, globalIndexes }: TableRecord) =>
+      status === 'ACTIVE' && globalIndexes.every(index => index.status === 'ACTIVE')
+    const settings = (current: TableRecord) =>
+      current.status === 'DELETING' ? current : withAdoptedSettings(current, call(), clock.now())
+    const index = (current: TableRecord) => {
+      const next = isIdle(current) ? withNextIndexChange(current, call()) : current
+      return next === current ? current : settings(next)
+    }
+    const steps = [settings, index].map(step => async () => step(table()) === table() || change(step))
+    if (this.#scaled.table !== table() || clock.monotonic() - this.#scaled.at >= timing.exchangeMs)
+      steps.push(async () => {
+        await shareScaling(this.#deps, (this.progress.scaling ??= {}))
+        this.#scaled = { table: table(), at: clock.monotonic() }
+      })
+    let refusal: DynamoError | undefined
+    for (const step of steps)
+      await step().catch(error => {
+        if (!(error instanceof DynamoError)) throw error
+        refusal ??= error
+      })
+    this.progress.settingsError = refusal?.message
+  }
+
+  /** The write needs no guard: a record of an earlier controller only repeats work. */
+  async #save(): Promise<void> {
+    const { metadata, clock, timing, signal } = this.#deps
+    const table = this.#deps.table()
+    const text = JSON.stringify({ ...this.progress, synchronized: this.progress.synchronized?.members })
+    const intervals = text === this.#saved.text ? IDLE_EXCHANGES : 0.9
+    const isDue = this.#isSomeoneLeaving(table) || clock.monotonic() - this.#saved.at >= intervals * timing.exchangeMs
+    if (!isDue || signal.aborted) return
+    const put = { key: progressKey(table.group!.self), value: JSON.stringify(this.progress) }
+    await metadata.commit({ guards: [], puts: [put] })
+    this.#saved = { text, at: clock.monotonic() }
+  }
+}

@@ -1,0 +1,165 @@
+/** The controller task that keeps one run for each global table, and finishes the replicas that have left their groups. */
+import type { Signal } from '../../../base/signal.ts'
+import { Supervisor } from '../../../cluster/jobs/supervisor.ts'
+import { LeaderClient } from '../../../cluster/router/leader-client.ts'
+import { progressKey, type ReplicaProgress } from '../../../cluster/state/regions.ts'
+import { accountOf, qualifiedName } from '../../../data/model/account.ts'
+import { isGlobal, isGone, selfOf } from '../../../data/model/replication-group.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Server } from '../../../gateway/service.ts'
+import { REPLICATION } from '../../../ports/metadata/keys.ts'
+import { RequestMeter } from '../../../telemetry/request.ts'
+import type { PeerReport } from '../metrics.ts'
+import type { Timing } from '../timing.ts'
+import type { RunDeps } from './deps.ts'
+import { ReplicaRun } from './replica-run.ts'
+
+const DAY_MS = 86_400_000
+/** It exceeds the time after which peers give up on a replica. */
+const KEEP_ENDED_MS = 30 * DAY_MS
+
+/** `table` is the record that the run was last woken for. */
+type Running = { run: ReplicaRun; table: TableRecord }
+
+export class Replicator {
+  readonly #server: Server
+  readonly #timing: Timing
+  readonly #supervisor: Supervisor<Running>
+  /** The last progress of the runs that have ended since the records were tidied. */
+  readonly #ended = new Map<string, ReplicaProgress>()
+  #signal: Signal | undefined
+  #tidiedAt = Number.NEGATIVE_INFINITY
+
+  constructor(server: Server, timing: Timing) {
+    this.#server = server
+    this.#timing = timing
+    this.#supervisor = new Supervisor<Running>(server, {
+      intervalMs: timing.exchangeMs,
+      round: () => this.#round(),
+      onError: err => server.logger.warn({ err }, 'cannot check the global tables; retrying'),
+      end: ({ run }, replica) => {
+        run.stop()
+        this.#ended.set(replica, run.progress)
+      },
+    })
+  }
+
+  start(signal: Signal): this {
+    this.#signal = signal
+    this.#tidiedAt = Number.NEGATIVE_INFINITY
+    void this.#supervisor.start()
+    this.poll()
+    return this
+  }
+
+  stop(): void {
+    void this.#supervisor.stop()
+    this.#ended.clear()
+  }
+
+  /** The catalog has its own watch, and gets a moment to see the same change. */
+  poll(): void {
+    this.#server.clock.after(5, this.#supervisor.poll)
+  }
+
+  reports(): PeerReport[] {
+    return [...this.#supervisor.runs.values()].flatMap(({ run }) => run.reports())
+  }
+
+  async #round(): Promise<void> {
+    const { tables, metadata, clock } = this.#server
+    const signal = this.#signal!
+    const grouped = tables.records().filter(({ group }) => group)
+    const wanted = new Map(grouped.filter(isGlobal).map(table => [table.group!.self, table]))
+    for (const [replica, table] of this.#supervisor.assign(wanted, () => true)) {
+      const saved = await metadata.get(progressKey(replica))
+      if (!this.#supervisor.isStarted || signal !== this.#signal) return
+      const progress: ReplicaProgress = saved ? JSON.parse(saved.value) : { table: qualifiedName(table), peers: {} }
+      const run = new ReplicaRun(this.#depsOf(table, signal), { ...progress, endedAt: undefined, ending: undefined })
+      this.#supervisor.runs.set(replica, { run, table })
+    }
+    for (const [replica, running] of this.#supervisor.runs) {
+      if (running.table !== wanted.get(replica)) running.run.wake()
+      running.table = wanted.get(replica) ?? running.table
+    }
+    for (const table of grouped)
+      if (table.filling && table.status === 'CREATING' && !isGlobal(table)) await this.#endFilling(table)
+    if (this.#ended.size > 0 || clock.monotonic() - this.#tidiedAt > DAY_MS) await this.#tidy()
+  }
+
+  #depsOf(first: TableRecord, signal: Signal): RunDeps {
+    const { tables, leaders, clock, random, telemetry, callOf } = this.#server
+    const isSame = (table: TableRecord | undefined) => table?.group?.self === first.group!.self
+    let known = first
+    const call = () => {
+      const requestId = random.uuid()
+      return callOf({ account: accountOf(first), requestId, meter: new RequestMeter(telemetry, undefined, requestId) })
+    }
+    return {
+      ...this.#server,
+      routes: new LeaderClient(tables, leaders, clock),
+      timing: this.#timing,
+      signal,
+      call,
+      table() {
+        const cached = tables.find(qualifiedName(first))
+        if (isSame(cached)) known = cached!
+        return known
+      },
+      async change(change) {
+        const own = call().database.tables
+        await own.change(first.name, current => (isSame(current) && isGlobal(current) ? change(current) : current))
+        await own.refresh(first.name)
+      },
+    }
+  }
+
+  /** A replica that was removed while it was filled is deleted. One whose peers are all gone has the only copy left. */
+  async #endFilling(table: TableRecord): Promise<void> {
+    const { tables, logger } = this.#server
+    const name = qualifiedName(table)
+    const checked = (current: TableRecord) => {
+      if (current.id !== table.id || !current.filling || current.status !== 'CREATING')
+        throw new Error(`${name} has changed`)
+      return current
+    }
+    if (isGone(selfOf(table.group!))) return void (await tables.delete(name, checked))
+    logger.error({ table: name }, 'a new replica has lost its last peer, and lacks some items')
+    await tables.change(name, current => ({ ...checked(current), filling: undefined, matchedSource: false }))
+  }
+
+  /** Marks the progress records of replicas that have left, and deletes them when no peer can need them any more. */
+  async #tidy(): Promise<void> {
+    const { metadata, tables, clock, logger } = this.#server
+    for (const { key, value, version } of await metadata.list(REPLICATION)) {
+      const replica = key.slice(REPLICATION.length)
+      if (this.#supervisor.runs.has(replica)) continue
+      const guards = [{ key, version }]
+      const {
+        table: name,
+        endedAt,
+        creationError,
+      } = { ...(JSON.parse(value) as ReplicaProgress), ...this.#ended.get(replica) }
+      if (endedAt !== undefined) {
+        if (clock.now() - endedAt > KEEP_ENDED_MS) await metadata.commit({ guards, deletes: [key] })
+        continue
+      }
+      const table = await tables.latest(name)
+      const isSame = table?.group?.self === replica
+      if (isSame && isGlobal(table)) continue
+      const ending = isSame ? endingOf(table) : undefined
+      if (ending === 'removed')
+        logger.error({ table: name }, 'the replica was removed from its group, and is now regional')
+      const ended: ReplicaProgress = { table: name, peers: {}, endedAt: clock.now(), ending, creationError }
+      await metadata.commit({ guards, puts: [{ key, value: JSON.stringify(ended) }] })
+    }
+    this.#ended.clear()
+    this.#tidiedAt = clock.monotonic()
+  }
+}
+
+function endingOf({ group, status, filling, matchedSource }: TableRecord): ReplicaProgress['ending'] {
+  if (status === 'DELETING') return undefined
+  if (selfOf(group!).status === 'REMOVED') return 'removed'
+  return selfOf(group!).status === 'CREATING' && (filling || matchedSource === false) ? 'incomplete' : undefined
+}

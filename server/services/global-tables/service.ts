@@ -1,0 +1,80 @@
+/** Replicates tables between installations. Most of its code is loaded only when it is needed. See README.md. */
+import type { BackgroundTask } from '../../base/background-task.ts'
+import { PEER_TARGET, REPLICA_ADMIN_TARGET } from '../../cluster/state/regions.ts'
+import type { ReplicaChecks } from '../../gateway/operation.ts'
+import { awsJson10 } from '../../gateway/protocols/aws-json.ts'
+import { api, type Server, type StartedService } from '../../gateway/service.ts'
+import { REPLICATION, TABLES } from '../../ports/metadata/keys.ts'
+import type { CheckDeps } from './checks.ts'
+import { replicationMetrics } from './metrics.ts'
+import type { Replicator } from './run/replicator.ts'
+import { TIMING, type Timing } from './timing.ts'
+
+export type GlobalTableOptions = { replicationTiming?: Partial<Timing> }
+
+export function globalTables(server: Server, options: GlobalTableOptions): StartedService {
+  const timing = { ...TIMING, ...options.replicationTiming }
+  let authenticate: typeof import('./peer-api/authenticate.ts').authenticatePeer
+  const peerOperations = async () => {
+    authenticate = (await import('./peer-api/authenticate.ts')).authenticatePeer
+    return Object.values(await import('./peer-api/operations.ts'))
+  }
+  const json = awsJson10(PEER_TARGET, 'dynamodb')
+  // Peers are not users: their keys come from --peers, and their long polls would distort the latency metrics.
+  const peerProtocol: typeof json = {
+    ...json,
+    isUnmetered: true,
+    async parse(exchange, content) {
+      const input = await json.parse(exchange, content)
+      authenticate(server, exchange, content, input)
+      return input!
+    },
+  }
+  let replicator: Replicator | undefined
+  const load = async () => (replicator ??= new (await import('./run/replicator.ts')).Replicator(server, timing))
+  return {
+    apis: [
+      api({ protocol: peerProtocol, operations: peerOperations, callOf: context => ({ server, context }) }),
+      api({
+        protocol: awsJson10(REPLICA_ADMIN_TARGET, 'dynamodb'),
+        operations: async () => [(await import('./RemoveLostReplica.ts')).removeLostReplica],
+        callOf: server.callOf,
+      }),
+    ],
+    controllerTasks: [whenNeeded(server, load)],
+    metrics: replicationMetrics(() => replicator?.reports() ?? []),
+  }
+}
+
+export function replicaChecks(deps: CheckDeps): ReplicaChecks {
+  return {
+    regions: () => deps.regions.names(),
+    checkNew: async (...request) => (await import('./checks.ts')).checkNewReplica(deps, ...request),
+    checkDeletable: async (...request) => (await import('./checks.ts')).checkDeletableReplica(deps, ...request),
+  }
+}
+
+/** The task only watches the metadata until a table is global, or has been. */
+function whenNeeded({ metadata }: Server, load: () => Promise<Replicator>): BackgroundTask {
+  let term: { unwatch: (() => void)[]; replicator?: Promise<Replicator> } | undefined
+  return {
+    async start(signal) {
+      const own: typeof term = (term = { unwatch: [] })
+      for (const prefix of [TABLES, REPLICATION]) {
+        const unwatch = await metadata.watch(prefix, changes => {
+          if (term !== own) return
+          if (changes.some(({ entry }) => entry && (prefix === REPLICATION || entry.value.includes('"group":{'))))
+            own.replicator ??= load().then(replicator => (term === own ? replicator.start(signal) : replicator))
+          if (prefix === TABLES) void own.replicator?.then(replicator => replicator.poll())
+        })
+        if (term === own) own.unwatch.push(unwatch)
+        else unwatch()
+      }
+    },
+    stop() {
+      for (const unwatch of term?.unwatch ?? []) unwatch()
+      void term?.replicator?.then(replicator => replicator.stop())
+      term = undefined
+    },
+  }
+}
