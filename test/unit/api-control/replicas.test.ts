@@ -18,7 +18,7 @@ const refusals: [what: string, request: object, message: string][] = [
   [
     'a strongly consistent replica elsewhere',
     { ReplicaUpdates: [add('us-east-1'), add('us-east-2')], MultiRegionConsistency: 'STRONG' },
-    'Unsupported Region(s) specified for global tables with MultiRegionConsistency set to STRONG: [us-east-1].',
+    'Unsupported Region(s) specified for global tables with MultiRegionConsistency set to STRONG: [us-east-1]. To lose no write when a site fails, stretch one installation over three sites; see docs/operate/three-sites.md.',
   ],
   [
     'a replica here',
@@ -104,16 +104,17 @@ test('the replication of settings is kept and shown', async t => {
   }
 })
 
-test('settings of global tables are refused, not ignored', async t => {
+test('settings of global tables are refused for a regional table, not ignored', async t => {
+  const w = fakeCatalog()
+  await w.run(createTable, simple())
+  w.settle()
   const other = { DeletionProtectionEnabled: true }
-  for (const request of [
-    { DisassociationProtectionEnabled: false },
-    { ReplicaUpdates: [{ Disassociate: { RegionName: 'eu-west-1', DisassociationMode: 'WAIT_FOR_REPLICATION' } }] },
-    { ...other, MultiRegionConsistency: 'STRONG' },
-    { ...other, GlobalTableWitnessUpdates: [{ Create: { RegionName: 'us-east-1' } }] },
-  ]) {
-    await t.throwsAsync(fakeCatalog().run(updateTable, { TableName: 'Tab', ...request }), {
-      message: /Tavola has no global tables/,
-    })
-  }
+  const Disassociate = { RegionName: 'eu-west-1', DisassociationMode: 'WAIT_FOR_REPLICATION' }
+  for (const [request, message] of [
+    [{ DisassociationProtectionEnabled: false }, /only on a global table/],
+    [{ ReplicaUpdates: [{ Disassociate }] }, /not part of the global table/],
+    [{ ...other, MultiRegionConsistency: 'STRONG' }, /^MultiRegionConsistency is not supported/],
+    [{ ...other, GlobalTableWitnessUpdates: [add('us-east-1')] }, /^GlobalTableWitnessUpdates is not supported/],
+  ] as const)
+    await t.throwsAsync(w.run(updateTable, { TableName: 'Tab', ...request }), { message })
 })
