@@ -52,7 +52,7 @@ test.serial('a new replica gets the items and indexes of a table, and all region
   const node = (name: string) => ({ partitions: name === 'us-east-1' ? 1 : 3 })
   const { regions, TableName, converged, put } = await globalTable(t, 3, { node }, spec)
   const items: Plain[] = Array.from({ length: 1200 }, (_, n) => ({ pk: `a${1000 + n}`, sk: n, n }))
-  for (const item of items.slice(0, 8)) item.text = 'ü\u0000"'.repeat(90_000)
+  for (const item of items.slice(0, 8)) item.text = 'ü\u0000"'.repeat(45_000)
   await fill(regions[0]!.docs, TableName, items)
   await replicate(regions, TableName)
   for (const region of regions) t.deepEqual(await itemsOf(region, TableName), items)

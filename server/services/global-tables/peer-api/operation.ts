@@ -1,6 +1,6 @@
 /** What the operations between regions share. The protocol has already verified `fromRegion`. */
 
-import { type DynamoError, resourceNotFound } from '../../../data/model/errors.ts'
+import { DynamoError, internalServerError, resourceNotFound } from '../../../data/model/errors.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import { isGlobal, isGone } from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
@@ -23,7 +23,14 @@ export function peerOperation<Name extends MessageName>(
     input: MESSAGES[name].request,
     isPublic: () => true,
     permissions: 'handler',
-    handle: (request, call: PeerCall) => handle(request as Request<Name>, call),
+    async handle(request, call: PeerCall) {
+      try {
+        return await handle(request as Request<Name>, call)
+      } catch (error) {
+        // The caller reports the cause to its administrator.
+        throw error instanceof DynamoError ? error : internalServerError((error as Error).message)
+      }
+    },
   })
 }
 

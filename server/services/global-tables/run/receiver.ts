@@ -14,7 +14,7 @@ import type { RunDeps } from './deps.ts'
 import { ALL_HASHES, addRange, follow, type ListedPartition, rangeOf } from './inbox.ts'
 import { mergeVersions } from './merge.ts'
 
-/** What the last answer of a partition has shown. `sentAt` is monotonic, and `caughtUpAt` is wall time. */
+/** What the last answer of a partition has shown. `coveredAt` is monotonic, and `caughtUpAt` is wall time. */
 type Pulled = { backlog: number; latencyMs: number; coveredAt: number; caughtUpAt?: number }
 
 const CONCURRENT_RANGES = 4
