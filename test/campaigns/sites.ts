@@ -97,7 +97,7 @@ async function measureLatency(): Promise<void> {
   await Promise.all([HOME, OTHER].map(writeAlone))
 }
 
-/** Returns the stall. It throws if another check fails. */
+/** Returns the longest stall, during the fault or after it. It throws if another check fails. */
 async function play(name: string, number: number, verifier: Verifier): Promise<number> {
   const { site, inject } = FAULTS[name]!
   const others = SITES.filter(other => other !== site)
@@ -120,7 +120,8 @@ async function play(name: string, number: number, verifier: Verifier): Promise<n
   await installation.awaitLeadersAtHome(WRITTEN)
   const homeMs = performance.now() - ended
   await load.recovered(RECOVERY_MS)
-  const again = `stalled for ${seconds(writers.stallMs(others, ended))}; ${writers.failed(others, ended)} writes failed`
+  const laterStallMs = writers.stallMs(others, ended)
+  const again = `stalled for ${seconds(laterStallMs)}; ${writers.failed(others, ended)} writes failed`
   console.log(`  afterwards, the leaders were at home in ${seconds(homeMs)}; the other sites ${again}`)
 
   await Promise.all([load.stop(), writers.stop()])
@@ -128,7 +129,7 @@ async function play(name: string, number: number, verifier: Verifier): Promise<n
   console.log(
     `  all ${acknowledged} acknowledged items are there, and ${load.tally.requests} other requests were right`,
   )
-  return stallMs
+  return Math.max(stallMs, laterStallMs)
 }
 
 function seconds(ms: number): string {
