@@ -15,7 +15,7 @@ export type Schedule = {
 }
 
 /** `retryIf` sees every error, and returns whether another attempt may follow. By default, one always may. */
-export type RetryPolicy = Schedule & { retryIf?(error: Error, attempts: number): boolean }
+export type RetryPolicy = Schedule & { retryIf?(error: Error, attempts: number): boolean | undefined }
 
 /** Returns pauses that double from `firstMs` up to `longestMs`. */
 export function doubling(firstMs: number, longestMs = Number.POSITIVE_INFINITY): (attempts: number) => number {
@@ -70,10 +70,7 @@ export function retryUntilAborted<T>(
   { onError, ...schedule }: Pick<Schedule, 'pauseMs' | 'signal'> & { onError?(error: Error, attempts: number): void },
   work: () => T | Promise<T>,
 ): Promise<T | undefined> {
-  const retryIf = (error: Error, attempts: number) => {
-    onError?.(error, attempts)
-    return true
-  }
+  const retryIf = (error: Error, attempts: number) => void onError?.(error, attempts)
   return retry(clock, { ...schedule, retryIf }, work).catch(() => undefined)
 }
 

@@ -3,6 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { LEADERS, TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
@@ -29,21 +30,20 @@ export class TableLifecycle {
   readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
   readonly #resync: Periodic
   #startedAt = 0
-  #running = false
-  #again = false
+  readonly #rounds = new SingleFlight(() => this.#round())
 
   constructor(metadata: Metadata, placement: Placement, clock: Clock, logger: Logger) {
     this.#metadata = metadata
     this.#placement = placement
     this.#clock = clock
     this.#logger = logger
-    this.#resync = new Periodic(clock, RESYNC_MS, () => this.#run())
+    this.#resync = new Periodic(clock, RESYNC_MS, () => this.#rounds.run())
   }
 
   async start(): Promise<void> {
     this.#startedAt = this.#clock.monotonic()
-    await this.#leaders.start(this.#metadata, () => void this.#run())
-    await this.#tables.start(this.#metadata, () => void this.#run())
+    await this.#leaders.start(this.#metadata, () => void this.#rounds.run())
+    await this.#tables.start(this.#metadata, () => void this.#rounds.run())
     this.#resync.start()
   }
 
@@ -55,21 +55,14 @@ export class TableLifecycle {
     }
   }
 
-  async #run(): Promise<void> {
-    this.#again = true
-    if (this.#running) return
-    this.#running = true
-    while (this.#again) {
-      this.#again = false
-      for (const table of [...this.#tables.values()]) {
-        // After `stop` the leaders are unknown, which must not be mistaken for partitions without a leader.
-        if (this.#tables.size === 0) break
-        await this.#advance(table).catch(error =>
-          this.#logger.error({ err: error, table: table.entry.key }, 'cannot advance the state of a table; retrying'),
-        )
-      }
+  async #round(): Promise<void> {
+    for (const table of [...this.#tables.values()]) {
+      // After `stop` the leaders are unknown, which must not be mistaken for partitions without a leader.
+      if (this.#tables.size === 0) break
+      await this.#advance(table).catch(error =>
+        this.#logger.error({ err: error, table: table.entry.key }, 'cannot advance the state of a table; retrying'),
+      )
     }
-    this.#running = false
   }
 
   /** Commits a table's next step. If a guard fails, the newer record's watch event starts another attempt. */
@@ -77,7 +70,7 @@ export class TableLifecycle {
     const leaders = (id: string) => this.#leaders.get(id)
     const isUpgrading =
       Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
-    // The task may have been stopped meanwhile; see `#run`.
+    // The task may have been stopped meanwhile; see `#round`.
     if (this.#tables.size === 0) return
     const now = this.#clock.now()
     const watchedMs = this.#clock.monotonic() - this.#startedAt

@@ -1,5 +1,6 @@
 /** Finds the partitions whose logs are lost, and what their replicas still have. */
 
+import { forEachAtOnce } from '../../base/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { poll } from '../../base/retry.ts'
 import type { TableRecord } from '../../data/model/table.ts'
@@ -11,7 +12,6 @@ import type { Versioned } from '../state/cluster-state.ts'
 import { FILE_MADE, logOf, type PartitionRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { ReplicaFacts } from '../state/recovery-calls.ts'
 import { partitionIds } from '../state/table-partitions.ts'
-import { forEachAtOnce } from './plan.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivor, survey } from './survey.ts'
 
 export type OpenFacts = Extract<ReplicaFacts, { state: 'open' }>

@@ -23,17 +23,3 @@ export function planText({ finding, tables, notes }: Plan): string {
 }
 
 export const timeText = (ms: number) => new Date(ms).toISOString()
-
-/** Runs `work` for each item, a few at a time. After a failure it starts no more, and rejects when all have ended. */
-export async function forEachAtOnce<T>(items: Iterable<T>, limit: number, work: (item: T) => Promise<unknown>) {
-  const remaining = [...items].reverse()
-  const worker = async () => {
-    while (remaining.length > 0)
-      await work(remaining.pop()!).catch(error => {
-        remaining.length = 0
-        throw error
-      })
-  }
-  for (const result of await Promise.allSettled(Array.from({ length: limit }, worker)))
-    if (result.status === 'rejected') throw result.reason
-}

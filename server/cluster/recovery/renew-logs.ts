@@ -4,6 +4,7 @@
  * INV-D3  A record names a new log only when that log ends with the last entry of the most advanced replica.
  */
 
+import { forEachAtOnce } from '../../base/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
@@ -16,7 +17,7 @@ import * as records from '../state/records.ts'
 import { withVersionForAll } from '../state/schema-versions.ts'
 import { partitionIds } from '../state/table-partitions.ts'
 import { type Damage, examine, findDamage, type Remnant, type Torn, tornTransactions } from './lost-logs.ts'
-import { forEachAtOnce, NOTHING, type Plan, type PlannedTable, timeText } from './plan.ts'
+import { NOTHING, type Plan, type PlannedTable, timeText } from './plan.ts'
 import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
 
 type DamagedTable = Damage['tables'][number]

@@ -6,6 +6,7 @@
  * file, and the next start deletes the unfinished copy.
  */
 
+import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/signal.ts'
 import { withTimeout } from '../../base/timeout.ts'
@@ -38,7 +39,7 @@ export class Compactor {
   readonly #files: PartitionFiles
   readonly #clock: Clock
   readonly #stopping = new AbortController()
-  #last: Promise<void> = Promise.resolve()
+  readonly #inTurn = pLimit(1)
 
   constructor(files: PartitionFiles, clock: Clock) {
     this.#files = files
@@ -48,7 +49,8 @@ export class Compactor {
   /** Abandons the running compaction and refuses further ones. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Abandoned('this process is stopping'))
-    await withTimeout(this.#clock, STOP_MS, this.#last).catch(() => {})
+    const ended = this.#inTurn(() => {})
+    await withTimeout(this.#clock, STOP_MS, ended).catch(() => {})
   }
 
   /** Waits, unless the process stops. Errors: Abandoned. */
@@ -58,9 +60,7 @@ export class Compactor {
 
   /** Resolves when the file is replaced. Errors: Abandoned; NoRoom; those of `write`, the log and the disk. */
   run(hosted: HostedPartition, replica: Replica, compaction: Compaction): Promise<void> {
-    const result = this.#last.then(() => this.#run(hosted, replica, compaction))
-    this.#last = result.catch(() => {})
-    return result
+    return this.#inTurn(() => this.#run(hosted, replica, compaction))
   }
 
   async #run(hosted: HostedPartition, replica: Replica, compaction: Compaction): Promise<void> {

@@ -1,5 +1,6 @@
 /** Limits the number and rate of file copies to this node, so that copies finish early and requests are not starved. */
 
+import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
 import { abortable } from '../../base/signal.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
@@ -13,8 +14,7 @@ export class CopyQueue {
   readonly #rateLimit: RateLimit
   /** The result of `needed`, by partition. */
   readonly #needed = new Map<string, Position>()
-  #running = 0
-  #freed = Promise.withResolvers<void>()
+  readonly #slots = pLimit(AT_ONCE)
 
   /** `rate` is in bytes per second for all copies together. */
   constructor(nodeClient: NodeClient, clock: Clock, rate: number) {
@@ -28,16 +28,13 @@ export class CopyQueue {
   }
 
   /** Runs `work` when a copy slot is free. Errors: those of `work`; the signal's reason. */
-  async turn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    while (this.#running === AT_ONCE) await abortable(signal, this.#freed.promise)
-    this.#running += 1
-    try {
-      return await work()
-    } finally {
-      this.#running -= 1
-      this.#freed.resolve()
-      this.#freed = Promise.withResolvers()
-    }
+  turn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const [entered, left] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    void this.#slots(() => {
+      entered.resolve()
+      return left.promise
+    })
+    return abortable(signal, entered.promise).then(work).finally(left.resolve)
   }
 
   /** Streams the partition's file from `node`. Call `end` when the copy is open or has failed. */

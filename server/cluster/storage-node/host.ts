@@ -1,5 +1,6 @@
 /** Hosts the partitions that the metadata assigns to this storage node, and answers other nodes' calls about them. */
 
+import pLimit from 'p-limit'
 import type { FileSystem } from '../../base/filesystem.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
@@ -355,9 +356,5 @@ function isLedBy({ value }: MetadataEntry, node: string): boolean {
 
 /** Transfers a few leaderships at a time, so that each transfer is short. */
 async function handOverAll(partitions: HostedPartition[]): Promise<void> {
-  const remaining = partitions.values()
-  const work = async () => {
-    for (const partition of remaining) await partition.handOver()
-  }
-  await Promise.all(Array.from({ length: CONCURRENT_TRANSFERS }, work))
+  await pLimit(CONCURRENT_TRANSFERS).map(partitions, partition => partition.handOver())
 }

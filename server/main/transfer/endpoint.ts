@@ -107,7 +107,7 @@ export function connect(options: EndpointOptions): Endpoint {
     const { service = 'dynamodb' } = how
     const body = Buffer.from(typeof input === 'string' ? input : JSON.stringify(input))
     let failingSince: number | undefined
-    const retryIf = (error: NodeJS.ErrnoException, failures: number) => {
+    const retryIf = (error: NodeJS.ErrnoException, failures: number): undefined => {
       signal?.throwIfAborted()
       const kind = kindOf(error)
       if (kind === 'unknown') how.onUnknownOutcome?.()
@@ -117,7 +117,6 @@ export function connect(options: EndpointOptions): Endpoint {
       const isWrongAddress = !hasAnswered && (failures > 5 || !BROKEN_CONNECTION.includes(error.code ?? ''))
       if (kind === 'refused' || isOverdue || isWrongAddress) throw explained(error, urls[service])
       options.onRetry?.(`${urls[service]}: ${error instanceof ApiError ? error.code : error.message || error.code}`)
-      return true
     }
     return await retry(keepAliveClock, { ...BACKOFF, signal, retryIf }, () => attempt<T>(operation, body, service))
   }

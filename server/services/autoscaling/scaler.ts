@@ -1,5 +1,6 @@
 /** Applies scheduled actions, bounds and target tracking to tables. The controller calls `round` about once a second. */
 
+import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
@@ -46,15 +47,10 @@ export class Scaler {
   async round(targets: ScalableTarget[], signal: Signal): Promise<void> {
     const uuids = new Set(targets.map(({ uuid }) => uuid))
     for (const uuid of this.#memories.keys()) if (!uuids.has(uuid)) this.#memories.delete(uuid)
-    const queue = Map.groupBy(targets, tableOf).entries()
-    const worker = async () => {
-      for (const [table, own] of queue)
-        if (!signal.aborted)
-          await this.#scaleTable(own).catch(err =>
-            this.#deps.logger.warn({ err, table }, 'auto scaling failed; retrying'),
-          )
-    }
-    await Promise.all(Array.from({ length: CONCURRENT_TABLES }, worker))
+    await pLimit(CONCURRENT_TABLES).map(Map.groupBy(targets, tableOf), async ([table, own]) => {
+      if (signal.aborted) return
+      await this.#scaleTable(own).catch(err => this.#deps.logger.warn({ err, table }, 'auto scaling failed; retrying'))
+    })
   }
 
   async #scaleTable(targets: ScalableTarget[]): Promise<void> {

@@ -16,33 +16,24 @@ export type Published = { until(partition: string): bigint; limitMs: number }
 
 const INTERVAL_MS = 60_000
 
-export class Retention {
+export class Retention extends Periodic {
   readonly #leaders: () => TrimmedLeader[]
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #published: Published | undefined
-  readonly #periodic: Periodic
 
   constructor(leaders: () => TrimmedLeader[], clock: Clock, logger: Logger, published?: Published) {
+    super(clock, INTERVAL_MS, () => this.#trimAll())
     this.#leaders = leaders
     this.#clock = clock
     this.#logger = logger
     this.#published = published
-    this.#periodic = new Periodic(clock, INTERVAL_MS, () => this.#trimAll())
-  }
-
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
   }
 
   /** Trims one partition at a time. A failure is retried in the next run. */
   async #trimAll(): Promise<void> {
     for (const leader of this.#leaders()) {
-      if (!this.#periodic.isStarted) return
+      if (!this.isStarted) return
       await this.#trimOne(leader).catch(error =>
         this.#logger.debug(
           { err: error, partition: leader.partition },

@@ -101,11 +101,12 @@ export class Runner {
   }
 
   async #reconcile(): Promise<void> {
-    const { triggers, leaseKeeper } = this.#deps
+    const { metadata, triggers, leaseKeeper } = this.#deps
     if (!this.#lease) await this.#join(leaseKeeper.lease)
     if (!this.#lease) return
     const all = triggers.list()
-    if (all.length > 0 || this.#supervisor.runs.size > 0) await this.#countRunners()
+    if (all.length > 0 || this.#supervisor.runs.size > 0)
+      this.#runners = (await metadata.list(RUNNERS)).map(({ key }) => key.slice(RUNNERS.length))
     const tasks = all.flatMap(trigger => this.#tasksOf(trigger))
     const wanted = new Map(tasks.map(task => [runningKey(task.trigger.id, task.shard.id), task]))
     const due = this.#supervisor.assign(wanted, (run, { trigger }) => !run.isLost && isSame(trigger, run.task.trigger))
@@ -130,11 +131,6 @@ export class Runner {
     const value = JSON.stringify({ protocol: PROTOCOL })
     await this.#deps.metadata.commit({ guards: [], puts: [{ key: runnerKey(lease.id), value, lease }] })
     if (this.#deps.leaseKeeper.lease === lease) this.#lease = lease
-  }
-
-  async #countRunners(): Promise<void> {
-    const entries = await this.#deps.metadata.list(RUNNERS)
-    this.#runners = entries.map(({ key }) => key.slice(RUNNERS.length))
   }
 
   /** Returns this process's shards of a trigger. A trigger with rate limits runs entirely in one process. */

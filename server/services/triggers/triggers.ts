@@ -1,6 +1,8 @@
 /** Reads and changes one account's trigger records on behalf of requests. Runners act on the records. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
+import { poll } from '../../base/retry.ts'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import { readProgress } from './progress.ts'
@@ -107,8 +109,6 @@ export class ClusterTriggers implements Triggers {
 
   /** Waits briefly for the cache, so that the client's next request sees its change. */
   async #waitForCache(isSeen: () => boolean): Promise<void> {
-    const { clock } = this.#deps
-    for (let waited = 0; !isSeen() && waited < CACHE_WAIT_MS; waited += 5)
-      await new Promise<void>(resolve => clock.after(5, resolve))
+    await poll(this.#deps.clock, { pauseMs: 5, attempts: CACHE_WAIT_MS / 5 + 1 }, isSeen)
   }
 }

@@ -25,46 +25,36 @@ type Tracked = { table: TableRecord; reported: Map<string | undefined, { read: n
 
 const STOP_TIMEOUT_MS = 1000
 
-export class UsageMeter {
+export class UsageMeter extends Reporter<UsageReport> {
   readonly #deps: MeterDeps
   readonly #id: string
   readonly #tracked = new Map<TableSeries, Tracked>()
-  readonly #reporter: Reporter<UsageReport>
   #since: number
   #sequence = 0
 
   /** Periods are aligned to the wall clock, so that the reports of all processes cover the same times. */
   constructor(deps: MeterDeps, periodMs: number) {
     const { clock, random } = deps
-    this.#deps = deps
-    this.#id = random.uuid()
-    this.#since = clock.now()
-    this.#reporter = new Reporter(clock, {
+    super(clock, {
       intervalMs: () => periodMs - (clock.now() % periodMs),
       take: () => this.#take(),
       write: report => this.#commit(report),
       isAdditive: true,
-      onError: this.#warn,
+      onError: error => this.#warn(error),
     })
+    this.#deps = deps
+    this.#id = random.uuid()
+    this.#since = clock.now()
   }
 
-  start(): void {
-    this.#reporter.start()
-  }
-
-  async stop(): Promise<void> {
-    this.#reporter.stop()
+  override async stop(): Promise<void> {
+    super.stop()
     await withTimeout(this.#deps.clock, STOP_TIMEOUT_MS, this.flush()).catch(this.#warn)
   }
 
   /** The series is kept until its last units are reported, even if its table is deleted before. */
   track(series: TableSeries, table: TableRecord): void {
     this.#tracked.set(series, { table, reported: new Map() })
-  }
-
-  /** Commits everything that has been counted so far. Errors: MetadataUnavailable. */
-  flush(): Promise<void> {
-    return this.#reporter.flush()
   }
 
   #take(): UsageReport | undefined {

@@ -3,6 +3,7 @@
  * encryption is complete. Every change is guarded by the version of the key record.
  */
 
+import pLimit from 'p-limit'
 import type { BackgroundTask } from '../../../base/background-task.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
@@ -73,16 +74,12 @@ export class KeyManager implements BackgroundTask {
 
   async reconcile(): Promise<void> {
     const users = await this.#users.list()
-    const remaining = users.values()
     const problems: ServiceProblem[] = []
     const round: Round = {}
-    const work = async () => {
-      for (const user of remaining) {
-        const problem = this.#periodic.isStarted && (await this.#reconcileTable(user, round))
-        if (problem) problems.push(problem)
-      }
-    }
-    await Promise.all(Array.from({ length: CONCURRENCY }, work))
+    await pLimit(CONCURRENCY).map(users.values(), async user => {
+      const problem = this.#periodic.isStarted && (await this.#reconcileTable(user, round))
+      if (problem) problems.push(problem)
+    })
     if (!this.#periodic.isStarted) return
     await this.#removeUnused(users)
     await saveProblems(this.#deps.metadata, problems)

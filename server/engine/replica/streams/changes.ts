@@ -1,5 +1,7 @@
 /** Reads and trims the stream records of a partition on its leader. */
+
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { untilWoken } from '../../../base/timeout.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/command.ts'
 import type { Entry } from '../../partition/entry.ts'
@@ -88,15 +90,7 @@ export class Changes {
 
   /** Resolves when an entry was applied, or after `ms`. */
   grown(ms: number): Promise<void> {
-    return new Promise(resolve => {
-      const done = () => {
-        cancel()
-        this.#waiting.delete(done)
-        resolve()
-      }
-      const cancel = this.#clock.after(ms, done)
-      this.#waiting.add(done)
-    })
+    return untilWoken(this.#clock, ms, this.#waiting)
   }
 
   /** Caches the changes of an applied entry and wakes waiting readers. */

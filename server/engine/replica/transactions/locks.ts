@@ -3,7 +3,9 @@
  *
  * INV-T2  Only its resolution changes a locked item. Every write must check here first.
  */
+
 import type { Clock } from '../../../base/clock.ts'
+import { untilWoken } from '../../../base/timeout.ts'
 import type { PreparedRow } from '../../store/rows.ts'
 
 /** DynamoDB's message for a write to a locked item. */
@@ -63,7 +65,7 @@ export class Locks {
       if (!holder) return true
       const left = end - this.#clock.monotonic()
       if (left <= 0) return false
-      await this.#released(holder, left)
+      await untilWoken(this.#clock, left, holder.waiting)
     }
   }
 
@@ -74,7 +76,7 @@ export class Locks {
       while (this.find(prepared.transaction) === prepared) {
         const left = end - this.#clock.monotonic()
         if (left <= 0) return false
-        await this.#released(prepared, left)
+        await untilWoken(this.#clock, left, prepared.waiting)
       }
     }
     return true
@@ -83,17 +85,5 @@ export class Locks {
   /** Releases all locks and wakes their waiters when the leader steps down. */
   clear(): void {
     for (const prepared of this.all()) this.release(prepared)
-  }
-
-  #released({ waiting }: Prepared, ms: number): Promise<void> {
-    return new Promise(resolve => {
-      const wake = () => {
-        cancel()
-        waiting.delete(wake)
-        resolve()
-      }
-      const cancel = this.#clock.after(ms, wake)
-      waiting.add(wake)
-    })
   }
 }

@@ -3,11 +3,12 @@
  * order of the records nor their view type matters, no shard waits for its parent, and repeating a record is harmless.
  * Only a missed record does harm. Whenever one may have been missed, the capture starts anew and asks for a repair.
  */
+import { forEachAtOnce } from '../../../base/concurrency.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { keyOf } from '../item-key.ts'
 import { describeTable } from '../tables.ts'
 import { newComparison } from './compare.ts'
-import { type Context, forEachConcurrently, type Side } from './context.ts'
+import type { Context, Side } from './context.ts'
 import { ShardReader, StreamGap, timeOf } from './shard-reader.ts'
 import type { CopyState } from './state.ts'
 import { disableStream, enableStream, isClosed, listShards, streamOf } from './stream.ts'
@@ -95,7 +96,7 @@ export class Capture {
     // The scan that follows sees all changes in closed shards, and all that precede the ends of the open ones.
     for (const shard of (await listShards(endpoint, this.#arn)).shards)
       this.#add(shard.ShardId, undefined, isClosed(shard))
-    await forEachConcurrently(this.#unfinished(), CONCURRENCY, reader => reader.skipToEnd())
+    await forEachAtOnce(this.#unfinished(), CONCURRENCY, reader => reader.skipToEnd())
     state.atomically(() => {
       state.forgetShards()
       for (const reader of this.#readers.values()) state.saveShard(reader)
@@ -135,7 +136,7 @@ export class Capture {
     const [writes, quiet] = [this.writes, this.#quiet]
     if (this.#needsListing(start)) await this.#list(start)
     const readers = this.#unfinished()
-    await forEachConcurrently(readers, CONCURRENCY, reader => this.#read(reader))
+    await forEachAtOnce(readers, CONCURRENCY, reader => this.#read(reader))
     // A shard that is opened at its oldest record does not tell whether older ones have expired.
     if (this.#context.now() - this.readAt > SAFE_AGE_MS) throw new StreamGap('The stream was not read for almost a day')
     const isComplete =

@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import pLimit from 'p-limit'
 import { abortable } from '../../../base/signal.ts'
 import type { CapacityLimit } from '../capacity-limit.ts'
 import { connect, type Endpoint } from '../endpoint.ts'
@@ -58,10 +59,11 @@ export class Context {
   readonly to: Endpoint
   readonly now: () => number
   readonly confirm: () => Promise<void>
+  /** Scans take turns, so that the memory does not grow with the number of tables. */
+  readonly inTurn = pLimit(1)
   readonly #results: Output
   readonly #ending = new AbortController()
   readonly #signal: AbortSignal
-  #scans: Promise<unknown> = Promise.resolve()
 
   constructor(options: CopyOptions, surroundings: Surroundings) {
     this.options = options
@@ -93,13 +95,6 @@ export class Context {
     task.catch(error => this.#ending.abort(error))
   }
 
-  /** Scans take turns, so that the memory does not grow with the number of tables. */
-  inTurn<T>(scan: () => Promise<T>): Promise<T> {
-    const result = this.#scans.then(scan)
-    this.#scans = result.catch(() => {})
-    return result
-  }
-
   async pause(ms: number): Promise<void> {
     await sleep(Math.max(0, ms), undefined, { signal: this.#signal })
   }
@@ -115,19 +110,4 @@ export class Context {
   print(result: string): void {
     this.progress.say(result, this.#results)
   }
-}
-
-/** Calls `work` for all values, at most `concurrency` at a time. It starts no further call after a failure. */
-export async function forEachConcurrently<T>(
-  values: T[],
-  concurrency: number,
-  work: (value: T) => Promise<void>,
-): Promise<void> {
-  const waiting = values.toReversed()
-  const failures: unknown[] = []
-  const worker = async () => {
-    while (waiting.length > 0 && failures.length === 0) await work(waiting.pop()!).catch(error => failures.push(error))
-  }
-  await Promise.all(Array.from({ length: concurrency }, worker))
-  if (failures.length > 0) throw failures[0]
 }

@@ -1,11 +1,13 @@
 /** Reads the current items of given keys with strongly consistent BatchGetItem requests. */
+
 import { keepAliveClock } from '../../../base/clock.ts'
+import { forEachAtOnce } from '../../../base/concurrency.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { poll } from '../../../base/retry.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { BACKOFF } from '../endpoint.ts'
 import { keyText } from '../item-key.ts'
-import { forEachConcurrently, type Side } from './context.ts'
+import type { Side } from './context.ts'
 
 type Output = {
   Responses?: Record<string, Item[]>
@@ -29,7 +31,7 @@ export async function readItems(side: Side, keys: Item[], visit: Visit): Promise
   const size = Math.ceil(Math.min(MAX_KEYS, fitting, side.reads?.unitsPerSecond ?? MAX_KEYS))
   const batches: Map<string, Item>[] = []
   for (let i = 0; i < distinct.length; i += size) batches.push(new Map(distinct.slice(i, i + size)))
-  await forEachConcurrently(batches, CONCURRENCY, batch => readBatch(side, batch, visit))
+  await forEachAtOnce(batches, CONCURRENCY, batch => readBatch(side, batch, visit))
 }
 
 async function readBatch({ endpoint, table, reads }: Side, wanted: Map<string, Item>, visit: Visit): Promise<void> {

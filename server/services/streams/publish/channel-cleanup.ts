@@ -22,22 +22,13 @@ export type ChannelCleanupDeps = {
 
 const INTERVAL_MS = 60_000
 
-export class ChannelCleanup {
+export class ChannelCleanup extends Periodic {
   readonly #deps: ChannelCleanupDeps
-  readonly #periodic: Periodic
 
   constructor(deps: ChannelCleanupDeps) {
-    this.#deps = deps
     const failed = (err: Error) => deps.logger.debug({ err }, 'cannot clean up change streams on NATS; retrying')
-    this.#periodic = new Periodic(deps.clock, INTERVAL_MS, () => this.clear(), failed)
-  }
-
-  start(): void {
-    this.#periodic.start()
-  }
-
-  stop(): void {
-    this.#periodic.stop()
+    super(deps.clock, INTERVAL_MS, () => this.clear(), failed)
+    this.#deps = deps
   }
 
   /** Runs one cleanup. A publisher recreates its stream if it is removed concurrently. */

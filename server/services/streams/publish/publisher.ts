@@ -57,48 +57,34 @@ const MAX_RETRY_MS = 5000
 export class Publisher {
   readonly leader: PublishedLeader
   readonly partition: string
+  readonly table: string
+  /** The first change that is not known to be published. */
+  from: bigint
+  /** True when the shard is closed and fully published. */
+  isFinished = false
+  /** Epoch milliseconds of the oldest change that is known to wait; undefined for none. */
+  waitingSince: number | undefined
   readonly #deps: PublisherDeps
-  readonly #stream: StreamRecord
+  readonly #label: string
   readonly #channel: Channel
   readonly #context: RecordContext
   readonly #isRetired: boolean
   /** The place of the last message on the bus, or undefined if it must be looked up. */
   #place: number | undefined
-  #from: bigint
-  #waitingSince: number | undefined
-  #finished = false
   #stopped = false
-  readonly #signal = abortedWhen(() => this.#stopped || this.#finished || !this.leader.leads)
+  readonly #signal = abortedWhen(() => this.#stopped || this.isFinished || !this.leader.leads)
 
   constructor(deps: PublisherDeps, leader: PublishedLeader, { stream, shard, channel, from }: PublishedShard) {
     this.#deps = deps
     this.leader = leader
     this.partition = shard.partition
-    this.#stream = stream
+    this.table = qualifiedName(stream.table)
+    this.#label = stream.label
     this.#channel = channel
-    this.#from = from
+    this.from = from
     this.#isRetired = isRetired(stream.table, shard.partition)
     this.#context = recordContext(stream, shard.partition, deps.region)
     void this.#run()
-  }
-
-  get table(): string {
-    return qualifiedName(this.#stream.table)
-  }
-
-  /** The first change that is not known to be published. */
-  get from(): bigint {
-    return this.#from
-  }
-
-  /** True when the shard is closed and fully published. */
-  get isFinished(): boolean {
-    return this.#finished
-  }
-
-  /** Epoch milliseconds of the oldest change that is known to wait; undefined for none. */
-  get waitingSince(): number | undefined {
-    return this.#waitingSince
   }
 
   stop(): void {
@@ -122,12 +108,10 @@ export class Publisher {
       await this.#publish()
     } catch (error) {
       this.#place = undefined
+      if (this.#signal.aborted) return
       // This fails if leadership was lost, and the new leader then reports the lag.
-      if (!this.#signal.aborted)
-        await this.#first(this.#from).then(
-          row => (this.#waitingSince = row?.time),
-          () => {},
-        )
+      const oldest = await this.#first(this.from).catch(() => ({ time: this.waitingSince }))
+      this.waitingSince = oldest?.time
       throw error
     }
   }
@@ -137,8 +121,8 @@ export class Publisher {
     const { bus, logger } = this.#deps
     const last = await bus.last(this.#channel)
     const sequence = last && this.#context.names.sequenceOf(last.id)
-    if (sequence !== undefined) this.#from = sequence + 1n
-    else if (!last) this.#from = await this.#firstKept(await bus.since(this.#channel.stream))
+    if (sequence !== undefined) this.from = sequence + 1n
+    else if (!last) this.from = await this.#firstKept(await bus.since(this.#channel.stream))
     else logger.error({ ...this.#channel, ...last }, 'skipping a foreign message on a Tavola subject')
     this.#place = last?.place ?? 0
   }
@@ -150,7 +134,7 @@ export class Publisher {
   async #firstKept(since = 0): Promise<bigint> {
     const { clock, retentionMs } = this.#deps
     const expired = Math.max(clock.now() - retentionMs, since)
-    let [from, until] = [0n, this.#from]
+    let [from, until] = [0n, this.from]
     while (from < until) {
       const middle = (from + until) / 2n
       const row = await this.#first(middle)
@@ -163,20 +147,20 @@ export class Publisher {
   async #publish(): Promise<void> {
     const { clock } = this.#deps
     const begin = clock.now()
-    const page = await this.leader.changes.read({ label: this.#stream.label, from: this.#from, ...PAGE })
+    const page = await this.leader.changes.read({ label: this.#label, from: this.from, ...PAGE })
     if (this.#signal.aborted) return
     const rows = page?.rows ?? []
-    this.#waitingSince = rows[0]?.time
+    this.waitingSince = rows[0]?.time
     if (rows.length > 0) {
       const messages = rows.map(row => this.#messageOf(row))
       // The expected place fences an append that arrives after a new leader's (INV-S4).
       this.#place = await this.#deps.bus.append(this.#channel, messages, this.#place!)
       this.#deps.published(rows.length)
-      this.#waitingSince = undefined
+      this.waitingSince = undefined
     }
-    const { next, isLast } = positionAfter(this.#from, page, this.#isRetired)
-    this.#from = next
-    this.#finished = isLast
+    const { next, isLast } = positionAfter(this.from, page, this.#isRetired)
+    this.from = next
+    this.isFinished = isLast
     if (isLast) return
     if (rows.length === 0) await this.leader.changes.grown(IDLE_MS)
     else if (rows.length < UNPACED_ROWS) await sleep(clock, Math.max(0, begin + PACE_MS - clock.now()))
@@ -203,6 +187,6 @@ export class Publisher {
 
   /** Returns the first change at or after `from`. */
   async #first(from: bigint): Promise<ChangeRow | undefined> {
-    return (await this.leader.changes.read({ label: this.#stream.label, from, ...FIRST }))?.rows[0]
+    return (await this.leader.changes.read({ label: this.#label, from, ...FIRST }))?.rows[0]
   }
 }

@@ -56,12 +56,13 @@ const RETRY_MS = 500
 
 export class ShardRun {
   readonly task: ShardTask
+  /** True once another process may own the shard. */
+  isLost = false
   readonly #deps: ShardDeps
   /** A stop ends waits at once, and pending calls after a grace period. */
   readonly #waits = new AbortController()
   readonly #calls = new AbortController()
   readonly #stopping = abortedWhen(() => this.#checkLease(), this.#waits.signal)
-  #isLost = false
   readonly #context: RecordContext
   readonly #running: Promise<void>
   #lanes: ShardLane[] = []
@@ -78,11 +79,6 @@ export class ShardRun {
     this.#running = this.#run()
   }
 
-  /** True once another process may own the shard. */
-  get isLost(): boolean {
-    return this.#isLost
-  }
-
   /** Stops the lanes and saves the checkpoint. Pending calls are aborted after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     this.#waits.abort()
@@ -96,11 +92,11 @@ export class ShardRun {
   /** This runs before every action, and so detects a lease that expired while the process was suspended. */
   #checkLease(): boolean {
     if (this.#deps.clock.monotonic() >= this.task.lease.validUntil()) this.#lose()
-    return this.#isLost
+    return this.isLost
   }
 
   #lose(): void {
-    this.#isLost = true
+    this.isLost = true
     this.#waits.abort()
     this.#calls.abort()
   }
