@@ -1,12 +1,11 @@
 /** The custom resources Backup, ScheduledBackup and RestoreRehearsal. */
+
 import type { Kind } from '../kube/kinds.ts'
 import type { Condition, KubeObject, Observed } from '../kube/objects.ts'
+import type { BackupSpec, RestoreRehearsalSpec, ScheduledBackupSpec } from './specs.ts'
 import { API_VERSION, BETA_VERSION } from './table.ts'
 
-export type Backup = KubeObject & {
-  spec: { table?: string; tableName?: string; backupName?: string; deletionPolicy: 'Retain' | 'Delete' }
-  status?: BackupStatus
-}
+export type Backup = KubeObject & { spec: BackupSpec; status?: BackupStatus }
 
 export type BackupStatus = {
   observedGeneration?: number
@@ -19,19 +18,8 @@ export type BackupStatus = {
   tableId?: string
 }
 
-export type Retention = { count?: number; days?: number }
-
-export type ScheduledBackup = KubeObject & {
-  spec: {
-    table: string
-    schedule: string
-    timeZone: string
-    suspend: boolean
-    deadlineMinutes?: number
-    retention?: Retention
-  }
-  status?: ScheduledBackupStatus
-}
+export type ScheduledBackup = KubeObject & { spec: ScheduledBackupSpec; status?: ScheduledBackupStatus }
+export type Retention = NonNullable<ScheduledBackupSpec['retention']>
 
 export type ScheduledBackupStatus = {
   observedGeneration?: number
@@ -43,13 +31,7 @@ export type ScheduledBackupStatus = {
 }
 
 export type RestoreRehearsal = KubeObject & {
-  spec: {
-    backup?: string
-    scheduledBackup?: string
-    intervalHours: number
-    timeoutMinutes: number
-    tolerancePercent: number
-  }
+  spec: RestoreRehearsalSpec
   status?: Observed & { current?: RehearsalRun; last?: RehearsalResult }
 }
 

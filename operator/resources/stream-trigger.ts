@@ -1,26 +1,11 @@
 /** The custom resource StreamTrigger, as crds/streamtrigger.yaml has it. */
+
 import type { Kind } from '../kube/kinds.ts'
 import type { Condition, KubeObject } from '../kube/objects.ts'
+import type { StreamTriggerSpec } from './specs.ts'
 import { API_VERSION } from './table.ts'
 
-export type StreamTriggerSpec = {
-  tableName: string
-  target: string
-  enabled: boolean
-  startingPosition: 'TRIM_HORIZON' | 'LATEST'
-  batchSize: number
-  batchingWindowSeconds: number
-  parallelizationFactor: number
-  maximumRecordAgeSeconds: number
-  maximumRetryAttempts: number
-  bisectBatchOnFunctionError: boolean
-  tumblingWindowSeconds: number
-  reportBatchItemFailures: boolean
-  filters?: string[]
-  onFailure?: string
-  limits?: { maximumConcurrency?: number; invocationsPerSecond?: number; timeoutSeconds?: number }
-  signing?: { secretRef: { name: string } }
-}
+export type { StreamTriggerSpec }
 
 export type StreamTriggerStatus = {
   observedGeneration?: number

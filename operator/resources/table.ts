@@ -1,86 +1,49 @@
 /** The custom resource Table, as crds/table.yaml has it. */
 
 import type { Kind } from '../kube/kinds.ts'
-import type { Condition, KubeObject, ResourceRequirements } from '../kube/objects.ts'
-import type { CapacityScaling, StorageScaling } from './scaling.ts'
+import type { Condition, KubeObject } from '../kube/objects.ts'
+import type { TableSpec } from './specs.ts'
 
 export const GROUP = 'tavola.dev'
 /** The operator uses this version for the kinds that have it, so that it also works with older definitions. */
 export const API_VERSION = `${GROUP}/v1alpha1`
 export const BETA_VERSION = `${GROUP}/v1beta1`
 
-/** The field names are those of AWS Controllers for Kubernetes (ACK). */
-export type Settings = {
-  billingMode?: 'PROVISIONED' | 'PAY_PER_REQUEST'
-  provisionedThroughput?: { readCapacityUnits: number; writeCapacityUnits: number }
-  onDemandThroughput?: { maxReadRequestUnits?: number; maxWriteRequestUnits?: number }
-  warmThroughput?: { readUnitsPerSecond?: number; writeUnitsPerSecond?: number }
-  tableClass?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS'
-  deletionProtectionEnabled?: boolean
-  streamSpecification?: { streamEnabled?: boolean; streamViewType?: string; resourcePolicy?: string }
-  sseSpecification?: { enabled?: boolean; sseType?: string; kmsMasterKeyID?: string; kmsMasterKeyRef?: object }
-  timeToLive?: { attributeName?: string; enabled?: boolean }
-  tags?: { key: string; value?: string }[]
-  resourcePolicy?: string
-  continuousBackups?: { pointInTimeRecoveryEnabled?: boolean; recoveryPeriodInDays?: number }
-  contributorInsights?: 'ENABLE' | 'DISABLE' | 'ENABLED' | 'DISABLED'
-  globalSecondaryIndexes?: GlobalIndex[]
-  vectorIndexes?: VectorIndex[]
-}
+export type { TableSpec }
 
-export type KeyElement = { attributeName: string; keyType: 'HASH' | 'RANGE' }
-export type AttributeDefinition = { attributeName: string; attributeType: 'S' | 'N' | 'B' }
+type Member<Name extends keyof TableSpec> = NonNullable<TableSpec[Name]>
 
-export type LocalIndex = {
-  indexName: string
-  keySchema: KeyElement[]
-  projection: { projectionType?: string; nonKeyAttributes?: string[] }
-}
+/** The members that the API can also change. Their names are those of AWS Controllers for Kubernetes (ACK). */
+export type Settings = Pick<
+  TableSpec,
+  | 'billingMode'
+  | 'provisionedThroughput'
+  | 'onDemandThroughput'
+  | 'warmThroughput'
+  | 'tableClass'
+  | 'deletionProtectionEnabled'
+  | 'streamSpecification'
+  | 'sseSpecification'
+  | 'timeToLive'
+  | 'tags'
+  | 'resourcePolicy'
+  | 'continuousBackups'
+  | 'contributorInsights'
+  | 'globalSecondaryIndexes'
+  | 'vectorIndexes'
+>
 
-export type GlobalIndex = LocalIndex & Pick<Settings, 'provisionedThroughput' | 'onDemandThroughput' | 'warmThroughput'>
-
-export type VectorIndex = Omit<LocalIndex, 'keySchema'> & {
-  vectorAttribute: { attributeName: string }
-  dimensions: number
-  distanceFunction: string
-  searchSchema?: { attributeName: string; searchSchemaElementType: 'HASH' | 'INLINE_FILTER' }[]
-}
-
-export type RestoreFrom = {
-  backup?: { name?: string; arn?: string }
-  pointInTime?: { tableName: string; time?: string }
-  export?: { bucket: string; prefix?: string; format: 'DYNAMODB_JSON' | 'ION' | 'CSV'; compression: string }
-}
-
+export type KeyElement = Member<'keySchema'>[number]
+export type AttributeDefinition = Member<'attributeDefinitions'>[number]
+export type LocalIndex = Member<'localSecondaryIndexes'>[number]
+export type GlobalIndex = Member<'globalSecondaryIndexes'>[number]
+export type VectorIndex = Member<'vectorIndexes'>[number]
+export type RestoreFrom = Member<'restoreFrom'>
 /** With `central`, the other fields have no effect. */
-export type Storage = {
-  central?: boolean
-  pool?: string
-  nodes: number
-  size: string
-  storageClassName?: string
-  autoScaling?: StorageScaling
-}
+export type Storage = Member<'storage'>
 
 export const DEDICATED: Storage = { nodes: 3, size: '10Gi' }
 export const CENTRAL: Storage = { ...DEDICATED, central: true }
-
-export type TableSpec = Settings & {
-  tableName?: string
-  attributeDefinitions?: AttributeDefinition[]
-  keySchema?: KeyElement[]
-  localSecondaryIndexes?: LocalIndex[]
-  autoScaling?: CapacityScaling[]
-  storage?: Storage
-  replicas: number
-  partitions?: number
-  zones?: string[]
-  resources?: ResourceRequirements
-  tableReplicas?: object[]
-  restoreFrom?: RestoreFrom
-  deletionPolicy: 'Retain' | 'Delete'
-  paused: boolean
-}
 
 export type TableStatus = {
   observedGeneration?: number

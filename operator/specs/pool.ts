@@ -54,7 +54,8 @@ export function poolOf(tables: Table[], namespace: string, workload: string, def
     size: largest(requirements.map(({ size }) => size)),
     storageClassName: requirements.find(({ storageClassName }) => storageClassName !== undefined)?.storageClassName,
     zones: zones && [...new Set(zones)].sort(),
-    resources: own.find(({ spec }) => spec.resources)?.spec.resources,
+    // Kubernetes also accepts numbers as quantities, which its client's type does not say.
+    resources: own.find(({ spec }) => spec.resources)?.spec.resources as ResourceRequirements | undefined,
     owner: first && storageOf(first).pool === undefined ? first : undefined,
     tables: own,
     isPaused: !isDefault && own.every(({ spec }) => spec.paused),

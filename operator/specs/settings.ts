@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { keyArn } from '../../server/data/model/key-arn.ts'
+import type { StreamViewType } from '../../server/data/model/schema.ts'
 import type { GlobalIndexRecord, ProvisionedThroughput, TableRecord } from '../../server/data/model/table.ts'
 import { canonicalPolicy } from '../../server/gateway/permissions/policy-document.ts'
 import type { GlobalIndex, KeyElement, TableSpec, VectorIndex } from '../resources/table.ts'
@@ -29,7 +30,7 @@ export type Normal = {
   billing: Billing
   tableClass: string
   deletionProtection: boolean
-  stream: string | null
+  stream: StreamViewType | null
   encryption: { key: string | null } | null
   timeToLive: string | null
   tags: [key: string, value: string][]

@@ -84,7 +84,7 @@ test('an index added or removed on one side is mirrored on the other', t => {
   const index = {
     indexName: 'byOwner',
     keySchema: [{ attributeName: 'owner', keyType: 'HASH' as const }],
-    projection: { projectionType: 'ALL' },
+    projection: { projectionType: 'ALL' as const },
   }
   const none = actualSettings(recordOf('a'))
   const { normal, given } = requirements({ globalSecondaryIndexes: [index] })
@@ -186,7 +186,7 @@ test('a table is restored from what its resource names', t => {
     operation: 'RestoreTableToPointInTime',
     input: { SourceTableName: 'orders', RestoreDateTime: Date.parse(time) / 1000 },
   })
-  const from = { export: { bucket: 'b', prefix: 'p', format: 'ION' as const, compression: 'NONE' } }
+  const from = { export: { bucket: 'b', prefix: 'p', format: 'ION' as const, compression: 'NONE' as const } }
   t.like(restoreCall(table, normal, from, undefined), {
     operation: 'ImportTable',
     input: { S3BucketSource: { S3Bucket: 'b', S3KeyPrefix: 'p' }, ClientToken: 'uid of copy' },

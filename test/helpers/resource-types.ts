@@ -1,0 +1,35 @@
+/** Derives the types of the resources' specs from their definitions. Running this file writes them. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { compile, type JSONSchema } from 'json-schema-to-typescript'
+import { parse } from 'yaml'
+
+const DEFINITIONS = new URL('../../crds/', import.meta.url)
+export const SPEC_TYPES = new URL('../../operator/resources/specs.ts', import.meta.url)
+
+const OPTIONS = { bannerComment: '', additionalProperties: false, style: { semi: false, singleQuote: true } }
+
+export async function specTypes(): Promise<string> {
+  const parts = ['/** Generated from crds/ by `node test/helpers/resource-types.ts`. */\n']
+  for (const file of readdirSync(DEFINITIONS).sort()) {
+    const { names, versions } = parse(readFileSync(new URL(file, DEFINITIONS), 'utf8')).spec
+    parts.push(
+      await compile(received(versions[0].schema.openAPIV3Schema.properties.spec), `${names.kind}Spec`, OPTIONS),
+    )
+  }
+  return parts.join('\n')
+}
+
+/** Returns the shape in which the operator receives a value. Kubernetes has filled in the defaults by then. */
+function received(schema: JSONSchema): JSONSchema {
+  const { description, minItems, maxItems, ...shape } = schema
+  if (shape['x-kubernetes-preserve-unknown-fields'] && !shape.properties)
+    return { tsType: shape.type === 'object' ? 'object' : 'object | string' }
+  if (shape.items) shape.items = received(shape.items as JSONSchema)
+  if (!shape.properties) return shape
+  const members = Object.entries(shape.properties as Record<string, JSONSchema>)
+  const defaulted = members.filter(([, member]) => 'default' in member).map(([name]) => name)
+  const properties = Object.fromEntries(members.map(([name, member]) => [name, received(member)]))
+  return { ...shape, properties, required: [...((shape.required as string[]) ?? []), ...defaulted] }
+}
+
+if (import.meta.main) writeFileSync(SPEC_TYPES, await specTypes())
