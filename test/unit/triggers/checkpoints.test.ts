@@ -68,3 +68,12 @@ test('a commit is no larger than the metadata takes', async t => {
   )
   t.is(await saved(), 250)
 })
+
+test('two saves of one checkpoint are committed one after the other', async t => {
+  const { commits, save } = await given()
+  await Promise.all([save(1, { value: '1' }), save(1, { value: '2' })])
+  t.deepEqual(
+    commits.map(({ puts }) => puts!.map(({ value }) => value)),
+    [['1'], ['2']],
+  )
+})
