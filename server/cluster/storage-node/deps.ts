@@ -4,6 +4,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import type { DiskHealth } from './disk-health.ts'
 import type { OpenReplicaDeps } from './open-replica.ts'
+import type { Turns } from './turns.ts'
 
 export type FailedPartition = { id: string; isAlone: boolean; isStopped: boolean; isLockedOut: boolean }
 
@@ -13,6 +14,7 @@ export type HostedDeps = OpenReplicaDeps & {
   /** It is set in an additional process of a node, which hosts only the partitions that it adopts. */
   childNumber?: number
   disk: DiskHealth
+  turns: Turns
   /** Logs a failure of the partition. */
   reportFailure(partition: FailedPartition, failure: Error): void
 }

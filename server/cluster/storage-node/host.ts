@@ -39,11 +39,16 @@ import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
+import { Turns } from './turns.ts'
 
 const CONCURRENT_TRANSFERS = 2
 const DISK_USAGE_MS = 2000
+/** A node with many files measures them less often. */
+const USAGE_MS_PER_FILE = 20
 
-export type HostDeps = Omit<HostedDeps, 'files' | 'followers' | 'disk' | 'copies' | 'newFormat' | 'reportFailure'> & {
+type OwnDeps = 'files' | 'followers' | 'disk' | 'copies' | 'turns' | 'newFormat' | 'reportFailure'
+
+export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
   fileSystem?: FileSystem
@@ -113,12 +118,13 @@ export class PartitionHost {
         ? Math.min(maxFormat, agreedFormat(formats(), holders) ?? FIRST_FORMAT)
         : maxFormat
     const own = { maxFormat, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
-    this.#deps = { ...deps, ...own, reportFailure }
+    this.#deps = { ...deps, ...own, turns: new Turns(clock), reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs)
     this.followerProgress = followers
-    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => files.measure([...this.#hosted].map(({ id }) => id)))
+    const usageMs = () => Math.max(DISK_USAGE_MS, [...this.#hosted].length * USAGE_MS_PER_FILE)
+    this.diskUsage = new Periodic(clock, usageMs, () => files.measure([...this.#hosted].map(({ id }) => id)))
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     const compactor = new Compactor(files, clock)
     if (deps.encryption?.isEnabled)

@@ -174,10 +174,11 @@ export class HostedPartition {
   trigger(): void {
     if (this.#isDue || this.#hasEnded) return
     this.#isDue = true
-    void this.#tasks.add(() => {
+    const reconcile = () => {
       this.#isDue = false
       return this.#reconcile()
-    })
+    }
+    void this.#tasks.add(() => this.#deps.turns.run(reconcile))
   }
 
   /** Steps down immediately, without waiting for queued tasks. */

@@ -28,6 +28,8 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   readonly #options: JetStreamLogOptions
   /** These streams were not found in time, so later attempts look only once. */
   readonly #gone = new Set<string>()
+  /** Until this monotonic time other lookups do not wait either, because all streams may be lost. */
+  #hurriesUntil = Number.NEGATIVE_INFINITY
 
   /** Errors: LogUnavailable. */
   static async open(options: JetStreamLogOptions): Promise<JetStreamLogStore> {
@@ -57,6 +59,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       await this.#ensureExists(partition, base, isRenewal)
       log = this.add(partition, () => this.#log(partition))
       await log.poll(base)
+      if (log.resume(log.end())) return log
     }
     await log.refresh()
     return log
@@ -97,8 +100,10 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     // This is read first, because another process may create and record the log during the lookup.
     const wasGone = this.#gone.has(stream)
     const isMade = wasGone || (!isRenewal && ((await this.#options.made?.(partition)) ?? false))
-    if (await this.#exists(stream, isMade && !wasGone)) return
+    const { clock } = this.#options
+    if (await this.#exists(stream, isMade && !wasGone && clock.monotonic() > this.#hurriesUntil)) return
     if (isMade) {
+      if (!wasGone) this.#hurriesUntil = clock.monotonic() + GONE_MS
       this.#gone.add(stream)
       throw new LogLost(`the stream ${stream} is gone from NATS`)
     }
