@@ -5,7 +5,7 @@ import { s3BinaryHere } from '../../scripts/s3-server.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 import { endToEnd } from '../kubernetes/on-kubernetes.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL, until } from './installation.ts'
-import { runAsServer } from './script-pod.ts'
+import { runPlugin } from './plugin.ts'
 
 const TEAMS = ['red', 'blue']
 const STORE = ['store=s3://backups/tavola', 's3Endpoint=http://s3:7070', 's3Region=us-east-1', 'existingSecret=s3']
@@ -15,13 +15,12 @@ const TableName = 'orders'
 
 endToEnd(() => {
   let tavola: Installation
-  let commands = 0
   const written: string[] = []
   const kubectl = async (line: string, ...more: string[]) =>
     (await tavola.kubernetes.kubectl([...line.split(' '), ...more])).stdout
   const clientOf = async (team: string) => new DynamoDB(await tavola.clientConfig(await tavola.key('app', team)))
   const secrets = () => Promise.all(TEAMS.map(team => tavola.secret('app', team)))
-  const recover = (...args: string[]) => runAsServer(tavola, `recover-${++commands}`, 'recover', ...args)
+  const recover = async (...args: string[]) => (await runPlugin(tavola, 'recover', ...args)).stdout
 
   async function applyManifests(): Promise<void> {
     for (const team of TEAMS) {

@@ -106,6 +106,7 @@ function apiserverOf({ binaries, folder, families, evictionSeconds }: ControlPla
     'service-account-signing-key-file': join(folder, 'accounts.key'),
     'service-account-key-file': join(folder, 'accounts.pub'),
     'token-auth-file': join(folder, 'tokens.csv'),
+    'kubelet-preferred-address-types': 'ExternalIP',
     'authorization-mode': 'RBAC',
     // OpenShift enables this plugin, which requires extra permissions for owner references.
     'enable-admission-plugins': 'OwnerReferencesPermissionEnforcement',

@@ -8,9 +8,10 @@ import { kubernetesBinariesHere } from '../../scripts/kubernetes/binaries.ts'
 import { Client } from './client.ts'
 import { startControlPlane } from './control-plane.ts'
 import { provideDisks } from './kubelet/disks.ts'
+import { serveExec } from './kubelet/exec.ts'
 import { imagesOf } from './kubelet/images.ts'
 import { Node } from './kubelet/node.ts'
-import { NETWORKS } from './network/addresses.ts'
+import { bridgeAddress, NETWORKS } from './network/addresses.ts'
 import { serveNames } from './network/dns.ts'
 import { followEndpoints } from './network/endpoints.ts'
 import { openGateway } from './network/gateway.ts'
@@ -40,6 +41,9 @@ async function main(options: InsideOptions): Promise<void> {
   })
   await provideDisks(client, join(folder, 'disks'), name => nodes.find(node => node.name === name)!.zone)
   await Promise.all(nodes.map(node => node.start()))
+  await serveExec(bridgeAddress(families[0]!), control, async exec =>
+    (await Promise.all(nodes.flatMap(({ pods }) => pods).map(pod => pod.exec(exec)))).find(Boolean),
+  )
   const find = (name: string) => nodes.find(node => node.name === name)!
   const program = (name: string) => programs[name as keyof typeof programs]
   const actions: Record<Asked['ask'], (of: string) => unknown> = {

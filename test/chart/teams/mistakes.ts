@@ -1,12 +1,8 @@
 /** Replays the mistakes of a platform team's first day. Each must show its cause to the user. */
-import { execFile } from 'node:child_process'
-import { dirname, join } from 'node:path'
-import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { kubernetesBinariesHere } from '../../../scripts/kubernetes/binaries.ts'
-import { CHECKOUT } from '../../image/dockerfile.ts'
 import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE, until } from '../installation.ts'
+import { runPlugin } from '../plugin.ts'
 import { runAsServer } from '../script-pod.ts'
 
 const STALLED = { type: 'Stalled' }
@@ -14,12 +10,7 @@ const STALLED = { type: 'Stalled' }
 export function testMistakes(tavola: () => Installation): void {
   const kubectl = async (line: string) => (await tavola().kubernetes.kubectl(line.split(' '))).stdout
   const table = (name: string, spec: object = {}) => tavola().apply('Table', `trusted/${name}`, { ...KEYS, ...spec })
-
-  function plugin(...args: string[]): Promise<{ stdout: string }> {
-    const { kubeconfig: KUBECONFIG, folder: HOME } = tavola().kubernetes
-    const env = { KUBECONFIG, HOME, PATH: `${dirname(kubernetesBinariesHere().kubectl)}:${process.env.PATH}` }
-    return promisify(execFile)(join(CHECKOUT, 'bin/kubectl-tavola'), [...args, '-n', 'trusted'], { env })
-  }
+  const plugin = (...args: string[]) => runPlugin(tavola(), ...args, '-n', 'trusted')
 
   test.serial("ACK's spellings are accepted, and unsupported fields are reported", async t => {
     await table('orders', { contributorInsights: 'ENABLED', tableReplicas: [{ regionName: 'eu-west-1' }] })

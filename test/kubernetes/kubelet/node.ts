@@ -2,8 +2,9 @@
 import { join } from 'node:path'
 import { type Client, isRefused } from '../client.ts'
 import { type Following, follow } from '../follow.ts'
-import { addressOf, type Family } from '../network/addresses.ts'
+import { addressOf, bridgeAddress, type Family } from '../network/addresses.ts'
 import type { Pod } from '../objects.ts'
+import { EXEC_FEATURE, KUBELET_PORT } from './exec.ts'
 import type { Images } from './images.ts'
 import { forget, PodRunner } from './pod.ts'
 
@@ -39,6 +40,10 @@ export class Node {
 
   get zone(): string {
     return this.#options.zone
+  }
+
+  get pods(): PodRunner[] {
+    return [...this.#pods.values()]
   }
 
   /** Registers the node and runs its pods, also after a crash. */
@@ -117,8 +122,10 @@ export class Node {
     const addresses = [
       { type: 'InternalIP', address: this.#addressesOf(1)[0] },
       { type: 'Hostname', address: name },
+      { type: 'ExternalIP', address: bridgeAddress(this.#options.families[0]!) },
     ]
-    const status = { capacity: room, allocatable: room, addresses, conditions }
+    const exec = { daemonEndpoints: { kubeletEndpoint: { Port: KUBELET_PORT } }, declaredFeatures: [EXEC_FEATURE] }
+    const status = { capacity: room, allocatable: room, addresses, conditions, ...exec }
     await client.patch(`/api/v1/nodes/${name}/status`, { status }, 'strategic')
   }
 

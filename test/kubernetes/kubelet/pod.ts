@@ -1,4 +1,5 @@
 /** Runs, probes, restarts and stops the containers of a pod as processes. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,6 +9,7 @@ import { addPod, insideNetwork, removePod } from '../network/pods.ts'
 import { type Container, isReady, type Pod } from '../objects.ts'
 import { type Launched, launch } from './container.ts'
 import { environmentOf, type Place, substituted } from './environment.ts'
+import type { Exec } from './exec.ts'
 import { type Image, type Images, imageOf } from './images.ts'
 import { keepAsking, probe } from './probes.ts'
 import { insideRoot } from './rootfs.ts'
@@ -83,6 +85,17 @@ export class PodRunner {
   correctStatus(observed: Pod): void {
     const wasReportedReady = this.#conditions.some(({ type, status }) => type === 'Ready' && status === 'True')
     if (wasReportedReady && !isReady(observed)) void this.#report()
+  }
+
+  /** Starts a command in a running container. It is killed when the container ends. */
+  async exec({ namespace, pod, container, command: given }: Exec): Promise<ChildProcessWithoutNullStreams | undefined> {
+    const { metadata, spec } = this.#pod
+    const launched = metadata.namespace === namespace && metadata.name === pod && this.#launched.get(container)
+    if (!launched) return undefined
+    const { command, env } = await this.#commandOf(spec.containers.find(({ name }) => name === container)!, given)
+    const child = spawn(command[0]!, command.slice(1), { env })
+    void launched.ended.then(() => child.kill('SIGKILL'))
+    return child
   }
 
   /** Stops the pod gracefully and deletes its object. */
