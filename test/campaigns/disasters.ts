@@ -1,6 +1,7 @@
 /**
  * `npm run campaign -- disasters`; `--only etcd,nats` chooses disasters, `--from b98f5b0` begins with a rolling upgrade
- * from that commit, `--tables 500` adds idle tables, `--megabytes 100` adds data, and `--log etcd` uses no NATS
+ * from that commit, `--tables 500` adds idle tables, `--megabytes 100` adds data, and `--log etcd` uses no NATS.
+ * `--folder PATH` keeps the cluster, so that the next run need not create those tables and data again.
  */
 import { parseArgs } from 'node:util'
 import { runDisasters } from './disasters/campaign.ts'
@@ -10,6 +11,7 @@ const { values } = parseArgs({
   options: {
     only: { type: 'string', default: Object.keys(DISASTERS).join() },
     from: { type: 'string' },
+    folder: { type: 'string' },
     tables: { type: 'string', default: '0' },
     megabytes: { type: 'string', default: '0' },
     log: { type: 'string', default: 'jetstream' },
@@ -20,6 +22,7 @@ const { values } = parseArgs({
 await runDisasters({
   names: values.only.split(','),
   from: values.from,
+  folder: values.folder,
   tables: Number(values.tables),
   megabytes: Number(values.megabytes),
   log: values.log as 'jetstream' | 'etcd',

@@ -1,8 +1,9 @@
 /** Strikes one cluster with one disaster after the other, and compares all acknowledged writes after each. */
 import { randomBytes } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { paginateListTables } from '@aws-sdk/client-dynamodb'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { forEachAtOnce } from '../../../server/base/concurrency.ts'
@@ -12,12 +13,14 @@ import { ofCommit, own } from '../upgrade/builds.ts'
 import { DISASTERS } from './disasters.ts'
 import { Load } from './load.ts'
 import { Site, type SiteOptions } from './site.ts'
-import { makeTable, until } from './tables.ts'
+import { makeTable, secondsSince, until } from './tables.ts'
 
 export type DisasterOptions = SiteOptions & {
   names: string[]
   /** The commit that creates the tables. */
   from?: string
+  /** A folder that outlives the run. */
+  folder?: string
   /** The number of additional tables, each with one partition and one item. */
   tables: number
   megabytes: number
@@ -27,10 +30,12 @@ export type DisasterOptions = SiteOptions & {
 
 export async function runDisasters(options: DisasterOptions): Promise<void> {
   const { names, from, tables, megabytes, log, seed, report } = options
-  const { path: folder, remove } = await makeTempFolder()
+  const { path: folder, remove } = options.folder ? { path: resolve(options.folder) } : await makeTempFolder()
+  await mkdir(folder, { recursive: true })
+  const port = await readFile(join(folder, 'port'), 'utf8').catch(() => undefined)
   report(`the files and logs are in ${folder}, which stays after a failure`)
   const keyFile = join(folder, 'key')
-  await writeFile(keyFile, randomBytes(32).toString('base64'))
+  if (!port) await writeFile(keyFile, randomBytes(32).toString('base64'))
   const store = pathToFileURL(join(folder, 'store')).href
   const environment = { TAVOLA_ENCRYPTION_KEY_FILE: keyFile, TAVOLA_BACKUP_STORE: store, TAVOLA_PROCESSES: '1' }
   const first = from ? await ofCommit(from) : own
@@ -38,7 +43,7 @@ export async function runDisasters(options: DisasterOptions): Promise<void> {
   const layout = { servers: 1, partitions: tables > 0 ? 1 : 2, log, patienceMs: 120_000 }
   const cluster = await TavolaCluster.prepare({
     ...layout,
-    port: await freePorts(60),
+    port: port ? Number(port) : await freePorts(60),
     folder,
     environment,
     main: () => main,
@@ -52,16 +57,23 @@ export async function runDisasters(options: DisasterOptions): Promise<void> {
       until(`${TableName} serves`, () => docs.put({ TableName, Item: { id: 'one' } })),
     )
   try {
+    const started = performance.now()
     await cluster.start()
-    await load.create()
-    await forEachAtOnce(idle, 8, name => makeTable(db, name))
+    const present = new Set<string>()
+    for await (const { TableNames } of paginateListTables({ client: db }, {}))
+      for (const name of TableNames!) present.add(name)
+    await forEachAtOnce(idle, 8, async name => present.has(name) || makeTable(db, name))
     await writeIdle()
-    if (megabytes > 0) await makeTable(db, 'large')
-    await forEachAtOnce(Array(megabytes * 10).keys(), 4, id =>
-      until('the data is written', () =>
-        docs.put({ TableName: 'large', Item: { id: String(id), data: randomBytes(100_000) } }),
-      ),
-    )
+    if (tables > 0) report(`${tables} tables took a write within ${secondsSince(started)} s of the cluster's start`)
+    if (megabytes > 0 && !present.has('large')) {
+      await makeTable(db, 'large')
+      await forEachAtOnce(Array(megabytes * 10).keys(), 4, id =>
+        until('the data is written', () =>
+          docs.put({ TableName: 'large', Item: { id: String(id), data: randomBytes(100_000) } }),
+        ),
+      )
+    }
+    await load.create()
     load.start()
     main = own.main
     for (const each of from ? [...cluster.storage, ...cluster.servers] : []) {
@@ -73,10 +85,10 @@ export async function runDisasters(options: DisasterOptions): Promise<void> {
       await load.progress(150)
       report(`${name}:`)
       const allowance = await DISASTERS[name]!(site)
-      const begin = performance.now()
       await writeIdle()
-      if (tables > 0)
-        report(`  ${tables} tables took a write within ${((performance.now() - begin) / 1000).toFixed(1)} s more`)
+      if (megabytes > 0) await until('large serves', () => docs.put({ TableName: 'large', Item: { id: 'one' } }))
+      if (tables + megabytes > 0)
+        report(`  all tables took a write within ${secondsSince(site.commandAt)} s of the command's start`)
       await load.progress(50)
       await load.stop()
       report(`  ${await load.check(allowance)}; ${allowance.torn} transactions reported as incomplete`)
@@ -88,5 +100,5 @@ export async function runDisasters(options: DisasterOptions): Promise<void> {
     await Promise.all([...servers, ...storage, ...etcd.members, ...(nats?.servers ?? [])].map(each => each.kill()))
     await first.remove()
   }
-  await remove()
+  await remove?.()
 }

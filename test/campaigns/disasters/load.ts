@@ -34,8 +34,13 @@ export class Load {
     this.api = connect(endpoint)
   }
 
+  /** Replaces the tables of an earlier run. */
   async create(): Promise<void> {
     const { db, docs } = this.api
+    for (const TableName of ['orders', 'bank', 'ledger']) {
+      const isGone = (error: Error) => error.name === 'ResourceNotFoundException'
+      await until(`${TableName} is absent`, () => db.deleteTable({ TableName }).then(() => false, isGone))
+    }
     const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' as const }
     await makeTable(db, 'orders', {
       AttributeDefinitions: ['id', 'owner'].map(AttributeName => ({ AttributeName, AttributeType: 'S' })),

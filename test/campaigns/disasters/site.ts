@@ -10,6 +10,7 @@ import { keepAliveClock } from '../../../server/base/clock.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { own } from '../upgrade/builds.ts'
 import type { Load } from './load.ts'
+import { secondsSince } from './tables.ts'
 
 export type SiteOptions = { interrupts: boolean; report(line: string): void }
 
@@ -19,6 +20,8 @@ export class Site {
   readonly load: Load
   /** The variables of all processes. A change takes effect at their next start. */
   readonly environment: NodeJS.ProcessEnv
+  /** The time of `performance` at which the last run of `tavola recover` began. */
+  commandAt = 0
   readonly #options: SiteOptions
 
   constructor(parts: Pick<Site, 'cluster' | 'folder' | 'load' | 'environment'>, options: SiteOptions) {
@@ -67,7 +70,7 @@ export class Site {
       printed = output
     }
     await metadata.close()
-    const begin = performance.now()
+    this.commandAt = performance.now()
     printed += await this.succeeds('recover', '--yes', ...flags)
     report(
       printed
@@ -75,7 +78,7 @@ export class Site {
         .replaceAll(/\n+/g, '\n')
         .replaceAll(/^/gm, '  | '),
     )
-    report(`  the command took ${((performance.now() - begin) / 1000).toFixed(1)} s`)
+    report(`  the command took ${secondsSince(this.commandAt)} s`)
     return printed
   }
 

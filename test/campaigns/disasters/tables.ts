@@ -12,6 +12,8 @@ export function connect(endpoint: string): { db: DynamoDB; docs: DynamoDBDocumen
   return { db, docs: DynamoDBDocument.from(db) }
 }
 
+export const secondsSince = (begin: number) => ((performance.now() - begin) / 1000).toFixed(1)
+
 /** Repeats `check` until it neither rejects nor returns false. */
 export async function until(what: string, check: () => Promise<unknown>): Promise<void> {
   for (const end = performance.now() + PATIENCE_MS; ; await sleep(300)) {
