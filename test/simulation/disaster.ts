@@ -4,8 +4,9 @@ import type { Encryption } from '../../server/cluster/recovery/copies.ts'
 import type { JournalFile } from '../../server/cluster/recovery/copy-journal.ts'
 import { recover } from '../../server/cluster/recovery/recover.ts'
 import { FILE_MADE } from '../../server/cluster/state/records.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
 import { KeyWrapper } from '../../server/ports/encryption/wrapping.ts'
-import { CREATED_FILES } from '../../server/ports/metadata/keys.ts'
+import { CREATED_FILES, TABLES } from '../../server/ports/metadata/keys.ts'
 import { Process } from './environment/process.ts'
 import { askerOf } from './environment/rpc.ts'
 import { metadataOf } from './roles/base.ts'
@@ -19,16 +20,19 @@ export type DisasterSetup = {
   noticedMs: number
   /** The time after which its first run is killed. */
   killedMs: number
+  /** All storage nodes crash when the logs are lost, so that some partitions lose their last writes. */
+  crashes?: boolean
 }
 
 /** The simulated metadata has no secrets. */
 export const NO_KEY: Encryption = { isEnabled: false, wrapper: new KeyWrapper([]) }
 
 const AGAIN_MS = 500
+const STALL_MS = 500
 const WRITE_MS = 2
 
 /** Resolves when a run of the command has found nothing left to do. */
-export function strike(world: World, { loses, at, noticedMs, killedMs }: DisasterSetup): Promise<void> {
+export function strike(world: World, { loses, at, noticedMs, killedMs, crashes }: DisasterSetup): Promise<void> {
   const { time, metadata, logs, options, trace } = world
   const { promise, resolve } = Promise.withResolvers<void>()
   let runs = 0
@@ -42,8 +46,10 @@ export function strike(world: World, { loses, at, noticedMs, killedMs }: Disaste
     let isFinished = false
     const say = (text: string) => {
       isFinished = text.startsWith('Nothing needs')
-      if (text.includes('may be lost')) world.defects.push(`no node has crashed, but the plan says: ${text}`)
-      trace.note(`recover: ${text.split('\n')[0]}`)
+      if (text.includes('may be lost') && !crashes)
+        world.defects.push(`no node has crashed, but the plan says: ${text}`)
+      world.mayBeTorn ||= /stays incomplete|cannot be checked/.test(text)
+      for (const paragraph of text.split('\n\n')) trace.note(`recover: ${paragraph.split('\n')[0]}`)
     }
     const end = () => {
       if (process.isDead) return
@@ -56,11 +62,13 @@ export function strike(world: World, { loses, at, noticedMs, killedMs }: Disaste
       .catch(error => trace.note(`recover fails: ${error.message}`))
       .finally(end)
   }
+  if (crashes) time.after(Math.max(0, at - STALL_MS), () => stall(world))
   time.after(at, () => {
     trace.note(`disaster: ${loses.join(' and ')}`)
     // A log that no file belongs to yet would simply be created again.
     const isMade = (name: string) => metadata.list(CREATED_FILES + name).some(({ value }) => value === FILE_MADE)
     if (loses.includes('logs')) logs.lose([...logs.logs.keys()].filter(isMade))
+    if (crashes) crash(world)
     // An etcd is not replaced within the time of a lease.
     const outageMs = loses.includes('metadata') ? options.leaseMs + 1000 : 0
     if (outageMs > 0) {
@@ -70,6 +78,26 @@ export function strike(world: World, { loses, at, noticedMs, killedMs }: Disaste
     time.after(outageMs + noticedMs, run)
   })
   return promise
+}
+
+/** Keeps every other partition of the table from committing its files, so that the crash takes its last writes. */
+function stall(world: World): void {
+  // A file without any entry would count as lost.
+  world.settle('all')
+  const { partitions } = JSON.parse(world.metadata.list(TABLES)[0]!.value) as TableRecord
+  const stalled = partitions.flatMap(({ id }, i) => (i % 2 === 0 ? id : []))
+  world.time.after(1, () => {
+    for (const replica of [...world.nodes.values()].flatMap(({ host }) => host.replicas()))
+      if (stalled.includes(replica.partition)) Object.assign(replica, { commit() {}, async checkpoint() {} })
+  })
+}
+
+function crash(world: World): void {
+  for (const name of [...world.nodes.keys()]) {
+    world.killNode(name, 'end of the process')
+    world.time.after(AGAIN_MS, () => world.startNode(name))
+  }
+  world.hasCrashed = true
 }
 
 /** Returns the file of a node's copy, whose content outlives the process. */

@@ -124,6 +124,14 @@ function withDisaster({ seed, setup, steps, faults }: Script, choices: Random): 
     noticedMs: choices.between(100, 4000),
     killedMs: choices.below(choices.pick([50, 500, 3000])),
   }
+  // Consumers would have seen the lost writes, and a crash during a change of tables or keys can lose whole files.
+  const isSteady = !setup.consumers && !setup.encryption?.isLate && setup.convertsAt === undefined
+  if (disaster.loses.includes('logs') && isSteady && choices.chance(0.4)) {
+    const kept = steps.filter(step => !('name' in step))
+    // The outage must be longer than the difference between clocks.
+    const crash = { ...disaster, crashes: true, noticedMs: disaster.noticedMs + setup.skew }
+    return { seed, setup: { ...setup, disaster: crash }, steps: kept, faults: [] }
+  }
   const bearable = faults.filter(({ kind }) => WITH_A_LOSS.has(kind) && kind !== 'log loses its end')
   return { seed, setup: { ...setup, disaster }, steps, faults: bearable }
 }

@@ -1,10 +1,12 @@
 /** A few seconds of the simulation; `npm run simulate` is the long one. */
+
 import test, { type ExecutionContext } from 'ava'
 import { campaign } from './campaign.ts'
 import { drawScript, type SizeName } from './draw.ts'
 import { PLANTS } from './plants.ts'
 import { readRegressions } from './regressions.ts'
 import { run, runSoon } from './run.ts'
+import type { Step } from './script.ts'
 
 const LONG_RUNS_MS = 6_000
 const SHORT_RUNS_MS = 12_000
@@ -75,5 +77,30 @@ test.serial('all checks pass after the loss of the metadata, of the logs, and of
     const { failures, lines } = await runSoon(script, { keeps: true })
     t.deepEqual(failures, [], `seed ${script.seed}`)
     t.regex(lines.join('\n'), loses === 'metadata' ? /recover: etcd does not/ : /recover: The logs of/)
+  }
+})
+
+test.serial('transactions end up whole or absent if the nodes crash when the logs are lost', async t => {
+  for (const [seed, killedMs] of [
+    [1, 3000],
+    [2, 40],
+  ] as const) {
+    const { setup } = drawScript(seed, { size: 'short' })
+    const steps = Array.from({ length: 90 }, (_, i): Step => {
+      const timing = { client: i % 3, server: 0, pause: 5 }
+      if (i % 3 === 0)
+        return { ...timing, op: 'transfer', from: `A${i % 4}`, to: `A${(i + 1) % 4}`, amount: 1 + (i % 7) }
+      if (i % 3 === 1) return { ...timing, op: 'put', key: `k${i % 5}`, value: `v${i}`, owner: `owner${i % 4}` }
+      return { ...timing, op: 'append', keys: i % 2 ? ['L0', 'L1', 'L2', 'L3'] : [`L${i % 4}`], id: `i${i}` }
+    })
+    const disaster = { loses: ['logs' as const], at: 600, noticedMs: 3000, killedMs, crashes: true }
+    const pace = { usual: 2, slow: 0, slowMs: 0 }
+    const layout = { nodes: 3, replicas: 3, partitions: 3, globalIndex: true, stream: true, checkpointMs: 0, pace }
+    const script = { seed, setup: { ...setup, ...layout, disaster }, steps, faults: [] }
+    const { failures, lines } = await runSoon(script, { keeps: true })
+    t.deepEqual(failures, [], `seed ${seed}`)
+    const said = lines.filter(line => line.includes('recover: ')).join('\n')
+    t.regex(said, /Transactions that have lost a part are undone/)
+    t.notRegex(said, /stays incomplete|cannot be checked/)
   }
 })

@@ -98,6 +98,9 @@ export class World {
   #births = 0
   /** The unexpected errors of all processes. */
   readonly defects: string[] = []
+  /** Whether the nodes have crashed in a disaster, and whether its plan has warned of incomplete transactions. */
+  hasCrashed = false
+  mayBeTorn = false
   /** With `convertsAt`, no node uses a newer format than this. */
   format = FIRST_FORMAT
 

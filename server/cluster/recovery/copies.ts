@@ -43,17 +43,24 @@ export function withoutSecrets(key: string, value: string, isEncrypted: boolean)
   return JSON.stringify({ ...trigger, enabled: false, state, settings })
 }
 
-/** Whether a key with this version, or its absence, shows a state from before the copy (INV-M2). */
-export function predates({ records, revision }: MetadataCopy, key: string, version: number | undefined): boolean {
-  const known = records[key]?.version
-  if (version === undefined) return known !== undefined && key.startsWith(keys.COPY_MARKS)
-  return known === undefined ? version <= revision && isAny(ALWAYS_COPIED, key) : version < known
+/** Returns the highest version of a mark that was removed on purpose, given the value of `REMOVED_MARKS`. */
+export const removedUpTo = (value: string | undefined) => Number(value ?? 0)
+
+/**
+ * Whether a key with this version, or its absence, shows a state from before the copy (INV-M2). `removed` is the
+ * `removedUpTo` of that state.
+ */
+export function predates(copy: MetadataCopy, key: string, version: number | undefined, removed: number): boolean {
+  const known = copy.records[key]?.version
+  if (version === undefined) return known !== undefined && key.startsWith(keys.COPY_MARKS) && known > removed
+  return known === undefined ? version <= copy.revision && isAny(ALWAYS_COPIED, key) : version < known
 }
 
 /** Whether `later` has everything that happened up to `copy`. A copy of a restored snapshot has not. */
 export function continues(later: MetadataCopy, copy: MetadataCopy): boolean {
   const all = [...Object.keys(copy.records), ...Object.keys(later.records)]
-  return later.revision > copy.revision && !all.some(key => predates(copy, key, later.records[key]?.version))
+  const removed = removedUpTo(later.records[keys.REMOVED_MARKS]?.value)
+  return later.revision > copy.revision && !all.some(key => predates(copy, key, later.records[key]?.version, removed))
 }
 
 /** A key provider binds each wrapped key to a table's ID. This takes its place. */

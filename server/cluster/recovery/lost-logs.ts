@@ -4,10 +4,9 @@ import { forEachAtOnce } from '../../base/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { poll } from '../../base/retry.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import type { RecentTransactions } from '../../engine/replica/lost-log.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../ports/metadata/metadata.ts'
-import { inspect, recentTransactions } from '../rpc/methods/recovery.ts'
+import { inspect } from '../rpc/methods/recovery.ts'
 import type { Versioned } from '../state/cluster-state.ts'
 import { FILE_MADE, logOf, type PartitionRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { ReplicaFacts } from '../state/recovery-calls.ts'
@@ -34,7 +33,7 @@ export type Damage = {
   partitions: Map<string, Versioned<PartitionRecord>>
 }
 
-const CALLS_AT_ONCE = 16
+export const CALLS_AT_ONCE = 16
 const OPENING_CHECK_MS = 250
 const OPENING_MS = 120_000
 
@@ -114,31 +113,4 @@ export async function examine(
     remnant.best = open.toSorted((a, b) => b.position - a.position)[0]
     remnant.isSure = !isLost || open.filter(isWhole).length === record.replicas.length
   })
-}
-
-/** A transaction that took effect in one partition, and of which another has lost its part. */
-export type Torn = { transaction: string; time: number; tableIds: string[] }
-
-/** Only a partition that is not sure can lack a transaction, but any other may show that. */
-export async function tornTransactions(damage: Damage, { client }: RecoveryDeps): Promise<Torn[]> {
-  const { partitions, survivors, tables } = damage
-  const remnants = new Map(tables.flatMap(({ remnants }) => remnants).map(remnant => [remnant.record.id, remnant]))
-  if ([...remnants.values()].every(({ isSure }) => isSure)) return []
-  const recent = new Map<string, Omit<RecentTransactions, 'known'> & { known: Set<string> }>()
-  await forEachAtOnce(partitions.values(), CALLS_AT_ONCE, async ({ record: { id, replicas, schema } }) => {
-    const node = remnants.get(id)?.best?.node ?? replicas.find(node => survivors.has(node))
-    const answer = node && schema && (await client.ask(survivors.get(node)!.address, recentTransactions, id, undefined))
-    if (answer) recent.set(id, { ...answer, known: new Set(answer.known) })
-  })
-  const torn = new Map<string, Torn>()
-  for (const [id, { committed }] of recent)
-    for (const { transaction, time, others } of committed) {
-      const lacks = (other: string) => {
-        const there = recent.get(other)
-        return there && remnants.get(other)?.isSure === false && time > there.since && !there.known.has(transaction)
-      }
-      const tableIds = [id, ...others].flatMap(partition => partitions.get(partition)?.record.tableId ?? [])
-      if (others.some(lacks)) torn.set(transaction, { transaction, time, tableIds })
-    }
-  return [...torn.values()]
 }

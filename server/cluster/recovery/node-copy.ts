@@ -12,11 +12,12 @@ import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
-import { COPY_MARKS, PARTITIONS } from '../../ports/metadata/keys.ts'
+import { COPY_MARKS, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } from '../../ports/metadata/metadata.ts'
 import { type Installation, suspension } from '../state/installation.ts'
+import { holdersOf, nodeKey, parsePartition } from '../state/records.ts'
 import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
-import { CopyKey, type Encryption, isCopied, isProgress, predates, withoutSecrets } from './copies.ts'
+import { CopyKey, type Encryption, isCopied, isProgress, predates, removedUpTo, withoutSecrets } from './copies.ts'
 import { type JournalFile, journalLine, parseJournal } from './copy-journal.ts'
 
 export type NodeCopyDeps = { node: string; file: JournalFile; encryption: Encryption; clock: Clock; logger: Logger }
@@ -80,6 +81,8 @@ export class NodeCopy {
       isFirst = false
     })
     await this.#suspending
+    // The next start of any node tries again.
+    if (!this.#suspending) await this.#removeMarks(metadata).catch(() => {})
     return !this.#suspending
   }
 
@@ -94,8 +97,11 @@ export class NodeCopy {
   /** Keeps a node from leading on older metadata that its watch has not delivered yet. Errors: MetadataUnavailable. */
   async verify(): Promise<void> {
     const known = this.copy?.records[this.#markKey]?.version ?? 0
-    const mark = await this.#source?.metadata.get(this.#markKey)
-    if (this.#source && (mark?.version ?? 0) < known) this.#suspend()
+    const metadata = this.#source?.metadata
+    if (metadata && known > 0) {
+      const version = (await metadata.get(this.#markKey))?.version
+      if ((version ?? removedUpTo((await metadata.get(REMOVED_MARKS))?.value)) < known) this.#suspend()
+    }
     if (this.#suspending) throw new MetadataLost()
   }
 
@@ -132,7 +138,9 @@ export class NodeCopy {
   #take(changes: MetadataChange[], revision: number): void {
     if (this.#suspending) return
     const copy = this.copy!
-    if (revision < copy.revision || changes.some(({ key, entry }) => predates(copy, key, entry?.version))) {
+    const removal = changes.findLast(({ key }) => key === REMOVED_MARKS)
+    const removed = removedUpTo((removal ? removal.entry : copy.records[REMOVED_MARKS])?.value)
+    if (revision < copy.revision || changes.some(({ key, entry }) => predates(copy, key, entry?.version, removed))) {
       this.#suspend()
       return
     }
@@ -234,6 +242,28 @@ export class NodeCopy {
     const key = this.#markKey
     const commit = { guards: [{ key, version: this.copy!.records[key]?.version ?? 0 }], puts: [{ key, value: '{}' }] }
     if (!(await this.#source!.metadata.commit(commit).catch(() => false))) this.#isMarkDue = true
+  }
+
+  /**
+   * Removes the marks of nodes that are down and hold nothing. Their highest version stays, so that such a node can return
+   * without taking the removal for a snapshot.
+   */
+  async #removeMarks(metadata: Metadata): Promise<void> {
+    const records = Object.entries(this.copy!.records)
+    const holders = records.flatMap(([key, { value }]) =>
+      key.startsWith(PARTITIONS) ? holdersOf(parsePartition(value!)) : [],
+    )
+    const kept = new Set([REMOVED_MARKS, this.#markKey, ...holders.map(node => COPY_MARKS + node)])
+    for (const [key, { version }] of records.filter(([key]) => key.startsWith(COPY_MARKS) && !kept.has(key))) {
+      const before = await metadata.get(REMOVED_MARKS)
+      const guards = [
+        { key, version },
+        { key: nodeKey(key.slice(COPY_MARKS.length)), version: 0 },
+        { key: REMOVED_MARKS, version: before?.version ?? 0 },
+      ]
+      const value = String(Math.max(version, removedUpTo(before?.value)))
+      await metadata.commit({ guards, puts: [{ key: REMOVED_MARKS, value }], deletes: [key] })
+    }
   }
 
   /** INV-D2 */

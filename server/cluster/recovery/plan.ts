@@ -9,6 +9,8 @@ export type Plan = {
   notes: string[]
   /** The storage nodes that should have data and do not answer. The administrator must give them up by name. */
   silent: string[]
+  /** The tables that the step cannot recover, with the IDs of their partitions. */
+  abandoned?: { name: string; partitions: string[] }[]
   /** It can be interrupted at any point. The next plan then covers the rest. */
   apply(): Promise<void>
 }

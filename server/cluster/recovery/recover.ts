@@ -24,6 +24,7 @@ export async function recover(deps: RecoveryDeps, options: RecoverOptions): Prom
   const { yes, without, say, planStore } = options
   let patienceMs = options.patienceMs
   let isDone = false
+  const abandoned: NonNullable<Plan['abandoned']> = []
   const planners = [() => planMetadata(deps, options), () => planLogs(deps, { ...options, patienceMs }), planStore]
   for (const planner of planners) {
     const plan = await planner?.()
@@ -40,17 +41,20 @@ export async function recover(deps: RecoveryDeps, options: RecoverOptions): Prom
     await plan.apply()
     patienceMs = START_MS
     isDone = true
+    abandoned.push(...(plan.abandoned ?? []))
   }
   if (!isDone) return say('Nothing needs recovery: etcd holds the metadata, and no log is lost.')
-  await awaitLeaders(deps)
+  await awaitLeaders(deps, new Set(abandoned.flatMap(({ partitions }) => partitions)))
+  const names = abandoned.map(({ name }) => name).join(', ')
+  if (names !== '') throw new FatalError(`All tables are recovered except for ${names}. The plan says why.`)
   say('The recovery is complete. `tavola status` shows replicas that are still being rebuilt.')
 }
 
-async function awaitLeaders({ metadata, clock }: RecoveryDeps): Promise<void> {
+async function awaitLeaders({ metadata, clock }: RecoveryDeps, except: Set<string>): Promise<void> {
   let unled = Number.POSITIVE_INFINITY
   const hasProgressed = async () => {
     const { partitions, leaders } = await ClusterState.read(metadata)
-    const now = [...partitions.keys()].filter(id => !leaders.has(id)).length
+    const now = [...partitions.keys()].filter(id => !leaders.has(id) && !except.has(id)).length
     const isFewer = now < unled
     unled = Math.min(unled, now)
     return isFewer

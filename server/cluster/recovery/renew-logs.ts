@@ -1,7 +1,7 @@
 /**
  * Continues partitions whose logs are lost from their most advanced replicas. README.md explains the steps.
  *
- * INV-D3  A record names a new log only when that log ends with the last entry of the most advanced replica.
+ * INV-D3  A record names a new log only when that log has the last entry of the most advanced replica.
  */
 
 import { forEachAtOnce } from '../../base/concurrency.ts'
@@ -9,16 +9,17 @@ import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { Position } from '../../ports/log/log.ts'
-import { ARCHIVES, CONTROLLER, TABLES } from '../../ports/metadata/keys.ts'
+import { ARCHIVES, CONTROLLER, TABLES, UNDONE } from '../../ports/metadata/keys.ts'
 import { renew } from '../rpc/methods/recovery.ts'
 import { overNodes, tableChanges } from '../state/placement.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
 import * as records from '../state/records.ts'
 import { withVersionForAll } from '../state/schema-versions.ts'
 import { partitionIds } from '../state/table-partitions.ts'
-import { type Damage, examine, findDamage, type Remnant, type Torn, tornTransactions } from './lost-logs.ts'
-import { NOTHING, type Plan, type PlannedTable, timeText } from './plan.ts'
+import { type Damage, examine, findDamage, type Remnant } from './lost-logs.ts'
+import { NOTHING, type Plan, type PlannedTable } from './plan.ts'
 import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
+import { planRepairs, type Repairs } from './torn-transactions.ts'
 
 type DamagedTable = Damage['tables'][number]
 
@@ -34,26 +35,31 @@ const SKIPPED_POSITIONS = 2 ** 24
 export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Promise<Plan | undefined> {
   const damage = await findDamage(deps, options)
   if (!damage) return undefined
-  await examine(
-    damage.tables.flatMap(({ remnants }) => remnants),
-    damage,
-    deps,
-    false,
-  )
-  const torn = await tornTransactions(damage, deps)
+  const repairs = await assess(damage, deps)
   const shown = damage.tables.filter(({ entry }) => entry.key.startsWith(TABLES))
   const lost = damage.tables.flatMap(({ remnants }) => remnants).filter(({ isLost }) => isLost)
   const causes = [...new Set(lost.flatMap(remnant => doubtsOf(remnant, damage)))].sort()
   return {
     finding: `The logs of ${lost.length} partitions are lost. Each continues from its most advanced replica.`,
-    tables: shown.map(table => plannedTable(table, decide(table, deps), torn)),
+    tables: shown.map(table => plannedTable(table, decide(table, deps), repairs)),
     notes: [
       ...(causes.length > 0 ? [`Acknowledged writes may be lost, because ${causes.join(', and ')}.`] : []),
-      ...torn.map(({ transaction, time }) => `The transaction ${transaction} of ${timeText(time)} is incomplete.`),
+      ...repairs.notes,
     ],
     silent: damage.silent,
-    apply: () => renewAll(damage, deps, options),
+    abandoned: damage.tables
+      .filter(each => decide(each, deps).blocked)
+      .map(({ table }) => ({ name: qualifiedName(table), partitions: partitionIds(table) })),
+    apply: () => renewAll(damage, repairs, deps, options),
   }
+}
+
+async function assess(damage: Damage, deps: RecoveryDeps): Promise<Repairs> {
+  const all = damage.tables.flatMap(({ remnants }) => remnants)
+  await examine(all, damage, deps, false)
+  const renewable = damage.tables.filter(table => !decide(table, deps).blocked).flatMap(({ remnants }) => remnants)
+  const frozen = renewable.filter(({ isLost, best }) => isLost && best)
+  return planRepairs(damage, frozen, deps)
 }
 
 function doubtsOf({ record, replicas, isSure }: Remnant, { survivors }: Damage): string[] {
@@ -69,16 +75,16 @@ function doubtsOf({ record, replicas, isSure }: Remnant, { survivors }: Damage):
 function plannedTable(
   { table, remnants }: DamagedTable,
   { blocked, next, isSure }: Decision,
-  torn: Torn[],
+  { incomplete, undone }: Repairs,
 ): PlannedTable {
   const nodes = [...new Set(remnants.flatMap(({ best, isLost }) => (isLost && best ? best.node : [])))].sort()
   const name = qualifiedName(table)
   if (blocked) return { name, source: 'none', missing: `whole partitions: ${blocked}` }
   if (table.status === 'CREATING') return { name, source: 'its creation starts again', missing: NOTHING }
-  const incomplete = torn.filter(({ tableIds }) => tableIds.includes(table.id)).length
+  const count = (tableIds: string[]) => tableIds.filter(id => id === table.id).length
   const losses = [
-    isSure ? NOTHING : 'the last writes',
-    ...(incomplete > 0 ? [`parts of ${incomplete} transactions`] : []),
+    isSure && count(undone) === 0 ? NOTHING : 'the last writes',
+    ...(count(incomplete) > 0 ? [`parts of ${count(incomplete)} transactions`] : []),
     ...(next && next.globalIndexes.length > 0 ? ['its global indexes are rebuilt'] : []),
   ]
   return { name, source: `files on ${nodes.join(', ')}`, missing: losses.join('; ') }
@@ -128,31 +134,37 @@ function receivedFrom({ record }: Remnant, remnants: Remnant[]): Position {
 }
 
 /** A table fails if one of its records changes meanwhile, and is then examined again. */
-async function renewAll(first: Damage, deps: RecoveryDeps, options: RecoveryOptions): Promise<void> {
-  if (!(await isKnownEverywhere(deps.metadata, 'renewed logs')))
+async function renewAll(first: Damage, planned: Repairs, deps: RecoveryDeps, options: RecoveryOptions): Promise<void> {
+  const { metadata } = deps
+  if (!(await isKnownEverywhere(metadata, 'renewed logs')))
     throw new FatalError('Some processes run a version that cannot renew logs. Upgrade or stop them first.')
   let damage: Damage | undefined = first
   for (let round = 1; damage; round++) {
     const current: Damage = damage
+    const repairs = round === 1 ? planned : await assess(current, deps)
+    if (repairs.record) await metadata.commit({ guards: [], puts: [{ key: UNDONE, value: repairs.record }] })
     let failure: Error | undefined
     await forEachAtOnce(current.tables, TABLES_AT_ONCE, table =>
-      renewTable(table, current, deps).catch(error => (failure = error)),
+      renewTable(table, current, repairs, deps).catch(error => (failure = error)),
     )
-    if (!failure) return
+    if (!failure) break
     damage = round < ROUNDS ? await findDamage(deps, options) : current
     if (round === ROUNDS || damage?.silent.some(node => !options.without.includes(node)))
       throw new FatalError(`Not all logs were renewed: ${failure.message}. Run the command again.`)
   }
+  await metadata.commit({ guards: [], deletes: [UNDONE] })
 }
 
-async function renewTable(damaged: DamagedTable, damage: Damage, deps: RecoveryDeps): Promise<void> {
-  const { metadata, client } = deps
+async function renewTable(damaged: DamagedTable, damage: Damage, repairs: Repairs, deps: RecoveryDeps): Promise<void> {
+  const { metadata, client, clock } = deps
   const { entry, table, remnants } = damaged
   await examine(remnants, damage, deps, true)
   const lost = remnants.filter(({ isLost }) => isLost)
   if (lost.some(({ replicas }) => [...replicas.values()].some(facts => facts.state === 'open' && !facts.lacksLog)))
     throw new Error(`a log of ${table.name} is back`)
   const { blocked, next } = decide(damaged, deps)
+  // Its partitions may have to undo transactions that others undo too.
+  if (blocked && lost.some(({ record }) => repairs.parts.get(record.id)?.undo.length)) throw new Error(blocked)
   if (blocked) return
   const at = { key: entry.key, version: entry.version }
   const changes = next
@@ -160,13 +172,16 @@ async function renewTable(damaged: DamagedTable, damage: Damage, deps: RecoveryD
     : { guards: [at], puts: [] }
   const puts = new Map(changes.puts.map(({ key, value }) => [key, value]))
   const kept = new Set(partitionIds(next ?? table))
-  // A file without its mark is never deleted (INV-H2), and is set aside before it is replaced.
-  const deletes = remnants
-    .filter(({ record }) => !kept.has(record.id))
-    .flatMap(({ record }) => [
-      records.partitionKey(record.id),
-      ...(table.status === 'CREATING' ? [] : marksOf(record, records.holdersOf(record))),
-    ])
+  const deletes: string[] = []
+  for (const { record } of remnants.filter(({ record }) => !kept.has(record.id))) {
+    deletes.push(records.partitionKey(record.id))
+    // A node drops the log of a partition that is gone, and keeps a file that has this mark or none (INV-H2).
+    for (const node of table.status === 'CREATING' ? [] : records.holdersOf(record)) {
+      const mark = records.madeKey(record.id, node)
+      if (damage.survivors.has(node)) puts.set(mark, records.replacedMark(clock.now()))
+      else deletes.push(mark)
+    }
+  }
   const archive =
     table.pointInTimeRecovery && (await metadata.get(`${ARCHIVES}${table.id}/${table.pointInTimeRecovery.id}`))
   const archived: Record<string, Position> = archive ? JSON.parse(archive.value).archived : {}
@@ -183,30 +198,26 @@ async function renewTable(damaged: DamagedTable, damage: Damage, deps: RecoveryD
       archived[record.id] ?? Number.POSITIVE_INFINITY,
     )
     const base = best ? Math.max(best.keptAfter, Math.min(needed, best.position - 1)) : 0
-    const log = { name: records.renewedLogName(record, base), base }
+    const part = repairs.parts.get(record.id)
+    const repair = part && { ...part, sequenceBase: next?.partitions.find(({ id }) => id === record.id)?.base }
+    const log = { name: records.renewedLogName(record, base, repair), base, repair }
     while (!(await client.ask(damage.survivors.get(source)!.address, renew, record.id, log)));
 
     const key = records.partitionKey(record.id)
     const { move: _, lead: __, ...current } = puts.has(key) ? records.parsePartition(puts.get(key)!) : record
     puts.set(key, JSON.stringify({ ...current, replicas: live.length > 0 ? live : [source], log: log.name }))
+    // This saves a race, and the transfer of leadership that would follow it.
+    if (live.length > 1) puts.set(records.nextKey(record.id), live[0]!)
     changes.guards.push({ key, version }, { key: records.leaderKey(record.id), version: 0 })
     const continues = (node: string) => {
       const facts = replicas.get(node)
       return facts?.state === 'open' && facts.position >= base
     }
-    deletes.push(
-      ...marksOf(
-        record,
-        records.holdersOf(record).filter(node => !continues(node)),
-      ),
-    )
+    // A file without its mark is set aside before it is replaced.
+    for (const node of records.holdersOf(record)) if (!continues(node)) deletes.push(records.madeKey(record.id, node))
   }
   const commit = { guards: changes.guards, puts: [...puts].map(([key, value]) => ({ key, value })), deletes }
   if (!(await metadata.commit(commit))) throw new Error(`the records of ${table.name} have changed`)
-}
-
-function marksOf({ id }: records.PartitionRecord, nodes: string[]): string[] {
-  return nodes.map(node => records.madeKey(id, node))
 }
 
 /** Returns the placement that the controller would use. */

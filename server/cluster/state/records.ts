@@ -1,5 +1,6 @@
 /** The records of tables, partitions and nodes in the metadata. Member names are a stored format and must not change. */
 
+import { crc32 } from 'node:zlib'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import type { HandedOver } from '../../engine/replica/seal.ts'
 import {
@@ -118,6 +119,15 @@ export type LeaderRecord = {
 export const FILE_BEGUN = '{"begun":true}'
 export const FILE_MADE = '{}'
 
+/** Returns the mark of a file whose partition a recovery has replaced. Such a file is renamed instead of deleted. */
+export function replacedMark(time: number): string {
+  return JSON.stringify({ replacedAt: time })
+}
+
+export function replacedAt(mark: string | undefined): number | undefined {
+  return (JSON.parse(mark ?? '{}') as { replacedAt?: number }).replacedAt
+}
+
 /** Returns an ID that sorts by time, such as `01700000000000-1a2b3c4d`. */
 export function stampedId(time: number, uuid: string): string {
   return `${String(time).padStart(14, '0')}-${uuid.slice(0, 8)}`
@@ -217,9 +227,13 @@ export function logOf({ id, log = id }: PartitionRecord): string {
   return log
 }
 
-/** Names the successor of a lost log, so that no process of the old one can append to it. It continues after `base`. */
-export function renewedLogName({ id, log = '' }: PartitionRecord, base: number): string {
-  return `${id}_${Number(log.split('_')[1] ?? 0) + 1}_${base}`
+/**
+ * Names the successor of a lost log, so that no process of the old one can append to it. It continues after `base`. An
+ * interrupted recovery's log is used again only for the same `repair`.
+ */
+export function renewedLogName({ id, log = '' }: PartitionRecord, base: number, repair?: object): string {
+  const name = `${id}_${Number(log.split('_')[1] ?? 0) + 1}_${base}`
+  return repair ? `${name}_${crc32(JSON.stringify(repair)).toString(16)}` : name
 }
 
 export function isRenewedLog(name: string): boolean {

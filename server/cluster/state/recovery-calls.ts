@@ -1,6 +1,7 @@
 /** What `tavola recover` asks storage nodes. The member names are a wire and file format. */
 
-import type { RecentTransactions, Salvage } from '../../engine/replica/lost-log.ts'
+import type { Salvage } from '../../engine/replica/lost-log.ts'
+import type { RecentWrites, Repair } from '../../engine/replica/transactions/recent-writes.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { Installation } from './installation.ts'
@@ -33,12 +34,14 @@ export type ReplicaFacts =
   | { state: 'opening' | 'empty' | 'stopped' }
   | ({ state: 'open'; lacksLog: boolean; isDetached: boolean; hasRolledBack: boolean } & Salvage)
 
-export type NewLog = { name: string; base: Position }
+export type NewLog = { name: string; base: Position; repair?: Repair }
 
 export interface ReplicaRecovery {
   /** With `holds`, a replica without a log stays out of elections for some minutes, so that its position is final. */
   inspect(partition: string, holds: boolean): Promise<ReplicaFacts>
   /** Creates a log and fills it from the replica's file. Returns false if it must be called again. */
   renew(partition: string, log: NewLog): Promise<boolean>
-  transactions(partition: string): Promise<RecentTransactions | undefined>
+  /** See `Salvager` for this method and the next. */
+  recentWrites(partition: string): Promise<RecentWrites>
+  committed(partition: string, transactions: string[]): Promise<string[]>
 }

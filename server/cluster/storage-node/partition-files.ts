@@ -8,7 +8,7 @@ import type { AppliedState } from '../../engine/store/rows.ts'
 import { Store, setupOf, storeFiles } from '../../engine/store/store.ts'
 import { CREATED_FILES, FILE_POSITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { FILE_BEGUN, FILE_MADE, madeKey } from '../state/records.ts'
+import { FILE_BEGUN, FILE_MADE, madeKey, replacedAt } from '../state/records.ts'
 
 /** The suffix of a copy that is being received. */
 const INCOMING = '.incoming'
@@ -143,9 +143,11 @@ export class PartitionFiles {
     return kept
   }
 
-  /** Deletes the partition's closed files. */
+  /** Deletes the partition's closed files, except for one that a recovery has replaced. */
   async #remove(partition: string): Promise<void> {
     if (this.#folder === undefined) return
+    const time = replacedAt(await this.#markOf(partition))
+    if (time !== undefined) await this.setAside(partition, time)
     for (const path of [this.path(partition), this.aside(partition)]) await this.deleteStore(path)
     this.#bytes.delete(partition)
   }
@@ -181,8 +183,8 @@ export class PartitionFiles {
 
   /** Marks the file as created and measures it. */
   async mark(partition: string): Promise<void> {
-    if (this.#folder !== undefined && (await this.#markOf(partition)) !== FILE_MADE)
-      await this.#mark(partition, FILE_MADE)
+    const mark = this.#folder === undefined ? FILE_MADE : await this.#markOf(partition)
+    if (mark === undefined || mark === FILE_BEGUN) await this.#mark(partition, FILE_MADE)
     await this.measure([partition])
   }
 

@@ -12,26 +12,32 @@ export function replicaRecovery(
     const { replica, isStopped } = find(partition) ?? {}
     return isStopped || replica?.closed ? undefined : replica
   }
+  const salvagerOf = (partition: string) => {
+    const replica = openReplica(partition)
+    if (!replica) throw new Error(`the replica of ${partition} is not open`)
+    return replica.salvager
+  }
   return {
     async inspect(partition, holds) {
       const hosted = find(partition)
       if (holds) await openReplica(partition)?.findLog()
       if (holds && openReplica(partition)?.lacksLog) await hosted!.hold()
       const replica = openReplica(partition)
-      if (replica)
-        return { state: 'open', lacksLog: replica.lacksLog, isDetached: replica.isDetached, ...replica.salvage() }
-      return { state: hosted?.isStopped ? 'stopped' : hosted?.lacksLog ? 'empty' : 'opening' }
+      if (!replica) return { state: hosted?.isStopped ? 'stopped' : hosted?.lacksLog ? 'empty' : 'opening' }
+      const { lacksLog, isDetached, hasRolledBack, salvager } = replica
+      return { state: 'open', lacksLog, isDetached, hasRolledBack, ...salvager.facts }
     },
 
-    async renew(partition, { name, base }) {
+    async renew(partition, { name, base, repair }) {
       const replica = openReplica(partition)
-      if (!replica && base > 0) throw new Error(`the replica of ${partition} is not open`)
+      const salvager = replica || base > 0 || repair ? salvagerOf(partition) : undefined
       // The entries up to `base` will be in no log.
       if (replica && replica.checkpoints.durable < base) await replica.checkpoint()
       const log = await logs.open(name, base, true)
-      return replica ? replica.refill(log) : true
+      return salvager?.refill(log, repair) ?? true
     },
 
-    transactions: async partition => openReplica(partition)?.recentTransactions(),
+    recentWrites: async partition => salvagerOf(partition).recentWrites(),
+    committed: async (partition, transactions) => salvagerOf(partition).committed(transactions),
   }
 }

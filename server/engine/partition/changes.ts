@@ -5,9 +5,10 @@ import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { StreamViewType, TableSchema } from '../../data/model/schema.ts'
 import type { Image } from '../store/rows.ts'
-import type { Difference, Effect } from './entry.ts'
+import type { Effect } from './entry.ts'
 import { expiryOf } from './expiry.ts'
 import type { StoredItem } from './indexes.ts'
+import type { Difference } from './transaction-steps.ts'
 
 /** A difference up to this many characters goes into the log. Larger old images are copied from the replaced row. */
 const MAX_OLD_TEXT = 4096
@@ -28,6 +29,13 @@ function record(view: StreamViewType, effect: Effect, before: Before, after: Sto
   if (!isChange(before, after, difference)) return
   effect.recorded = 'request'
   if (difference && difference.text.length <= MAX_OLD_TEXT && imagesOf(view).oldImages) effect.old = difference
+}
+
+/** Returns what `Undo` keeps of the image that an effect replaces. */
+export function oldToUndo({ image, before, old }: Effect, replaced: () => Image | undefined): Difference | null {
+  if (before === undefined || old) return null
+  const difference = differenceOf(replaced()!.json, image?.json ?? '')
+  return difference.text.length <= MAX_OLD_TEXT ? difference : null
 }
 
 /** Returns true if the item changed. The order of attributes and set members is ignored. */

@@ -16,7 +16,7 @@ import { checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { hasVectors, type PartitionSchema } from './schema.ts'
-import { decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
+import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
 /** Removes, adds or replaces an index row. */
 export type IndexChange = {
@@ -56,12 +56,6 @@ export function effectBytes({ image, old, local, global }: Effect): number {
 }
 
 export type Recorded = 'request' | 'service'
-
-/**
- * Describes an old image as the first `start` characters of the new image, then `text`, then the last `end` characters.
- * For a deleted item, `text` is the whole image.
- */
-export type Difference = { start: number; end: number; text: string }
 
 export type EntryBody =
   /** Starts a leader's epoch and fences the previous leader. */

@@ -7,10 +7,11 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
+import { oldToUndo } from '../partition/changes.ts'
 import { type Effect, effectBytes } from '../partition/entry.ts'
 import type { CurrentRow } from '../partition/evaluate.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
-import { stepBytes, type TransactionStep } from '../partition/transaction-steps.ts'
+import { isCommit, stepBytes, type TransactionStep } from '../partition/transaction-steps.ts'
 import { nextStamp, tombstoneOf } from '../partition/versions.ts'
 import type { StoreReader } from '../store/reader.ts'
 import type { Image, Stamp } from '../store/rows.ts'
@@ -166,7 +167,12 @@ export class Batches {
 
   /** Adds effects and steps to one batch, which is atomic, and returns its number. Errors: NotLeading. */
   addAll(effects: Effect[], steps: TransactionStep[]): number {
+    const commit = steps.find(isCommit)
+    const replaced = (key: Buffer) => () => this.current(key, this.pending(key)).image()
+    const olds = commit ? effects.map(effect => oldToUndo(effect, replaced(effect.key as Buffer))) : []
     const batch = this.#filling(effects.length > 0)
+    const token = steps.find(step => step.kind === 'token')?.token
+    if (commit) commit.undo = { first: batch.effects.length, olds, token }
     for (const effect of effects) this.#put(batch, effect)
     for (const step of steps) {
       batch.steps.push(step)

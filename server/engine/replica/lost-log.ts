@@ -3,10 +3,11 @@
 import type { Clock } from '../../base/clock.ts'
 import { type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import { Waiters } from '../../ports/log/waiters.ts'
-import { decodeEntry } from '../partition/entry.ts'
+import { chainHash, encodeEntry } from '../partition/entry.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
 import { checkLogMatches } from './log-recovery.ts'
+import { type RecentWrites, type Repair, recentWrites, repairEntries } from './transactions/recent-writes.ts'
 
 /** Stands in for the log of a file that was opened without one. It never grows, and lets nothing be trimmed. */
 export class MissingLog implements PartitionLog {
@@ -50,69 +51,80 @@ export type Salvage = {
   isSealed: boolean
 }
 
-export function salvageOf({ tail, reader }: Store, { state: { position }, schema }: Applier): Salvage {
-  const keptAfter = tail?.first === undefined ? position : tail.first - 1
-  const isTailFull = tail?.isFull ?? true
-  return { position, keptAfter, isTailFull, consumed: reader.allConsumed(), isSealed: schema?.sealed === true }
-}
-
 const STEP_BYTES = 256 * 1024
 /** A call to `refill` ends well within the time limit of an RPC. */
 const REFILL_MS = 3000
 
-/**
- * Appends the file's recent entries to a new log, at their own positions (INV-R8). Returns false if more are left.
- * Errors: FatalError if the log has other entries; those of the log.
- */
-export async function refill(store: Store, log: PartitionLog, applier: Applier, clock: Clock): Promise<boolean> {
-  const { position: end } = applier.state
-  const deadline = clock.monotonic() + REFILL_MS
-  await checkLogMatches(store, log, applier)
-  await store.tail?.load(log.end(), end)
-  while (log.end() < end) {
-    const entries = store.tail?.read(log.end(), STEP_BYTES) ?? []
-    if (entries[0]?.position !== log.end() + 1) throw new Error(`${store.path} no longer has entry ${log.end() + 1}`)
-    for (const { position, bytes } of entries) {
-      await log.append(bytes, position - 1)
-      if (clock.monotonic() > deadline) return position === end
+/** What `tavola recover` does with a replica's file. */
+export class Salvager {
+  readonly #partition: string
+  readonly #store: Store
+  readonly #applier: Applier
+  readonly #clock: Clock
+
+  constructor(partition: string, store: Store, applier: Applier, clock: Clock) {
+    this.#partition = partition
+    this.#store = store
+    this.#applier = applier
+    this.#clock = clock
+  }
+
+  get facts(): Salvage {
+    const { tail, reader } = this.#store
+    const { state, schema } = this.#applier
+    const { position } = state
+    const keptAfter = tail?.first === undefined ? position : tail.first - 1
+    const isTailFull = tail?.isFull ?? true
+    return { position, keptAfter, isTailFull, consumed: reader.allConsumed(), isSealed: schema?.sealed === true }
+  }
+
+  recentWrites(): Promise<RecentWrites> {
+    return recentWrites(this.#partition, this.#store, this.#applier, this.#clock)
+  }
+
+  /** Returns those of the transactions whose commit this partition has decided and still remembers. */
+  async committed(transactions: string[]): Promise<string[]> {
+    const { items, transactions: rows } = this.#store
+    const found: string[] = []
+    for (const transaction of transactions) {
+      const decision = await items.with([], () => rows.decision(transaction), { transaction })
+      if (decision?.outcome === 'committed') found.push(transaction)
+    }
+    return found
+  }
+
+  /**
+   * Appends the file's recent entries to a new log, at their own positions (INV-R8), and then those of the repair.
+   * Returns false if more are left. Errors: FatalError if the log has other entries; those of the log.
+   */
+  async refill(log: PartitionLog, repair?: Repair): Promise<boolean> {
+    const store = this.#store
+    const { position: end } = this.#applier.state
+    const deadline = this.#clock.monotonic() + REFILL_MS
+    await checkLogMatches(store, log, this.#applier)
+    await store.tail?.load(log.end(), end)
+    while (log.end() < end) {
+      const entries = store.tail?.read(log.end(), STEP_BYTES) ?? []
+      if (entries[0]?.position !== log.end() + 1) throw new Error(`${store.path} no longer has entry ${log.end() + 1}`)
+      for (const { position, bytes } of entries) {
+        await log.append(bytes, position - 1)
+        if (this.#clock.monotonic() > deadline) return false
+      }
+    }
+    if (repair) await this.#repair(log, repair)
+    return true
+  }
+
+  /** An interrupted call may have appended the first entries. */
+  async #repair(log: PartitionLog, repair: Repair): Promise<void> {
+    const bodies = await repairEntries(this.#partition, this.#store, this.#applier, this.#clock, repair)
+    const { state, cipher } = this.#applier
+    const [last] = log.end() > state.position ? await log.read(log.end() - 1, 1) : []
+    let [position, previous] = last ? [last.position, chainHash(last.bytes)] : [state.position, state.chain]
+    for (const body of bodies.slice(position - state.position)) {
+      const bytes = encodeEntry({ ...body, epoch: state.epoch, previous }, cipher)
+      await log.append(bytes, position++)
+      previous = chainHash(bytes)
     }
   }
-  return true
-}
-
-/** A replica's view of the latest transactions that span partitions. Times are epoch milliseconds. */
-export type RecentTransactions = {
-  /** The time of the oldest write that was examined. */
-  since: number
-  /** The transactions that were prepared, decided or resolved here. */
-  known: string[]
-  /** Those that took effect here, with the partitions that must know them too. */
-  committed: { transaction: string; time: number; others: string[] }[]
-}
-
-const RECENT_ENTRIES = 2000
-
-export async function recentTransactions(store: Store, { state, cipher }: Applier): Promise<RecentTransactions> {
-  const after = state.position - RECENT_ENTRIES
-  await store.tail?.load(after, state.position)
-  const known = new Set(store.transactions.prepared().map(({ transaction }) => transaction))
-  const deciders = new Map<string, string>()
-  const committed: RecentTransactions['committed'] = []
-  let since: number | undefined
-  for (const { bytes } of store.tail?.read(after, Number.POSITIVE_INFINITY) ?? []) {
-    const entry = decodeEntry(bytes, store.maxFormat, cipher)
-    if (entry.kind !== 'write') continue
-    since ??= entry.time
-    for (const step of entry.steps ?? []) {
-      if (step.kind === 'token' || step.kind === 'forget') continue
-      const { transaction } = step
-      known.add(transaction)
-      if (step.kind === 'prepare') deciders.set(transaction, step.home)
-      else if (step.kind === 'decide' && step.outcome === 'committed')
-        committed.push({ transaction, time: step.time, others: step.participants.map(({ partition }) => partition) })
-      else if (step.kind === 'resolve' && step.committed !== undefined && deciders.has(transaction))
-        committed.push({ transaction, time: step.committed, others: [deciders.get(transaction)!] })
-    }
-  }
-  return { since: since ?? 0, known: [...known], committed }
 }

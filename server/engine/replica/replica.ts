@@ -23,7 +23,7 @@ import {
   replaysTo,
   transferEntriesOf,
 } from './log-recovery.ts'
-import { MissingLog, type RecentTransactions, recentTransactions, refill, type Salvage, salvageOf } from './lost-log.ts'
+import { MissingLog, Salvager } from './lost-log.ts'
 import { checkServing } from './read-guard.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
 import { ReplicaVectors } from './vectors/replica-vectors.ts'
@@ -179,18 +179,13 @@ export class Replica {
     await this.#log.refresh().catch(() => {})
   }
 
-  /** `hasRolledBack` means that a failed commit has undone entries. */
-  salvage(): Salvage & { hasRolledBack: boolean } {
-    return { ...salvageOf(this.#store, this.#applier), hasRolledBack: this.#losses > 0 }
+  /** Whether a failed commit has undone entries. */
+  get hasRolledBack(): boolean {
+    return this.#losses > 0
   }
 
-  /** See lost-log.ts. */
-  refill(log: PartitionLog): Promise<boolean> {
-    return refill(this.#store, log, this.#applier, this.#deps.clock)
-  }
-
-  recentTransactions(): Promise<RecentTransactions> {
-    return recentTransactions(this.#store, this.#applier)
+  get salvager(): Salvager {
+    return new Salvager(this.partition, this.#store, this.#applier, this.#deps.clock)
   }
 
   /** Whether a checkpoint would let the log be trimmed. Otherwise a follower, index or archive is holding it. */

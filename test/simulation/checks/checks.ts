@@ -33,10 +33,11 @@ export function checkAll(
   { stream, timeToLive, vectors }: Setup,
   looking: CheckContext,
 ): void {
-  checkItems(history, looking)
-  checkLists(history, looking)
-  checkAccounts(looking)
-  if (timeToLive) checkExpiries(world, history, looking)
+  // Writes may be lost if the nodes have crashed without their logs.
+  if (!world.hasCrashed) checkItems(history, looking)
+  if (!world.mayBeTorn) checkLists(history, looking, world.hasCrashed)
+  if (!world.mayBeTorn) checkAccounts(looking)
+  if (timeToLive && !world.hasCrashed) checkExpiries(world, history, looking)
   checkIndexes(looking)
   if (vectors) checkVectors(world, vectors, looking)
   checkStreams(looking, stream)

@@ -6,10 +6,12 @@ import type { History, ListEvent } from '../history.ts'
 import { listIn, readOne } from '../requests.ts'
 import type { CheckContext } from './checks.ts'
 
-export function checkLists({ lists }: History, { ask }: CheckContext): void {
+/** With `mayLose`, it only checks that each transaction is whole or absent. */
+export function checkLists({ lists }: History, { ask }: CheckContext, mayLose = false): void {
   const keys = new Set(lists.flatMap(({ keys, seen }) => [...keys, ...seen.keys()]))
   const last = new Map([...keys].map(key => [key, listIn(ask('GetItem', readOne(key).input).Item)]))
-  checkOutcomes(lists, last)
+  checkOutcomes(mayLose ? lists.map(event => ({ ...event, outcome: 'unknown' })) : lists, last)
+  if (mayLose) return
   const happened = lists.filter(event => hasHappened(event, last))
   for (const { seen } of happened) for (const [key, list] of seen) checkPrefix(key, list, last.get(key)!)
   const circle = findCircle(edgesOf(happened, last))

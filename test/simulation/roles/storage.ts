@@ -61,7 +61,7 @@ export function startStorage(process: Process, world: World): StorageRole {
   const storage = createStorageHost(base, backend, { ...options, watchPartitions }, shutdown)
   const facts = (): NodeFacts => {
     const files = readdirSync(disk.folder).flatMap(file => (file.endsWith('.db') ? file.slice(0, -3) : []))
-    return { copy: copy.copy, files, logs: [...world.logs.logs.keys()], hasCrashed: false }
+    return { copy: copy.copy, files, logs: [...world.logs.logs.keys()], hasCrashed: world.hasCrashed }
   }
   const router = {
     methodFor: (method: string) =>
@@ -70,8 +70,10 @@ export function startStorage(process: Process, world: World): StorageRole {
   const start = async () => {
     if (guard) {
       await copy.load()
+      const stopWaiting = answer(process, world.network, address, storage.host, logger, router)
       await guard.start()
       if (!(await copy.start(guard, await guard.found))) world.defects.push('current metadata was taken for a snapshot')
+      stopWaiting()
     }
     shutdown.add(() => base.leaseKeeper.stop())
     await base.leaseKeeper.start()

@@ -9,7 +9,8 @@ import { createInstallation, fenceKey, readInstallationRecord } from '../../../s
 import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider } from '../../../server/ports/encryption/providers/file.ts'
 import { TableKeys } from '../../../server/ports/encryption/table-keys.ts'
-import { COPY_MARKS, TABLES, USERS } from '../../../server/ports/metadata/keys.ts'
+import { KeyWrapper } from '../../../server/ports/encryption/wrapping.ts'
+import { COPY_MARKS, NODES, PARTITIONS, REMOVED_MARKS, TABLES, USERS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata, MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
@@ -22,6 +23,7 @@ const TABLE = `${TABLES}orders`
 const MARK = `${COPY_MARKS}node`
 const SECRET = '{"secret":"do not show"}'
 
+const NO_KEY = { isEnabled: false, wrapper: new KeyWrapper([]) }
 const master = new DataKey()
 const stillClock = (now = () => 0) => ({ now, monotonic: now, after: () => () => {}, soon() {} })
 const put = (key: string, version: number, value = '{}'): MetadataChange => ({ key, entry: { key, version, value } })
@@ -86,6 +88,9 @@ const STATES: [string, MetadataChange[], boolean][] = [
   ['an older record', [put(TABLE, 4), put(MARK, 6)], false],
   ['a revoked key', [put(USER, 2), put(TABLE, 5), put(MARK, 6)], false],
   ['an older mark', [put(MARK, 3)], false],
+  ['no mark', [put(TABLE, 5)], false],
+  ['a mark that was removed', [put(TABLE, 5), put(REMOVED_MARKS, 9, '6')], true],
+  ['only older marks that were removed', [put(TABLE, 5), put(REMOVED_MARKS, 9, '4')], false],
 ]
 
 for (const [name, listed, isCurrent] of STATES)
@@ -100,6 +105,35 @@ for (const [name, listed, isCurrent] of STATES)
     t.is((await second.metadata.get(fenceKey(ID))) !== undefined, isCurrent)
     t.is((await readInstallationRecord(second.metadata))!.witness, isCurrent ? undefined : 'node')
   })
+
+test('a starting node removes the marks of nodes that are down and hold nothing, and they can return', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const puts = ['gone', 'empty', 'down'].map(node => ({ key: COPY_MARKS + node, value: '{}' }))
+  puts.push({ key: `${NODES}empty`, value: '{}' }, { key: `${PARTITIONS}p`, value: '{"id":"p","replicas":["down"]}' })
+  await metadata.commit({ guards: [], puts })
+  const start = async (node: string, text: string) => {
+    const write = async (line: string) => void (text += line)
+    const file = { read: async () => text, append: write, replace: write, setAside: async () => {} }
+    const copy = new NodeCopy({ node, file, encryption: NO_KEY, clock: stillClock(), logger: silent })
+    await copy.load()
+    const watch = async (prefix: string, listener: (changes: MetadataChange[], revision: number) => void) => {
+      const entries = await metadata.list(prefix)
+      const changes = entries.map(entry => ({ key: entry.key, entry }))
+      listener(changes, Math.max(...entries.map(({ version }) => version)))
+      return () => {}
+    }
+    const source = { watch, get: metadata.get.bind(metadata), commit: metadata.commit.bind(metadata) }
+    t.true(await copy.start(source as unknown as Metadata, { id: ID }))
+    await copy.verify()
+    await copy.stop()
+    return text
+  }
+  const kept = await start('gone', '')
+  await start('node', '')
+  const marks = (await metadata.list(COPY_MARKS)).map(({ key }) => key)
+  t.deepEqual(marks.sort(), [`${COPY_MARKS}down`, `${COPY_MARKS}empty`, REMOVED_MARKS])
+  await start('gone', kept)
+})
 
 test('recovery prefers neither a copy that has followed a snapshot nor one of an earlier generation', t => {
   const source = (place: string, revision: number, version: number, generation?: number) => ({

@@ -49,6 +49,8 @@ const units = fc.array(fc.nat(100))
 const lock = fc.record({ key: bytes, changes: fc.boolean(), image: maybe(image) })
 const participants = fc.array(fc.record({ partition: fc.uuid(), ticket: fc.string() }))
 const outcome = fc.constantFrom('committed' as const, 'aborted' as const)
+const olds = fc.array(fc.option(fc.record({ start: size, end: size, text })), { maxLength: 3 })
+const undo = fc.record({ first: fc.nat(100), olds, token: fc.string() }, { requiredKeys: ['first', 'olds'] })
 const named = <K extends string>(kind: K) => fc.constant(kind)
 const step: fc.Arbitrary<TransactionStep> = fc.oneof(
   fc.record({
@@ -63,6 +65,8 @@ const step: fc.Arbitrary<TransactionStep> = fc.oneof(
     { requiredKeys: ['kind', 'transaction'] },
   ),
   fc.record({ kind: named('decide'), transaction: fc.uuid(), outcome, time, participants }),
+  fc.record({ kind: named('resolve'), transaction: fc.uuid(), committed: time, home: fc.uuid(), undo }),
+  fc.record({ kind: named('decide'), transaction: fc.uuid(), outcome, time, participants, undo }),
   fc.record({ kind: named('token'), token: fc.string(), request: fc.string(), expires: time, units }),
   fc.record({ kind: named('forget'), time, transactions: fc.array(fc.uuid()), tokens: fc.array(fc.string()) }),
 )

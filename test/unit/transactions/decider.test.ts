@@ -1,5 +1,6 @@
 import test, { type ExecutionContext } from 'ava'
 import type { Action, CommitRequest } from '../../../server/engine/partition/transaction.ts'
+import { Salvager } from '../../../server/engine/replica/lost-log.ts'
 import { item, key, N, PLAIN, partitionSchema, put, remove, S, update } from '../partition/fixtures.ts'
 import { settled, until, watch } from '../replica/fakes.ts'
 import { checkOf, codes, commitOf, movableClock, PartitionGroup } from './partition-group.ts'
@@ -296,4 +297,18 @@ test('decisions and tokens are deleted eventually, but not while a participant h
   await sweep()
   t.deepEqual(await known(), [])
   t.true(home.store.transactions.isEmpty())
+})
+
+test('a transaction that began before a recovery is aborted, because its prepares may be lost', async t => {
+  const { town, home, prepared, time, began } = await begin(t)
+  const early = { began: began() - 1, participants: [await prepared('t1', put(item('b', 1)))] }
+  home.leader.stop('the log is lost')
+  await new Salvager('home', home.store, home.applier, time.clock).refill(home.log, {
+    position: home.log.end(),
+    undo: [],
+  })
+  await town.restart('home')
+  t.is((await town.of('home').commit(commitOf('t1', [put(item('a', 1))], early))).kind, 'aborted')
+  const late = { began: began(), participants: [await prepared('t2', put(item('b', 2)))] }
+  t.is((await town.of('home').commit(commitOf('t2', [put(item('a', 2))], late))).kind, 'committed')
 })

@@ -1,8 +1,8 @@
 /** The methods that `tavola recover` calls. */
 
-import type { RecentTransactions } from '../../../engine/replica/lost-log.ts'
+import type { RecentWrites } from '../../../engine/replica/transactions/recent-writes.ts'
 import type { NewLog, NodeFacts, ReplicaFacts } from '../../state/recovery-calls.ts'
-import { json, nothing, optional } from '../codecs.ts'
+import { json, nothing } from '../codecs.ts'
 import { nodeMethod } from '../method.ts'
 
 /** The node's main process answers this itself, also while it waits for its metadata (main/storage/recovery-agent.ts). */
@@ -18,9 +18,10 @@ export const renew = nodeMethod('recovery.renew', json<NewLog>(), json<boolean>(
   node.recovery!.renew(id, log),
 )
 
-export const recentTransactions = nodeMethod(
-  'recovery.transactions',
-  nothing,
-  optional(json<RecentTransactions>()),
-  ({ node }, id) => node.recovery!.transactions(id),
+export const recentWrites = nodeMethod('recovery.writes', nothing, json<RecentWrites>(), ({ node }, id) =>
+  node.recovery!.recentWrites(id),
+)
+
+export const committed = nodeMethod('recovery.committed', json<string[]>(), json<string[]>(), ({ node }, id, asked) =>
+  node.recovery!.committed(id, asked),
 )

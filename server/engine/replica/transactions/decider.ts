@@ -27,6 +27,8 @@ import { InFlightTransactions } from './in-flight.ts'
 export const TOKEN_MS = 10 * 60_000
 /** Commits that arrive later than this are refused. Decisions are kept for longer. */
 const COMMIT_WINDOW_MS = 5 * 60_000
+/** A recovery that may have lost prepares logs an abort under this name. It covers all transactions begun before it. */
+export const RECOVERY = 'recovery'
 /** Bytes of DynamoDB's read unit. */
 const READ_UNIT = 4096
 
@@ -41,6 +43,7 @@ export class Decider {
   readonly #deciding = new Map<string, Promise<CommitAnswer>>()
   /** The transactions whose commit is being appended, by client token (INV-T4). */
   readonly #committing = new Map<string, string>()
+  #recoveredAt: number | undefined
 
   constructor(deps: DeciderDeps) {
     this.#deps = deps
@@ -100,11 +103,11 @@ export class Decider {
 
   #commit(request: CommitRequest): Promise<CommitAnswer> {
     const { transaction, participants, token } = request
-    const { store, clock } = this.#deps
+    const { store } = this.#deps
     const decision = participants.length > 0 ? store.decision(transaction) : undefined
     if (decision?.outcome === 'aborted') return Promise.resolve({ kind: 'aborted' })
     if (decision) return Promise.resolve({ kind: 'committed', outcomes: undefined, time: decision.time })
-    if (participants.length > 0 && clock.now() - request.began > COMMIT_WINDOW_MS)
+    if (participants.length > 0 && this.#isLate(request.began))
       return this.#log(this.#abort(transaction, { kind: 'aborted' }))
     const known = token && this.#known(transaction, token)
     const attempt = known ? { effects: [], steps: [], batch: undefined, answer: known } : this.#attempt(request)
@@ -115,6 +118,12 @@ export class Decider {
     if (!token || attempt.answer.kind !== 'committed') return logged
     this.#committing.set(token.token, transaction)
     return logged.finally(() => this.#committing.delete(token.token))
+  }
+
+  #isLate(began: number): boolean {
+    const { store, clock } = this.#deps
+    this.#recoveredAt ??= store.decision(RECOVERY)?.time ?? 0
+    return clock.now() - began > COMMIT_WINDOW_MS || began < this.#recoveredAt
   }
 
   #attempt({ transaction, actions, participants, token }: CommitRequest): Attempt {

@@ -8,6 +8,7 @@ import { imageEffect } from '../../partition/evaluate.ts'
 import type { PrepareRequest, Vote } from '../../partition/transaction.ts'
 import type { LockRow, PreparedRow, TransactionResult } from '../../store/rows.ts'
 import type { TransactionReader } from '../../store/transactions.ts'
+import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
 import type { ActionsEvaluation, Evaluator } from './evaluator.ts'
 import type { Locks, Prepared } from './locks.ts'
@@ -21,6 +22,7 @@ export type ParticipantDeps = {
   partition: string
   epoch: number
   store: TransactionReader
+  applier: Applier
   batches: Batches
   locks: Locks
   evaluator: Evaluator
@@ -51,12 +53,12 @@ export class Participant {
 
   /** Resolves when the locks are durable, or with the refusals. Errors: NotLeading; ThrottlingException. */
   prepare({ transaction, home, actions }: PrepareRequest): Promise<Vote> {
-    const { evaluator, batches, locks, epoch } = this.#deps
+    const { evaluator, batches, locks, epoch, applier } = this.#deps
     const result = evaluator.evaluate(actions)
     const { verdicts } = result
     if (result.refused) return batches.afterRead(result.batch, () => ({ verdicts }))
     // Epochs are never reused, so the ticket is unique.
-    const ticket = `${epoch}.${++this.#tickets}`
+    const ticket = `${epoch}.${++this.#tickets}.${applier.state.position}`
     const row: PreparedRow = { transaction, ticket, home, locks: locksOf(actions, result) }
     locks.take(row)
     this.#schedule()
@@ -85,10 +87,10 @@ export class Participant {
   /** Index rows are computed now, because an index may have been added since the prepare. */
   #resolve(prepared: Prepared, ending: TransactionResult): Promise<void> {
     const { batches, locks } = this.#deps
-    const { transaction } = prepared
+    const { transaction, home } = prepared
     const effects = ending === 'aborted' ? [] : prepared.locks.filter(lock => lock.changes).map(this.#effectOf)
     const step = { kind: 'resolve' as const, transaction }
-    const batch = batches.addAll(effects, [ending === 'aborted' ? step : { ...step, ...ending }])
+    const batch = batches.addAll(effects, [ending === 'aborted' ? step : { ...step, ...ending, home }])
     return batches.after(batch, () => locks.release(prepared))
   }
 
@@ -130,6 +132,12 @@ export class Participant {
     if (this.#stopped || clock.monotonic() - since < 10 * WAIT_MS) return
     logger.warn({ err: error, transaction, partition, home }, 'a transaction waits for the partition that decides it')
   }
+}
+
+/** Returns a position before that of the ticket's prepare. The tickets of earlier versions have none. */
+export function preparedAfter(ticket: string): number | undefined {
+  const position = ticket.split('.')[2]
+  return position === undefined ? undefined : Number(position)
 }
 
 function locksOf(actions: PrepareRequest['actions'], { effects }: ActionsEvaluation): LockRow[] {
