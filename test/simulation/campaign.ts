@@ -2,19 +2,14 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { add, type Coverage } from './coverage.ts'
-import { drawScript, type SizeName } from './draw.ts'
-import { PLANTS } from './plants.ts'
-import { runSoon } from './run.ts'
+import { type Selection, scenarioOf } from './scenarios.ts'
 
 export type Failure = { seed: number; failure: string }
 
-export type CampaignOptions = {
+export type CampaignOptions = Selection & {
   from: number
   seeds: number
-  size: SizeName
-  requests?: number
   jobs?: number
-  plant?: string
   /** The campaign ends early after this time. */
   ms?: number
   report(failure: Failure): void
@@ -66,14 +61,14 @@ async function runPart(
   { from, seeds, size, requests, plant, step, ms }: Part,
   tell: (word: Word) => void,
 ): Promise<CampaignResult> {
-  const takeOut = plant === undefined ? undefined : PLANTS[plant]!.plant()
+  const { plants, draw, run } = scenarioOf({ size, requests, plant })
+  const takeOut = plant === undefined ? undefined : plants[plant]!.plant()
   const result = emptyResult()
   const end = performance.now() + (ms ?? Number.POSITIVE_INFINITY)
   const before = process.cpuUsage()
   for (let seed = from; seed < from + seeds && performance.now() < end; seed += step) {
     tell({ seed })
-    const script = drawScript(seed, { size, requests, often: plant === undefined ? undefined : PLANTS[plant]!.often })
-    const { failures, events, counts } = await runSoon(script, { coverage: result.coverage })
+    const { failures, events, counts } = await run(draw(seed), { coverage: result.coverage })
     result.seeds += 1
     result.events += events
     for (const [what, times] of counts) result.counts.set(what, (result.counts.get(what) ?? 0) + times)

@@ -22,7 +22,7 @@ const ATTEMPTS = 8
 type Answered = { kind: 'answer'; answer: Json } | { kind: 'refused'; error: DynamoError } | { kind: 'unknown' }
 
 /** These errors guarantee that the request had no effect. */
-const REFUSALS = new Set([
+export const REFUSALS = new Set([
   'ConditionalCheckFailedException',
   'ThrottlingException',
   'TransactionConflictException',

@@ -2,11 +2,9 @@
 import { parseArgs } from 'node:util'
 import { campaign, type Failure } from './campaign.ts'
 import { showCoverage } from './coverage.ts'
-import { say } from './describe-script.ts'
-import { drawScript, type SizeName } from './draw.ts'
-import { PLANTS } from './plants.ts'
 import { keepRegression } from './regressions.ts'
-import { runSoon } from './run.ts'
+import { findPlant, type Selection, scenarioOf } from './scenarios.ts'
+import type { Script } from './script.ts'
 import { shrink } from './shrink.ts'
 
 const { values } = parseArgs({
@@ -16,6 +14,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     requests: { type: 'string' },
     short: { type: 'boolean', default: false },
+    regions: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '1' },
     plant: { type: 'string' },
     plants: { type: 'boolean', default: false },
@@ -26,9 +25,10 @@ const { values } = parseArgs({
     keep: { type: 'string' },
   },
 })
-const size: SizeName = values.short ? 'short' : 'long'
+const size: Selection['size'] = values.regions ? 'regions' : values.short ? 'short' : 'long'
 const requests = values.requests === undefined ? undefined : Number(values.requests)
 const drawn = { size, requests }
+const scenario = scenarioOf({ ...drawn, plant: values.plant })
 const [from, seeds, jobs] = [Number(values.from), Number(values.seeds), Number(values.jobs)]
 
 if (values.plants) await allPlants()
@@ -36,10 +36,9 @@ else if (values.seed !== undefined) await oneSeed(Number(values.seed))
 else await manySeeds()
 
 async function oneSeed(seed: number): Promise<void> {
-  if (values.plant) PLANTS[values.plant]!.plant()
-  const often = values.plant ? PLANTS[values.plant]!.often : undefined
-  const script = drawScript(seed, { ...drawn, often })
-  const { failures, hash, time, events, lines } = await runSoon(script, { keeps: values.trace, loud: values.loud })
+  if (values.plant) scenario.plants[values.plant]!.plant()
+  const script = scenario.draw(seed)
+  const { failures, hash, time, events, lines } = await scenario.run(script, { keeps: values.trace, loud: values.loud })
   for (const line of lines) console.log(line)
   console.log(`${(time / 1000).toFixed(1)} s, ${events} events, trace ${hash}`)
   for (const failure of failures) console.log(failure)
@@ -48,9 +47,10 @@ async function oneSeed(seed: number): Promise<void> {
   process.exitCode = 1
   const runs = Number(values.shrink)
   if (runs === 0) return
-  const shortest = await shrink(script, failure, { runs })
-  console.log(`\nThe shortest script found that fails the same way:\n${say(shortest)}`)
-  if (values.keep) console.log(keepRegression(values.keep, { story: failure.split('\n')[0]!, script: shortest }))
+  const shortest = await shrink(scenario, script, failure, runs)
+  console.log(`\nThe shortest script found that fails the same way:\n${scenario.say(shortest)}`)
+  if (values.keep && !values.regions)
+    console.log(keepRegression(values.keep, { story: failure.split('\n')[0]!, script: shortest as Script }))
 }
 
 async function manySeeds(): Promise<void> {
@@ -69,23 +69,19 @@ async function manySeeds(): Promise<void> {
   )
   const total = (pattern: RegExp) =>
     [...counts].reduce((sum, [what, times]) => sum + (pattern.test(what) ? times : 0), 0)
-  console.log(`${total(/ done$/)} requests done, ${total(/./) - total(/ done$/)} refused, or of unknown outcome`)
+  console.log(`${total(/ done$/)} requests done, ${total(/./) - total(/ done$|^item /)} refused, or of unknown outcome`)
+  if (values.regions)
+    console.log(`the model allowed only one value for ${total(/^item exact/)} of ${total(/^item /)} items`)
   if (values.coverage) console.log(showCoverage(coverage))
   if (failures.length > 0) process.exitCode = 1
 }
 
 /** Runs seeds with each injected bug, or the named one, until it is found. */
 async function allPlants(): Promise<void> {
-  for (const [name, { does, often, plant }] of Object.entries(PLANTS)) {
+  for (const [name, { does }] of Object.entries(scenario.plants)) {
     if (values.plant !== undefined && values.plant !== name) continue
-    const takeOut = plant()
     const start = performance.now()
-    let caught: Failure | undefined
-    for (let seed = 1; seed <= seeds && !caught; seed++) {
-      const { failures } = await runSoon(drawScript(seed, { ...drawn, often }))
-      if (failures.length > 0) caught = { seed, failure: failures[0]! }
-    }
-    takeOut()
+    const caught = await findPlant({ ...drawn, plant: name }, seeds)
     const s = ((performance.now() - start) / 1000).toFixed(1)
     if (!caught) process.exitCode = 1
     const what = caught
@@ -97,6 +93,6 @@ async function allPlants(): Promise<void> {
 
 function report({ seed, failure }: Failure): void {
   const plant = values.plant ? ` --plant ${values.plant}` : ''
-  const length = `${values.short ? ' --short' : ''}${values.requests ? ` --requests ${values.requests}` : ''}`
+  const length = `${size === 'long' ? '' : ` --${size}`}${values.requests ? ` --requests ${values.requests}` : ''}`
   console.log(`npm run simulate -- --seed ${seed}${length}${plant} # ${failure.split('\n')[0]!.slice(0, 300)}`)
 }

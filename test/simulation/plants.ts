@@ -15,10 +15,10 @@ import { StoreWriter } from '../../server/engine/store/writer.ts'
 import type { FaultKind } from './faults.ts'
 
 /** `often` is the fault that exposes the bug. `plant` installs the bug and returns a function that removes it. */
-type Plant = { does: string; often?: FaultKind; plant(): () => void }
+export type Plant<Often = FaultKind> = { does: string; often?: Often; plant(): () => void }
 
 /** Replaces a method with the result of `make`. */
-function instead<C, N extends keyof C>(prototype: C, name: N, make: (original: C[N]) => C[N]): () => void {
+export function instead<C, N extends keyof C>(prototype: C, name: N, make: (original: C[N]) => C[N]): () => void {
   const original = prototype[name]
   prototype[name] = make(original)
   return () => {

@@ -15,7 +15,7 @@ export type ApiRequest = { operation: string; input: object; name?: string }
 
 const S = (value: string) => ({ S: value })
 const N = (value: number) => ({ N: String(value) })
-const keyOf = (name: string) => ({ p: S(name), s: N(1) })
+export const keyOf = (name: string) => ({ p: S(name), s: N(1) })
 const CONDITION_TOLD = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' }
 
 export function itemRequest(
@@ -108,7 +108,12 @@ export function expiring(name: string, expires: number): object {
 const PROJECTION = { Projection: { ProjectionType: 'ALL' } }
 export const STREAM = { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' }
 
-export function createTable({ localIndex, globalIndex, stream, vectors }: Setup): ApiRequest {
+export function createTable({
+  localIndex,
+  globalIndex,
+  stream,
+  vectors,
+}: Pick<Setup, 'localIndex' | 'globalIndex' | 'stream' | 'vectors'>): ApiRequest {
   const early = vectors?.isLate ? undefined : vectors
   const key = {
     p: 'S',

@@ -5,11 +5,13 @@ import { join } from 'node:path'
 import type { Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
 import { fenceKey } from '../../server/cluster/state/installation.ts'
 import { drainKey, nodeKey, parsePartition } from '../../server/cluster/state/records.ts'
+import type { Regions } from '../../server/cluster/state/regions.ts'
 import type { Grace } from '../../server/cluster/storage-node/follower-progress.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
 import { FIRST_FORMAT } from '../../server/engine/store/format.ts'
 import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'
+import type { Timing } from '../../server/services/global-tables/timing.ts'
 import { type Random, randomOf } from '../campaigns/random.ts'
 import { type EncryptionSetup, SimKeys } from './encryption.ts'
 import { type DiskFate, NodeDisk } from './environment/disk.ts'
@@ -51,7 +53,18 @@ export type WorldOptions = {
   convertsAt?: number
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object
+  /** The world is one of several regions. */
+  region?: RegionOptions
   loud?: boolean
+}
+
+export type RegionOptions = {
+  name: string
+  time: VirtualTime
+  /** All wall clocks of the region are this far ahead. */
+  clockOffsetMs: number
+  timing: Partial<Timing>
+  regionsOf(process: Process): Regions
 }
 
 /** Maps a call in progress to the coverage state of its node. */
@@ -80,7 +93,7 @@ export class CutOff extends Error {
 
 export class World {
   readonly options: WorldOptions
-  readonly time = new VirtualTime()
+  readonly time: VirtualTime
   readonly trace: Trace
   readonly network: Network
   readonly metadata: TrueMetadata
@@ -106,6 +119,7 @@ export class World {
 
   constructor(options: WorldOptions, folder: string) {
     this.options = options
+    this.time = options.region?.time ?? new VirtualTime()
     this.#folder = folder
     this.keys = options.encryption && new SimKeys(options.encryption)
     this.trace = new Trace(this.time)
@@ -210,6 +224,28 @@ export class World {
     })
   }
 
+  /** Ends all faults, and starts the processes that are down. */
+  endFaults(): void {
+    const { nodes, servers, region } = this.options
+    this.network.heal()
+    this.network.pace = this.options.pace
+    this.metadata.slackMs = 20
+    this.logs.trouble = () => undefined
+    this.logs.detours.clear()
+    for (let i = 0; i < nodes; i++) {
+      this.disk(`n${i}`).isFull = false
+      this.process(`n${i}`)?.thaw()
+      this.startNode(`n${i}`)
+      this.drain(`n${i}`, false)
+      // Items expire by their leader's clock.
+      this.process(`n${i}`)!.skew = region?.clockOffsetMs ?? 0
+    }
+    for (let i = 0; i < servers; i++) {
+      this.process(`s${i}`)?.thaw()
+      this.startServer(`s${i}`)
+    }
+  }
+
   /** Stops the renewal of the node's lease. */
   doomLease(node: string): void {
     const entry = this.metadata.entries.get(nodeKey(node))
@@ -300,7 +336,7 @@ export class World {
   }
 
   #born(name: string): Process {
-    const skew = this.#skews.get(name) ?? 0
+    const skew = (this.#skews.get(name) ?? 0) + (this.options.region?.clockOffsetMs ?? 0)
     return new Process(name, this.time, this.random(1000 + this.#births++), skew)
   }
 

@@ -21,6 +21,8 @@ const TABLES = [
   'prepared',
   'decision',
   'token',
+  'stamp',
+  'outbox',
 ]
 
 /** These columns depend on a file's layout and history. */

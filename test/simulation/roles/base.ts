@@ -50,7 +50,7 @@ export function baseOf(
     metadata,
     leaseKeeper,
     encryption,
-    realm: REALM,
+    realm: { ...REALM, region: world.options.region?.name ?? REALM.region },
     clock,
     random: process.identities,
     tracer: untraced,
@@ -64,7 +64,7 @@ function loud(name: string, world: World): Logger {
   const say = (level: string) => (fields: object, message: string) => {
     const { err, ...rest } = fields as { err?: Error }
     console.log(
-      `${world.time.now.toFixed(1).padStart(9)} ${name} ${level}: ${message} ${JSON.stringify(rest)} ${err?.message ?? ''}`,
+      `${world.time.now.toFixed(1).padStart(9)} ${world.options.region?.name ?? ''} ${name} ${level}: ${message} ${JSON.stringify(rest)} ${err?.message ?? ''}`,
     )
   }
   return { debug: () => {}, info: say('info'), warn: say('warn'), error: say('error'), isLevelEnabled: () => false }

@@ -36,6 +36,8 @@ export type ServerRole = {
   isUp(): boolean
   /** Handles one request, from JSON to JSON. */
   request(operation: string, input: object): Promise<Json>
+  /** Handles a request with any target, and returns errors as they are sent. */
+  send(target: string, input: object): Promise<{ status: number; answer: Json }>
   /** Starts a split or merge, as the controller does. */
   reshard(table: string, choose: (table: TableRecord) => Cuts | undefined): Promise<void>
 }
@@ -44,7 +46,7 @@ export type ServerRole = {
 const PACES: RebalanceIntervals = { busyMs: 200, idleMs: 1000, steadyMs: 1000, joinAgainMs: 5000, leadAgainMs: 2000 }
 
 /** Faults start the splits and merges, so the policy never runs. */
-const OPTIONS = { region: REALM.region, dataDir: undefined, growthMs: 2 ** 30, splitBytes: 0, splitRate: 0 }
+const OPTIONS = { dataDir: undefined, growthMs: 2 ** 30, splitBytes: 0, splitRate: 0 }
 
 const STREAMS = new Set(Object.values(streamsOperations).map(({ name }) => name))
 
@@ -57,7 +59,8 @@ const UNVERIFIED = {
 export function startServer(process: Process, world: World): ServerRole {
   const base = baseOf(process, world)
   const { metadata, clock } = base
-  const { partitions, replicas, repairAfterMs } = world.options
+  const { partitions, replicas, repairAfterMs, region } = world.options
+  const options = { ...OPTIONS, region: base.realm.region, replicationTiming: region?.timing }
   const client = askerOf(process, world.network, world.asked)
   const nothing = { leader: () => undefined, replica: () => undefined }
   const leaders = new PartitionDirectory({ metadata, client, zone: 'zone of n0', here: nothing })
@@ -92,24 +95,35 @@ export function startServer(process: Process, world: World): ServerRole {
     await leaders.start()
     // Without keys, the catalog creates tables in clear text. The controller encrypts them later.
     const own = world.options.encryption?.isLate ? { ...base, encryption: undefined } : base
-    const deps = { routing, group, isReady: () => true, connections: async () => 0 }
-    api = await assembleApi(own, OPTIONS, deps, new Shutdown())
+    const deps = {
+      routing,
+      group,
+      isReady: () => true,
+      connections: async () => 0,
+      regions: region?.regionsOf(process),
+    }
+    api = await assembleApi(own, options, deps, new Shutdown())
     keepCauses(api.telemetry, causes)
     const reporters = remoteReporters(client)
     const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals: PACES }
     const problems = new ProblemMonitor({ ...base, reporters })
-    const tasks = await controllerTasks(base, OPTIONS, { routing, reporters, controller, api, problems })
+    const tasks = await controllerTasks(base, options, { routing, reporters, controller, api, problems })
     await new LeaderElection(base, CONTROLLER_ELECTION, tasks).start()
   }
-  const request = async (name: string, input: object) => {
+  const send = async (target: string, input: object) => {
     const id = String(requests++)
-    const headers = { ...UNVERIFIED, 'x-amz-target': `DynamoDB${STREAMS.has(name) ? 'Streams' : ''}_20120810.${name}` }
+    const headers = { ...UNVERIFIED, 'x-amz-target': target }
     const body = Buffer.from(JSON.stringify(input))
     const socket = new EventEmitter() as Socket
     const reply = await api.app.api({ method: 'POST', url: '/', headers, rawHeaders: [], body, socket }, id)
     reply.onSent?.()
-    if (reply.status !== 200) throw causes.get(id)
-    return JSON.parse(reply.body.toString() || '{}')
+    return { id, status: reply.status, answer: JSON.parse(reply.body.toString() || '{}') }
+  }
+  const request = async (name: string, input: object) => {
+    const service = `DynamoDB${STREAMS.has(name) ? 'Streams' : ''}_20120810`
+    const { id, status, answer } = await send(name.includes('.') ? name : `${service}.${name}`, input)
+    if (status !== 200) throw causes.get(id)
+    return answer
   }
   const reshard = async (table: string, choose: (table: TableRecord) => Cuts | undefined) => {
     await api.tables.of(REALM.account).change(table, (current, now) => {
@@ -124,7 +138,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const started = start().then(() => {
     isUp = true
   })
-  return { process, started, superseded: base.guard?.superseded, isUp: () => isUp, request, reshard }
+  return { process, started, superseded: base.guard?.superseded, isUp: () => isUp, request, send, reshard }
 }
 
 /** Clients get the error that was thrown, so that they can tell a bug from the effect of a fault. */

@@ -1,0 +1,134 @@
+/** Deliberate bugs in the replication between regions, which the simulation must find. */
+
+import type { Effect } from '../../../server/engine/partition/entry.ts'
+import type { PullPage } from '../../../server/engine/partition/versions.ts'
+import { Batches } from '../../../server/engine/replica/batches.ts'
+import { IndexReceiver } from '../../../server/engine/replica/indexes/receiver.ts'
+import { PendingRows } from '../../../server/engine/replica/pending.ts'
+import { Replication } from '../../../server/engine/replica/regions/replication.ts'
+import { Receiver } from '../../../server/services/global-tables/run/receiver.ts'
+import { instead, type Plant } from '../plants.ts'
+import type { Theme } from './script.ts'
+
+/** Replaces a method with `replacement`, which gets the object and the original as its first arguments. */
+function around<C, N extends keyof C>(
+  prototype: C,
+  name: N,
+  // biome-ignore lint/suspicious/noExplicitAny: the arguments differ by method.
+  replacement: (self: C, original: (...args: any[]) => any, ...args: any[]) => unknown,
+): () => void {
+  return instead(
+    prototype,
+    name,
+    original =>
+      function (this: C, ...args: unknown[]) {
+        return replacement(this, (original as () => unknown).bind(this), ...args)
+      } as C[N],
+  )
+}
+
+/** Changes the effects of a global table before they are stamped. */
+function beforeAdding(change: (effect: Effect, batches: Batches) => void): () => void {
+  return around(Batches.prototype, 'add', (batches, add, effect: Effect, ...rest) => {
+    if (batches.table.replica) change(effect, batches)
+    return add(effect, ...rest)
+  })
+}
+
+export const REGION_PLANTS: Record<string, Plant<Theme>> = {
+  'keep-a-silent-write': {
+    does: 'a write that changes nothing gets a stamp, but is not sent (INV-W2)',
+    often: 'plain',
+    plant() {
+      const silent = new Set<number>()
+      const watch = around(Batches.prototype, 'add', (_, add, effect: Effect, ...rest) => {
+        const isSilent = !effect.stamp && !effect.recorded
+        const result = add(effect, ...rest)
+        if (isSilent && effect.stamp) silent.add(effect.stamp.time)
+        return result
+      })
+      const hide = around(Replication.prototype, 'pull', async (_, pull, request) => {
+        const page: PullPage = await pull(request)
+        return { ...page, versions: page.versions.filter(({ stamp }) => !silent.has(stamp.time)) }
+      })
+      return () => void [watch(), hide()]
+    },
+  },
+  'stamp-by-the-clock': {
+    does: 'a stamp may be earlier than the one that it replaces (INV-W1)',
+    often: 'plain',
+    plant: () =>
+      beforeAdding((effect, batches) => {
+        if (effect.stamp) return
+        // The next call is the one that draws the stamp.
+        batches.stamp = () => void Reflect.deleteProperty(batches, 'stamp')
+      }),
+  },
+  'ignore-pending-stamps': {
+    does: 'a version is compared with the file, and not with the writes on their way to it',
+    often: 'plain',
+    plant: () => around(PendingRows.prototype, 'set', (_, set, key, image, batch) => set(key, image, batch)),
+  },
+  'split-without-stamps': {
+    does: "a partition's successors get its items without stamps and tombstones",
+    often: 'split',
+    plant: () =>
+      around(IndexReceiver.prototype, 'feed', (_, feed, source, position, rows: Effect[]) =>
+        feed(
+          source,
+          position,
+          rows.map(({ key, image }) => ({ key, image })),
+        ),
+      ),
+  },
+  'leave-a-parent': {
+    does: 'a retired partition is not read to its end (INV-W5)',
+    often: 'split',
+    plant: () =>
+      around(Replication.prototype, 'pull', async (_, pull, request) => {
+        const page = await pull(request)
+        return page.isFinal ? { ...page, versions: [] } : page
+      }),
+  },
+  'drop-a-locked-version': {
+    does: 'a version is dropped if a transaction holds its item',
+    often: 'transact',
+    plant: () =>
+      around(Replication.prototype, 'merge', async (_, merge, request) => ({ ...(await merge(request)), locked: [] })),
+  },
+  'expire-with-a-fresh-stamp': {
+    does: 'a TTL deletion beats an extension that is on its way',
+    often: 'expire',
+    plant: () =>
+      beforeAdding(effect => {
+        if (effect.recorded === 'service') effect.stamp = undefined
+      }),
+  },
+  'collect-early': {
+    does: 'tombstones are removed by age alone (INV-W6)',
+    often: 'collect',
+    plant: () =>
+      around(Replication.prototype, 'collect', (_, collect, replica, { outboxBefore }) =>
+        collect(replica, { outboxBefore, tombstonesBefore: outboxBefore }),
+      ),
+  },
+  'forget-a-lost-region': {
+    does: "the survivors do not exchange a lost region's writes (INV-W3)",
+    often: 'lose',
+    plant: () =>
+      around(Receiver.prototype, 'advance', ({ inbox }, advance, mayCompare) => {
+        const before = inbox.departures
+        advance(false)
+        if (inbox.departures !== before) inbox.ranges.pop()
+        advance(mayCompare ?? true)
+      }),
+  },
+  'never-repair': {
+    does: 'the periodic comparison merges nothing',
+    often: 'repair',
+    plant: () =>
+      around(Replication.prototype, 'merge', (_, merge, request) =>
+        merge(request.isRepair ? { ...request, versions: [] } : request),
+      ),
+  },
+}

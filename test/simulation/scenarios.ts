@@ -1,0 +1,45 @@
+/** The kinds of runs behind one interface, for campaigns and the command line. */
+import { say } from './describe-script.ts'
+import { drawScript, type SizeName } from './draw.ts'
+import { PLANTS, type Plant } from './plants.ts'
+import { REGION_PLANTS } from './regions/plants.ts'
+import { runRegions } from './regions/run.ts'
+import { drawRegions, type RegionsScript } from './regions/script.ts'
+import { type RunOptions, type RunResult, runSoon } from './run.ts'
+import type { Script } from './script.ts'
+
+export type Selection = { size: SizeName | 'regions'; requests?: number; plant?: string }
+
+export type Shrinkable = { steps: unknown[]; faults: unknown[] }
+
+export type Scenario<S extends Shrinkable = Shrinkable> = {
+  plants: Record<string, Plant<string>>
+  draw(seed: number): S
+  run(script: S, options?: RunOptions): Promise<RunResult>
+  say(script: S): string
+}
+
+/** With a plant, the scripts favour what exposes it. The caller installs the plant. */
+export function scenarioOf({ size, requests, plant = '' }: Selection): Scenario {
+  if (size === 'regions') {
+    const draw = (seed: number) => drawRegions(seed, REGION_PLANTS[plant]?.often)
+    return { plants: REGION_PLANTS, draw, run: runRegions, say: JSON.stringify } as Scenario<RegionsScript>
+  }
+  const draw = (seed: number) => drawScript(seed, { size, requests, often: PLANTS[plant]?.often })
+  return { plants: PLANTS, draw, run: runSoon, say } as Scenario<Script>
+}
+
+/** Runs seeds from 1 with a plant, and returns the first that fails. */
+export async function findPlant(selection: Selection & { plant: string }, seeds: number) {
+  const { plants, draw, run } = scenarioOf(selection)
+  const takeOut = plants[selection.plant]!.plant()
+  try {
+    for (let seed = 1; seed <= seeds; seed++) {
+      const [failure] = (await run(draw(seed))).failures
+      if (failure !== undefined) return { seed, failure }
+    }
+    return undefined
+  } finally {
+    takeOut()
+  }
+}
