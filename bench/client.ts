@@ -25,7 +25,7 @@ export class Refusal extends Error {
 }
 
 /** Returns a signed request, which can be sent repeatedly for 15 minutes. A string is sent as it is. */
-export function encodeRequest(port: number, operation: string, body: object | string): Buffer {
+export function encodeRequest(port: number, operation: string, body: object | string, region = 'us-east-1'): Buffer {
   const text = typeof body === 'string' ? body : JSON.stringify(body)
   const date = basicDate(Date.now())
   const headers = {
@@ -34,7 +34,7 @@ export function encodeRequest(port: number, operation: string, body: object | st
     'x-amz-date': date,
     'x-amz-target': targetOf(operation),
   }
-  const credential = `bench/${date.slice(0, 8)}/us-east-1/dynamodb/aws4_request`
+  const credential = `bench/${date.slice(0, 8)}/${region}/dynamodb/aws4_request`
   const scope = parseScope(credential, SIGNED_HEADERS)
   const digest = quickCanonicalHash({ method: 'POST', url: '/', headers, body: text }, scope, hash('sha256', text))
   const signature = KEY.sign(scope, date, digest)

@@ -19,6 +19,7 @@ export const BENCHMARKS: Choices = {
   scaling: ['node bench/scaling.ts', 'A simulated day of auto scaling for each load pattern.'],
   streams: ['node bench/streams.ts', 'Writes with and without a stream.'],
   publish: ['node bench/publish.ts', 'The rate, delay and cost of publishing to NATS, and the delay of triggers.'],
+  regions: ['node bench/regions.ts', 'The lag of a global table, and what it costs the region that writes.'],
   large: ['node bench/large.ts', 'Memory and GetItem latency while batches of 10 MB arrive.'],
   wide: ['node bench/wide.ts', 'GetItem latency during one request with millions of members.'],
   bulk: ['node bench/bulk.ts', 'BatchWriteItem, Scan, export and import of a whole table.'],

@@ -1,0 +1,63 @@
+/** Measures the time from the acknowledgement of a write until another region returns it. */
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ask, Connection, encodeRequest } from '../client.ts'
+import { load, unpin } from '../process.ts'
+import { percentile } from '../statistics.ts'
+import type { Installations, Region } from './installations.ts'
+
+const PROBE_MS = 40
+const POLL_MS = 10
+const WARMUP_SECONDS = 3
+const PATIENCE_MS = 120_000
+
+type Probe = { Key: object; writtenAt: number }
+
+export async function measureLag(installations: Installations, rate: number, seconds: number): Promise<void> {
+  const { source, receivers, table } = installations
+  unpin()
+  const task = { port: source.port, table, connections: 64, rate, seconds, warmup: WARMUP_SECONDS }
+  const loading = load({ kind: 'run', operation: 'PutItem', ...task })
+  await sleep(WARMUP_SECONDS * 1000 + 1000)
+  const end = performance.now() + (seconds - 1) * 1000
+  async function* probes() {
+    for (; performance.now() < end; await sleep(PROBE_MS)) yield writeProbe(installations)
+  }
+  const watchers = await Promise.all(receivers.map(region => watcherOf(region, table.name)))
+  const arrivals: Promise<number>[] = []
+  for await (const probe of probes()) arrivals.push(...watchers.map(watcher => watcher.lagOf(probe)))
+  const lags = (await Promise.all(arrivals)).sort((a, b) => a - b)
+  for (const watcher of watchers) watcher.close()
+  const { perSecond } = await loading
+  const figures = [0.5, 0.99, 1].map(share => percentile(lags, share).toFixed(0))
+  console.log('| writes/s | probes | lag p50, ms | p99 | maximum |\n| --- | --- | --- | --- | --- |')
+  console.log(`| ${[perSecond.toFixed(0), lags.length, ...figures].join(' | ')} |`)
+}
+
+/** Resolves when the receivers have all earlier writes. The table has one partition, whose writes arrive in order. */
+export async function drained(installations: Installations): Promise<void> {
+  const probe = await writeProbe(installations)
+  for (const region of installations.receivers) {
+    const watcher = await watcherOf(region, installations.table.name)
+    await watcher.lagOf(probe).finally(watcher.close)
+  }
+}
+
+async function writeProbe({ source, table }: Installations): Promise<Probe> {
+  const Key = { pk: { S: randomUUID() }, sk: { N: '0' } }
+  await ask(source.port, 'PutItem', { TableName: table.name, Item: Key })
+  return { Key, writtenAt: performance.now() }
+}
+
+/** A watcher polls for one probe after the other, so it can only overestimate a lag. */
+async function watcherOf({ name, port }: Region, TableName: string) {
+  const connection = await Connection.open(port)
+  const find = async ({ Key, writtenAt }: Probe) => {
+    const request = encodeRequest(port, 'GetItem', { TableName, Key }, name)
+    for (; performance.now() < writtenAt + PATIENCE_MS; await sleep(POLL_MS))
+      if ((await connection.send(request)).includes('"Item"')) return performance.now() - writtenAt
+    throw new Error(`a write did not reach ${name}`)
+  }
+  let last = Promise.resolve(0)
+  return { lagOf: (probe: Probe) => (last = last.then(() => find(probe))), close: () => connection.close() }
+}
