@@ -29,6 +29,7 @@ class Stores {
         history: undefined as unknown as PartitionHistory,
         transactions: undefined as unknown as TransactionLeader,
         changes: undefined as unknown as ChangeLeader,
+        replication: undefined as never,
         search: () => Promise.reject(new Error('not used')),
         get: key => store.reader.get(key),
         range: request => {
