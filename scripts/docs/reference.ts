@@ -4,6 +4,7 @@ import type { Command, Option } from 'commander'
 import { accessMetrics } from '../../server/main/api/access.ts'
 import { createProgram } from '../../server/main/cli/config.ts'
 import { METADATA_KEYS } from '../../server/ports/metadata/keys.ts'
+import { replicationMetrics } from '../../server/services/global-tables/metrics.ts'
 import { triggerMetrics } from '../../server/services/triggers/metrics.ts'
 import type { Definition } from '../../server/telemetry/definition.ts'
 import {
@@ -50,7 +51,12 @@ function optionTables(): string {
       rows.filter(row => !except.includes(row)),
     )
   const ofCommand = (command: Command) => {
-    const words = [command.name(), ...command.registeredArguments.map(argument => `<${argument.name()}>`)]
+    const words = [
+      command.name(),
+      ...command.registeredArguments.map(argument =>
+        argument.required ? `<${argument.name()}>` : `[${argument.name()}]`,
+      ),
+    ]
     return section(`\`tavola ${words.join(' ')}\`\n\n${command.description()}`, rowsOf(command), [
       ...(clusterCommands.includes(command) ? cluster : []),
       ...(command === server ? serving : []),
@@ -81,6 +87,7 @@ function metricTables(): string {
       ...backupMetrics(sources),
     ],
     'Access control': accessMetrics(sources),
+    'Global tables': replicationMetrics(sources),
     Triggers: triggerMetrics(sources),
     'Storage nodes': partitionMetrics(sources),
     'Clusters only': [

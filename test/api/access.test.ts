@@ -384,6 +384,7 @@ test('administrative pages need an administrator and show no secrets', async t =
   }
   t.like(JSON.parse((await get('ann', '/admin/identity')).text), { account: SHOP, administrator: false })
   t.regex((await get('nobody', '/contributor-insights?table=orders')).text, /dynamodb:DescribeContributorInsights/)
+  t.regex((await get('nobody', '/table-replicas?table=orders')).text, /tavola:GetMetrics/)
   t.is((await fetch(`${endpoint}/readyz`)).status, 200)
 })
 

@@ -5,6 +5,7 @@ import { CreateEventSourceMappingCommand } from '@aws-sdk/client-lambda'
 import test from 'ava'
 import { parse } from 'yaml'
 import { operatorMetrics } from '../../operator/metrics.ts'
+import { replicationMetrics } from '../../server/services/global-tables/metrics.ts'
 import { problemMetrics } from '../../server/telemetry/problem-metrics.ts'
 import { requestMetrics } from '../../server/telemetry/request-metrics.ts'
 import { backupMetrics, etcdMetrics, installationMetrics } from '../../server/telemetry/service-metrics.ts'
@@ -67,7 +68,11 @@ test.before(async () => {
     ...etcdMetrics('metadata', { space: async () => undefined }),
     ...installationMetrics({ isLost: () => false }),
   ]
-  const status = [...problemMetrics({} as never), ...operatorMetrics({} as never, () => true)]
+  const status = [
+    ...problemMetrics({} as never),
+    ...operatorMetrics({} as never, () => true),
+    ...replicationMetrics(() => []),
+  ]
   for (const { name, labels = [] } of [...etcd, ...status, ...backupMetrics(() => undefined), ...throttling]) {
     metrics.names.add(name)
     metrics.samples.push({ name, labels: Object.fromEntries(labels.map(label => [label, ''])), value: 0 })

@@ -18,6 +18,7 @@ const TABS: [id: string, title: string, content: ComponentType<TabProps>][] = [
   ['monitoring', 'Monitoring', lazy(async () => (await import('./monitoring.tsx')).MonitoringTab)],
   ['indexes', 'Indexes', lazy(async () => (await import('./indexes.tsx')).IndexesTab)],
   ['triggers', 'Triggers', lazy(async () => (await import('./triggers.tsx')).TriggersTab)],
+  ['replicas', 'Replicas', lazy(async () => (await import('./replicas.tsx')).ReplicasTab)],
   ['backups', 'Backups', lazy(async () => (await import('./recovery.tsx')).RecoveryTab)],
   ['transfer', 'Import and export', lazy(async () => (await import('./transfer.tsx')).TransferTab)],
   ['settings', 'Settings', lazy(async () => (await import('./settings.tsx')).SettingsTab)],

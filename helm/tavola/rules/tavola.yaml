@@ -603,3 +603,85 @@ groups:
           action: >-
             Run `tavola status` to see the progress. Check that all storage nodes are up and have free space, or raise
             `--encryption-rate`. Keep the old keys until it has finished.
+
+      - alert: TavolaReplicationFailing
+        expr: max(tavola_problems{reason="ReplicationFailing"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          problem: ReplicationFailing
+          summary: 'A global table receives no writes from another region.'
+          action: >-
+            Run `tavola status` for the region and the cause. Local requests are still served. A region that is away for
+            7 days is removed. If it is lost for good, run `tavola remove-replica`; see docs/operate/global-tables.md.
+
+      - alert: TavolaReplicationLate
+        expr: max(tavola_problems{reason="ReplicationLate"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          problem: ReplicationLate
+          summary: 'The writes of another region arrive more than a minute late.'
+          action: >-
+            Watch tavola_replication_backlog, which shrinks after an outage. If it grows, check the network between the
+            regions, and the CPU of the controller and the storage nodes. Late writes are lost if their region is.
+
+      - alert: TavolaRegionClockOffset
+        expr: max(tavola_problems{reason="RegionClockOffset"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          problem: RegionClockOffset
+          summary: 'The clocks of two regions differ by more than a second.'
+          action: >-
+            Run `tavola status` for the offset, and repair the time synchronization of the machines. The regions still
+            converge, but the one whose clock is ahead wins conflicts that it should lose.
+
+      - alert: TavolaReplicaSettingsRefused
+        expr: max(tavola_problems{reason="ReplicaSettingsRefused"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          problem: ReplicaSettingsRefused
+          summary: 'A replica of a global table cannot adopt a setting of the others.'
+          action: >-
+            Run `tavola status` for the cause, such as an encryption key that this region lacks. Remove the cause, or
+            change the setting back. Items are still replicated.
+
+      - alert: TavolaReplicaCreationFailed
+        expr: max(tavola_problems{reason="ReplicaCreationFailed"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          problem: ReplicaCreationFailed
+          summary: 'Another region has refused a new replica of a global table.'
+          action: >-
+            Run `tavola status` for the cause, such as a quota or a table of the same name. Remove it, and add the
+            replica again. Otherwise the alert ends after a day.
+
+      - alert: TavolaReplicaRemoved
+        expr: max(tavola_problems{reason="ReplicaRemoved"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          problem: ReplicaRemoved
+          summary: 'A table was removed from its global table, and is now regional.'
+          action: >-
+            Send its clients to another region, because their writes stay here. Save the items that only this region
+            has, delete the table, and add the replica again; see docs/operate/global-tables.md. The alert ends with the
+            table, or after 7 days.
+
+      - alert: TavolaReplicaIncomplete
+        expr: max(tavola_problems{reason="ReplicaIncomplete"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          problem: ReplicaIncomplete
+          summary: 'A new replica lost its last peer while it was being copied, and lacks some items.'
+          action: >-
+            Do not send clients to this table. Copy the missing items from another region or a backup, or delete the
+            table. The alert ends with the table, or after 7 days.

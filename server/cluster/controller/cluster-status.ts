@@ -7,6 +7,7 @@ import type { ScalingPlan } from '../state/scaling-records.ts'
 import type { Problem } from './problem-reasons.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './rebalance/cluster-view.ts'
 import { problemsOf } from './rebalance/problems.ts'
+import type { PeerStatus } from './replication-status.ts'
 
 export type NodeStatus = {
   name: string
@@ -92,6 +93,8 @@ export type ClusterStatus = {
   problems: Problem[]
   /** The plans are present while the operator scales the cluster. */
   scaling?: ScalingPlan[]
+  /** One entry for each global table and each of its other regions. It is absent if there are none. */
+  replication?: PeerStatus[]
 }
 
 export function statusOf(view: ClusterView, reports: Reports, controller: ControllerRecord | undefined): ClusterStatus {

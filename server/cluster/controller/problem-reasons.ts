@@ -1,3 +1,14 @@
+/** The problems of global tables. Here a replica is the table of one region. */
+export const REPLICATION_REASONS = [
+  'ReplicationFailing',
+  'ReplicationLate',
+  'RegionClockOffset',
+  'ReplicaSettingsRefused',
+  'ReplicaCreationFailed',
+  'ReplicaRemoved',
+  'ReplicaIncomplete',
+] as const
+
 /** The names of all problems that the cluster status reports. Alerts depend on them, so they never change. */
 export const PROBLEM_REASONS = [
   'NoController',
@@ -32,6 +43,7 @@ export const PROBLEM_REASONS = [
   'EncryptionKeyFailed',
   'EncryptionInProgress',
   'EncryptionWaiting',
+  ...REPLICATION_REASONS,
 ] as const
 
 export type ProblemReason = (typeof PROBLEM_REASONS)[number]

@@ -10,6 +10,7 @@ import type {
   TableStatus,
 } from './cluster-status.ts'
 import { duration } from './rebalance/problems.ts'
+import { lagText, offsetText, type PeerStatus } from './replication-status.ts'
 
 const BAR = 20
 const STALE_PLAN_MS = 120_000
@@ -17,7 +18,7 @@ const SIGNS = { down: 'DOWN', risk: 'RISK', note: 'note' }
 
 /** Returns the text of `tavola status`. With `all`, it also lists every partition. */
 export function statusText(status: ClusterStatus, all: boolean): string {
-  const { at, nodes, tables, partitions, moves, scaling = [] } = status
+  const { at, nodes, tables, partitions, moves, scaling = [], replication = [] } = status
   const now = Date.parse(at)
   const sections = [
     headline(status) + authenticationWarning(status),
@@ -27,6 +28,7 @@ export function statusText(status: ClusterStatus, all: boolean): string {
       nodes.map(node => nodeRow(node, now)),
     ),
     section('Tables', ['table', 'status', 'pool', 'partitions', 'led', 'healthy replicas'], tables.map(tableRow)),
+    section('Global tables', ['table', 'peer', 'status', 'lag', 'backlog', 'clock offset'], replication.map(peerRow)),
     section(
       `Moves in progress: ${moves.length}`,
       [],
@@ -71,6 +73,11 @@ function nodeRow(node: NodeStatus, now: number): string[] {
 
 function tableRow({ name, status, pool, partitions, led, replicas }: TableStatus): string[] {
   return [name, status, pool, `${partitions}`, `${led}`, `${replicas.healthy} of ${replicas.wanted}`]
+}
+
+function peerRow({ table, region, status, lagMs, backlog, clockOffsetMs = 0, error }: PeerStatus): string[] {
+  const figures = lagMs === undefined ? ['?', '?', '?'] : [lagText(lagMs), `${backlog}`, offsetText(clockOffsetMs)]
+  return [table, region, error === undefined ? status : `${status}, FAILING`, ...figures]
 }
 
 function moveRow({ name, why, to, from, since, step, progress }: MoveStatus, now: number): string[] {

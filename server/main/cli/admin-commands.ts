@@ -12,7 +12,10 @@ type ConfigOf<Define extends (command: Command, version: string) => () => object
   credentials: Credentials
 }
 
-export type InspectConfig = ConfigOf<typeof defineStatus> | ConfigOf<ReturnType<typeof defineTool>>
+export type InspectConfig =
+  | ConfigOf<typeof defineStatus>
+  | ConfigOf<typeof defineRemoveReplica>
+  | ConfigOf<ReturnType<typeof defineTool>>
 export type DrainConfig = ConfigOf<typeof defineDrain>
 export type AdminConfig = InspectConfig | DrainConfig | ConfigOf<typeof defineUndrain>
 export type UsageConfig = ConfigOf<typeof defineUsage>
@@ -24,6 +27,7 @@ const COMMANDS = {
   drain: defineDrain,
   undrain: defineUndrain,
   recover: defineRecover,
+  'remove-replica': defineRemoveReplica,
   top: defineTool('top', 'Shows the largest tables and the hottest keys.'),
   sql: defineTool('sql', 'Runs PartiQL statements from the standard input, one per line.'),
   support: defineTool('support', 'Prints diagnostics for a bug report as JSON, without items or secrets.'),
@@ -83,6 +87,27 @@ function defineRecover(command: Command) {
   const declared = [...own, ...sharedOptions(), ...storeOptions(), ...group('Encryption at rest:', encryptionOptions())]
   const read = addSettings(command, declared, ['etcd'])
   return () => ({ ...read(), role: 'recover' as const })
+}
+
+function defineRemoveReplica(command: Command) {
+  command
+    .description('Removes a region that is lost for good from global tables. Run it in one of the other regions.')
+    .argument('<region>', 'the lost region')
+    .argument('[tables...]', 'names of tables, as tavola status shows them')
+  const read = addSettings(command, [
+    flagOnly('--all', 'choose all tables that have a replica in the region').default(false),
+    flagOnly('--yes', 'remove the replicas; otherwise nothing is changed').default(false),
+    flagOnly('--account <id>', 'only tables of this account'),
+    flagOnly('--namespace <name>', 'only tables of the account of this Kubernetes namespace'),
+    ...apiOptions(),
+    ...sharedOptions(),
+  ])
+  return () => {
+    const options = read()
+    const [lostRegion, ...tables] = command.args
+    if (options.all === tables.length > 0) command.error('error: give either the names of tables or --all')
+    return { ...options, role: 'remove-replica' as const, lostRegion: lostRegion!, tables }
+  }
 }
 
 function defineTool(tool: ToolName, description: string) {

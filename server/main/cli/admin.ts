@@ -13,6 +13,7 @@ import { DRAINS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { type ClusterOptions, openMetadata, readTls } from '../adapters/cluster-adapters.ts'
 import type { AdminConfig, DrainConfig, InspectConfig } from './admin-commands.ts'
+import { removeReplica } from './tools/remove-replica.ts'
 import { runTool } from './tools/run.ts'
 import { apiSource, etcdSource, type Source } from './tools/source.ts'
 
@@ -49,6 +50,7 @@ async function withEtcd(
 
 async function inspect(config: InspectConfig, source: Source): Promise<string> {
   if (config.role === 'tool') return runTool(config, source)
+  if (config.role === 'remove-replica') return removeReplica(config, source)
   const status = await source.readStatus()
   return config.json ? `${JSON.stringify(status, undefined, 2)}\n` : statusText(status, config.partitions)
 }

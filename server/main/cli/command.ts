@@ -66,7 +66,7 @@ export async function run(argv: string[]): Promise<void> {
 }
 
 function isAdmin(config: Config): config is AdminConfig | UsageConfig | RecoverConfig {
-  return ['status', 'drain', 'undrain', 'tool', 'usage', 'recover'].includes(config.role)
+  return ['status', 'drain', 'undrain', 'tool', 'usage', 'recover', 'remove-replica'].includes(config.role)
 }
 
 async function start(config: NodeConfig, logger: Logger): Promise<RunningNode> {

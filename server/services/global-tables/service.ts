@@ -3,10 +3,12 @@ import type { BackgroundTask } from '../../base/background-task.ts'
 import { PEER_TARGET, REPLICA_ADMIN_TARGET } from '../../cluster/state/regions.ts'
 import type { ReplicaChecks } from '../../gateway/operation.ts'
 import { awsJson10 } from '../../gateway/protocols/aws-json.ts'
+import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'
 import { REPLICATION, TABLES } from '../../ports/metadata/keys.ts'
 import type { CheckDeps } from './checks.ts'
 import { replicationMetrics } from './metrics.ts'
+import { replicasPage } from './replicas-page.ts'
 import type { Replicator } from './run/replicator.ts'
 import { TIMING, type Timing } from './timing.ts'
 
@@ -40,6 +42,7 @@ export function globalTables(server: Server, options: GlobalTableOptions): Start
         operations: async () => [(await import('./RemoveLostReplica.ts')).removeLostReplica],
         callOf: server.callOf,
       }),
+      api({ protocol: TABLE_PAGES, operations: [replicasPage(server)], callOf: server.callOf }),
     ],
     controllerTasks: [whenNeeded(server, load)],
     metrics: replicationMetrics(() => replicator?.reports() ?? []),

@@ -95,6 +95,9 @@ test('the kubectl plugin runs commands in the server pod of the one installation
     `--context=my cluster|exec|${inPod}|drain|n 1|--wait|`,
   )
   t.is(await plugin('db/api ', 'sql', '-n', 'shop'), `exec|-i|${inPod}|sql|--namespace|shop|`)
+  const removal = ['remove-replica', 'eu-west-1', '--all']
+  t.is(await plugin('db/api ', ...removal), `exec|${inPod}|${removal.join('|')}|`)
+  t.is(await plugin('db/api ', '-n', 'shop', ...removal), `exec|${inPod}|${removal.join('|')}|--namespace|shop|`)
   await t.throwsAsync(plugin('a/api b/api ', 'status'), { message: /several installations/ })
   await t.throwsAsync(plugin('', 'status'), { message: /not installed/ })
 })

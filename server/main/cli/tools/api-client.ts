@@ -28,6 +28,7 @@ export type ApiOptions = {
 
 /** Both methods reject with a FatalError that has the server's message. */
 export type ApiClient = {
+  /** `operation` is the name of a DynamoDB operation, or a whole `X-Amz-Target`. */
   call<T>(account: string | undefined, operation: string, input: object): Promise<T>
   get(account: string | undefined, path: string): Promise<string>
 }
@@ -51,7 +52,8 @@ export function apiClient(options: ApiOptions, keys: Credentials | Pick<Metadata
   }
   return {
     async call(account, operation, input) {
-      const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `DynamoDB_20120810.${operation}` }
+      const target = operation.includes('.') ? operation : `DynamoDB_20120810.${operation}`
+      const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': target }
       return parseJson(await send(account, { method: 'POST', url: options.api, headers, body: JSON.stringify(input) }))
     },
     get: (account, path) => send(account, { method: 'GET', url: new URL(path, options.api).href }),

@@ -17,6 +17,8 @@ export type Source = {
   accountOf(namespace: string): Promise<string | undefined>
 }
 
+export type Owner = { account?: string; namespace?: string }
+
 /** It works while no API server runs, and calls the API with the administrator key in the metadata. */
 export function etcdSource(options: ApiOptions, metadata: Metadata, readStatus: Source['readStatus']): Source {
   return {
@@ -48,4 +50,13 @@ export function apiSource(options: ApiOptions, credentials: Credentials): Source
     accountOf: async namespace =>
       new Map<string, string>(Object.entries((await page('/admin/access')).namespaces)).get(namespace),
   }
+}
+
+/** Returns undefined if no account is chosen. Errors: FatalError. */
+export async function accountOf({ account, namespace }: Owner, source: Source): Promise<string | undefined> {
+  if (namespace === undefined) return account
+  if (account !== undefined) throw new FatalError('Give either --account or --namespace, not both.')
+  const found = await source.accountOf(namespace)
+  if (!found) throw new FatalError(`The namespace ${namespace} has no account, because it has no Tavola resources.`)
+  return found
 }

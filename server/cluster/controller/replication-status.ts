@@ -1,0 +1,112 @@
+/** Derives the state and the problems of global tables from their progress records. It is pure. */
+
+import { qualifiedName } from '../../data/model/account.ts'
+import { peersOf, selfOf } from '../../data/model/replication-group.ts'
+import type { TableRecord } from '../../data/model/table.ts'
+import type { ReplicaProgress } from '../state/regions.ts'
+import type { Problem } from './problem-reasons.ts'
+import { duration } from './rebalance/problems.ts'
+
+/** What this region receives from one other replica. The figures are absent until the controller has measured them. */
+export type PeerStatus = {
+  /** The qualified name. */
+  table: string
+  region: string
+  /** CREATING, ACTIVE, LEAVING or DELETING. */
+  status: string
+  lagMs?: number
+  backlog?: number
+  clockOffsetMs?: number
+  /** For how long calls to the peer have been failing. */
+  awayMs?: number
+  error?: string
+}
+
+const FAILING_MS = 30_000
+const LATE_MS = 60_000
+const OFFSET_MS = 1000
+const DAY_MS = 86_400_000
+const ENDING_SHOWN_MS = 7 * DAY_MS
+const GUIDE = 'docs/operate/global-tables.md'
+
+export function peerStatuses(table: TableRecord, progress: ReplicaProgress | undefined): PeerStatus[] {
+  return peersOf(table).map(({ id, region, status }) => {
+    const { inbox: _, ...figures } = progress?.peers[id] ?? {}
+    return { table: qualifiedName(table), region, status, ...figures }
+  })
+}
+
+/** `progress` is the record of the table's current or last replica ID. */
+export function replicationProblems(table: TableRecord, progress: ReplicaProgress | undefined, now: number): Problem[] {
+  if (!table.group || !progress) return []
+  const isFilling = selfOf(table.group).status === 'CREATING'
+  const ofPeers = peerStatuses(table, progress).flatMap(peer => [
+    failure(peer) ?? (isFilling ? undefined : lateness(peer)),
+    clockOffset(peer),
+  ])
+  const own =
+    table.status === 'DELETING' ? [] : [settings(progress), creation(table, progress, now), end(progress, now)]
+  return [...ofPeers, ...own].flatMap(problem => (problem ? { ...problem, table: qualifiedName(table) } : []))
+}
+
+/** Lags are mostly below a second. */
+export function lagText(ms: number): string {
+  return ms < 10_000 ? `${Math.round(ms)} ms` : duration(ms)
+}
+
+export function offsetText(ms: number): string {
+  return ms === 0 ? 'none' : `${lagText(Math.abs(ms))} ${ms > 0 ? 'ahead' : 'behind'}`
+}
+
+function failure({ table, region, error, lagMs = 0, awayMs = 0 }: PeerStatus): Problem | undefined {
+  const failingMs = Math.max(lagMs, awayMs)
+  if (error === undefined || failingMs <= FAILING_MS) return undefined
+  const what = `${table} has received no writes from ${region} for ${duration(failingMs)}: ${error.replace(/\.$/, '')}`
+  const removal = `a region that is away for 7 days is removed; if it is lost for good, run \`tavola remove-replica ${region} --all\``
+  const doing =
+    awayMs > 0 ? `retrying; ${removal}` : "retrying; the cause lies in this region, so read the controller's log"
+  return { reason: 'ReplicationFailing', level: 'risk', what, doing }
+}
+
+function lateness({ table, region, lagMs = 0, backlog = 0 }: PeerStatus): Problem | undefined {
+  if (lagMs <= LATE_MS) return undefined
+  const what = `${table} receives the writes of ${region} ${duration(lagMs)} late, with a backlog of ${backlog}`
+  const doing =
+    'if the backlog does not shrink, check the network, and the load of the controller and the storage nodes'
+  return { reason: 'ReplicationLate', level: 'risk', what, doing }
+}
+
+function clockOffset({ table, region, clockOffsetMs = 0 }: PeerStatus): Problem | undefined {
+  if (Math.abs(clockOffsetMs) <= OFFSET_MS) return undefined
+  const what = `the clock of ${region} is ${offsetText(clockOffsetMs)}, so an earlier write to ${table} can win a conflict`
+  return { reason: 'RegionClockOffset', level: 'note', what, doing: 'synchronize the clocks of both regions' }
+}
+
+function settings({ table, settingsError }: ReplicaProgress): Problem | undefined {
+  if (settingsError === undefined) return undefined
+  const what = `${table} cannot adopt a setting of its other replicas: ${settingsError.replace(/\.$/, '')}`
+  const doing = 'items are still replicated; remove the cause, or change the setting back'
+  return { reason: 'ReplicaSettingsRefused', level: 'note', what, doing }
+}
+
+/** The error has no time of its own, so it is shown for a day after the last attempt began. */
+function creation({ group }: TableRecord, { table, creationError }: ReplicaProgress, now: number): Problem | undefined {
+  const isRecent = Object.values(group!.members).some(
+    ({ source, createdAt }) => source === group!.self && now - createdAt < DAY_MS,
+  )
+  if (creationError === undefined || !isRecent) return undefined
+  const what = `a new replica of ${table} was not created: ${creationError.replace(/\.$/, '')}`
+  return { reason: 'ReplicaCreationFailed', level: 'note', what, doing: 'remove the cause, and add the replica again' }
+}
+
+function end({ table, ending, endedAt = 0 }: ReplicaProgress, now: number): Problem | undefined {
+  if (ending === undefined || now - endedAt > ENDING_SHOWN_MS) return undefined
+  if (ending === 'removed') {
+    const what = `${table} was removed from its global table, and exchanges no writes with the other regions`
+    const doing = `send its clients to another region, and fail back as ${GUIDE} describes`
+    return { reason: 'ReplicaRemoved', level: 'risk', what, doing }
+  }
+  const what = `${table} lost its last peer while it was being copied, and lacks some items`
+  const doing = 'copy the missing items from another region or a backup, or delete the table'
+  return { reason: 'ReplicaIncomplete', level: 'risk', what, doing }
+}

@@ -1,0 +1,71 @@
+/** `tavola remove-replica` removes a lost region from global tables, without asking that region. */
+import { FatalError } from '../../../base/fatal-error.ts'
+import { lagText, type PeerStatus } from '../../../cluster/controller/replication-status.ts'
+import { section } from '../../../cluster/controller/status-text.ts'
+import { REPLICA_ADMIN_TARGET } from '../../../cluster/state/regions.ts'
+import { parseQualifiedName, qualifiedName } from '../../../data/model/account.ts'
+import { accountOf, type Owner, type Source } from './source.ts'
+
+/** Without `tables`, it applies to all tables of the owner, or of all accounts if none is given. */
+export type RemovalOptions = Owner & { lostRegion: string; tables: string[]; yes: boolean }
+
+/** Resolves with the text to print. Errors: FatalError, MetadataUnavailable. */
+export async function removeReplica(options: RemovalOptions, source: Source): Promise<string> {
+  const { lostRegion: region, yes } = options
+  const { replication = [] } = await source.readStatus()
+  const chosen = choose(replication, options, await accountOf(options, source))
+  const plan = planText(region, chosen)
+  if (!yes) return `${plan}\nNothing was changed. Add --yes to remove these replicas.\n`
+  const failures: string[] = []
+  for (const { table } of chosen) {
+    const { account, name } = parseQualifiedName(table)
+    await source.api
+      .call(account, `${REPLICA_ADMIN_TARGET}.RemoveLostReplica`, { TableName: name, RegionName: region })
+      .catch(error => {
+        if (!(error instanceof FatalError)) throw error
+        failures.push(`${table}: ${error.message}`)
+      })
+  }
+  const outcome = `${region} was removed from ${chosen.length - failures.length} of ${chosen.length} tables.`
+  if (failures.length > 0) throw new FatalError([`${outcome} These have failed:`, ...failures].join('\n'))
+  return `${plan}\n${outcome} The remaining regions learn of that from this one.\n`
+}
+
+/** One unknown name stops the command before anything is changed. */
+function choose(all: PeerStatus[], { lostRegion, tables }: RemovalOptions, account: string | undefined): PeerStatus[] {
+  const owned = all.filter(({ table }) => account === undefined || parseQualifiedName(table).account === account)
+  const candidates = owned.filter(({ region }) => region === lostRegion)
+  if (candidates.length === 0) {
+    const regions = [...new Set(owned.map(({ region }) => region))].sort()
+    const others = regions.length > 0 ? ` There are replicas in ${regions.join(', ')}.` : ''
+    throw new FatalError(
+      `No table has a replica in ${lostRegion}. Run this command in a region that is not lost.${others}`,
+    )
+  }
+  if (tables.length === 0) return candidates
+  return [...new Set(tables.map(name => (name.includes(':') ? name : qualifiedName({ name, account }))))].map(name => {
+    const found = candidates.find(({ table }) => table === name)
+    if (!found) throw new FatalError(`There is no table ${name} with a replica in ${lostRegion}. See tavola status.`)
+    return found
+  })
+}
+
+function planText(region: string, peers: PeerStatus[]): string {
+  const rows = peers.map(({ table, lagMs, backlog, error }) => [
+    table,
+    lagMs === undefined ? 'unknown' : lagText(lagMs),
+    `${backlog ?? 'unknown'}`,
+    error ?? 'It still answers.',
+  ])
+  const answering = peers.some(({ error }) => error === undefined)
+  return [
+    section(`Replicas in ${region} to remove`, ['table', 'lag', 'known backlog', 'state'], rows),
+    `Writes that ${region} has acknowledged, but that no other region has received, will be missing from these tables.`,
+    'They are at most as old as the lag. The backlog counts only those from before the last contact.',
+    `If ${region} returns, it keeps its tables as regional ones, and their writes are never merged.`,
+    ...(answering
+      ? [`Warning: ${region} still answers. UpdateTable deletes or disassociates a replica without loss.`]
+      : []),
+    '',
+  ].join('\n')
+}
