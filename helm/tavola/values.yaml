@@ -101,6 +101,11 @@ sites:
   # The zone that leads all partitions while it is healthy. By default, leaders are spread over all zones.
   home: ''
 
+# Replication with other installations, each with its own `region`. See docs/operate/global-tables.md.
+globalTables:
+  # A Secret with `peers.yaml`, and with the CA files that it names. Servers reload it when it changes.
+  existingSecret: ''
+
 # Object storage. Without a store, backups and point-in-time recovery are refused.
 backups:
   # The location of backups, as s3://bucket/prefix.
@@ -254,6 +259,8 @@ networkPolicy:
   isolate: auto
   # The peers that may call the API, as in a NetworkPolicy's `from`; everyone if empty.
   clients: []
+  # With `clients`, these may also call the HTTPS port: the other regions of global tables, as in a NetworkPolicy's `from`.
+  regions: []
   # Additional peers that may connect to the built-in NATS. They can also read and change the partition logs.
   natsClients: []
 

@@ -69,4 +69,10 @@ spec:
         - {{- toYaml $ours | nindent 10 }}
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if and .Values.networkPolicy.clients .Values.networkPolicy.regions }}
+    - ports:
+        - { port: 8443, protocol: TCP }
+      from:
+        {{- toYaml .Values.networkPolicy.regions | nindent 8 }}
+    {{- end }}
 {{- end }}

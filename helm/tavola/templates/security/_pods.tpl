@@ -4,7 +4,7 @@ What the security settings add to a component's pods, as JSON with `env`, `volum
 */ -}}
 {{- define "tavola.podSecurity" -}}
 {{- $root := index . 0 }}
-{{- $parts := dict "server" (list "access" "https" "apiClient" "metrics" "encryption") "test" (list "apiClient")
+{{- $parts := dict "server" (list "access" "https" "apiClient" "metrics" "encryption" "peers") "test" (list "apiClient")
   "operator" (list "tenants" "apiClient" "metrics") "storage" (list "rpc" "metrics" "encryption") }}
 {{- $all := dict "env" dict "volumes" dict }}
 {{- range get $parts (index . 1) }}
@@ -107,6 +107,13 @@ volumes:
 {{- with (last .).secrets.metrics }}
 env: { TAVOLA_METRICS_TOKEN_FILE: /metrics/token }
 volumes: { metrics: { secret: { secretName: {{ quote . }} } } }
+{{- end }}
+{{- end }}
+
+{{- define "tavola.pod.peers" -}}
+{{- with ((first .).Values.globalTables).existingSecret }}
+env: { TAVOLA_PEERS: /peers/peers.yaml }
+volumes: { peers: { secret: { secretName: {{ quote . }} } } }
 {{- end }}
 {{- end }}
 

@@ -30,6 +30,14 @@
 {{- if and (.Values.https).clientSecret (ne $settings.https "required") }}
 {{- fail "https.clientSecret: client certificates need https.mode=required" }}
 {{- end }}
+{{- if (.Values.globalTables).existingSecret }}
+{{- if eq $settings.https "disabled" }}
+{{- fail "globalTables.existingSecret: other regions call the API with TLS. Set https.mode to optional or required" }}
+{{- end }}
+{{- if (.Values.https).clientSecret }}
+{{- fail "globalTables.existingSecret: other regions present no client certificate. Remove https.clientSecret" }}
+{{- end }}
+{{- end }}
 
 {{- /* Storage pods of Tables need the installation's Secrets and a place in its network policies. */}}
 {{- if and (include "tavola.confinesStorage" .) $settings.previous .Values.operator.enabled }}
