@@ -563,9 +563,80 @@ spec:
                   type: string
                   enum: [ENABLE, ENABLED, DISABLE, DISABLED]
                 tableReplicas:
-                  description: Replicas in other regions. Accepted for ACK manifests, but ignored. See the condition Unsupported.
+                  description: Replicas in other regions, which make this a global table. Removing an entry deletes the table
+                    in that region, if this region has created it. Replicas that were never listed are left alone.
                   type: array
-                  items: { type: object, x-kubernetes-preserve-unknown-fields: true }
+                  maxItems: 65
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [regionName]
+                  items:
+                    type: object
+                    required: [regionName]
+                    properties:
+                      regionName:
+                        description: A region of the installation's peers. An entry for the own region is ignored.
+                        type: string
+                        minLength: 1
+                        maxLength: 64
+                      kmsMasterKeyID:
+                        description: The encryption key in that region. It is required if the table has its own key.
+                        type: string
+                        maxLength: 2048
+                      tableClassOverride:
+                        description: The table class in that region.
+                        type: string
+                        enum: [STANDARD, STANDARD_INFREQUENT_ACCESS]
+                      provisionedThroughputOverride:
+                        description: The read capacity in that region, for billingMode PROVISIONED.
+                        type: object
+                        properties:
+                          readCapacityUnits:
+                            description: The read units per second.
+                            type: integer
+                            format: int64
+                            minimum: 1
+                      onDemandThroughputOverride:
+                        description: The read limit in that region, for billingMode PAY_PER_REQUEST.
+                        type: object
+                        properties:
+                          maxReadRequestUnits:
+                            description: The maximum read units per second, or -1 for none.
+                            type: integer
+                            format: int64
+                            minimum: -1
+                      globalSecondaryIndexes:
+                        description: The read settings of indexes in that region.
+                        type: array
+                        maxItems: 100
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys: [indexName]
+                        items:
+                          type: object
+                          required: [indexName]
+                          properties:
+                            indexName:
+                              description: The name of the index.
+                              type: string
+                              minLength: 3
+                              maxLength: 255
+                            provisionedThroughputOverride:
+                              description: The read capacity in that region, for billingMode PROVISIONED.
+                              type: object
+                              properties:
+                                readCapacityUnits:
+                                  description: The read units per second.
+                                  type: integer
+                                  format: int64
+                                  minimum: 1
+                            onDemandThroughputOverride:
+                              description: The read limit in that region, for billingMode PAY_PER_REQUEST.
+                              type: object
+                              properties:
+                                maxReadRequestUnits:
+                                  description: The maximum read units per second, or -1 for none.
+                                  type: integer
+                                  format: int64
+                                  minimum: -1
                 storage:
                   description: The pool that holds the table. Without this field, a new table uses the central pool and an
                     existing one stays where it is. Changing central or pool moves the table while it serves.
@@ -1007,6 +1078,23 @@ spec:
                       type: string
                 synced:
                   description: The settings on which resource and table last agreed, used to detect which side changed.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                tableReplicas:
+                  description: The replicas in other regions, whoever has created them.
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: object
+                    properties:
+                      regionName:
+                        description: The region of the replica.
+                        type: string
+                      replicaStatus:
+                        description: The status of the replica in the DynamoDB API.
+                        type: string
+                syncedReplicas:
+                  description: The regions of spec.tableReplicas that have had a replica, with the overrides that were applied.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
     # Both versions have one schema. Objects are stored as v1alpha1, so that an upgrade can be rolled back.

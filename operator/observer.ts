@@ -4,7 +4,7 @@ import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
 import { Periodic } from '../server/base/periodic.ts'
 import type { Api } from './dataplane/api.ts'
-import { backupProblem, type ClusterState, keyProblem, logProblem } from './dataplane/state.ts'
+import { backupProblem, type ClusterState, keyProblem, logProblem, replicationProblem } from './dataplane/state.ts'
 
 /** `zones` lists the pools whose set of zones has changed. */
 export type Changed = { tables: string[]; pools: string[]; zones: string[] }
@@ -104,6 +104,7 @@ function digest(state: ClusterState): Map<string, string> {
         backupProblem(state, name)?.reason,
         keyProblem(state, name)?.reason,
         logProblem(state, name)?.reason,
+        replicationProblem(state, name)?.reason,
       ].join(),
     )
   for (const [pool, own] of pools) {

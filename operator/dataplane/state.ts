@@ -1,4 +1,5 @@
 /** The parts of `GET /admin/cluster` that the operator uses. */
+import { REPLICATION_REASONS } from '../../server/cluster/controller/problem-reasons.ts'
 
 export type NodeState = {
   name: string
@@ -76,7 +77,12 @@ export function logProblem(state: ClusterState, name: string): Problem | undefin
   return problemOf(state.problems, name, ['LogLost'])
 }
 
-function problemOf(problems: ClusterState['problems'], name: string, reasons: string[]): Problem | undefined {
+/** Returns the most severe problem of a global table. */
+export function replicationProblem(state: ClusterState, name: string): Problem | undefined {
+  return problemOf(state.problems, name, REPLICATION_REASONS)
+}
+
+function problemOf(problems: ClusterState['problems'], name: string, reasons: readonly string[]): Problem | undefined {
   const found = problems.find(({ reason = '', table = name }) => table === name && reasons.includes(reason))
   return found && { reason: found.reason!, message: `${found.what}; ${found.doing}` }
 }

@@ -186,7 +186,26 @@ export interface TableSpec {
     recoveryPeriodInDays?: number
   }
   contributorInsights?: 'ENABLE' | 'ENABLED' | 'DISABLE' | 'DISABLED'
-  tableReplicas?: object[]
+  tableReplicas?: {
+    regionName: string
+    kmsMasterKeyID?: string
+    tableClassOverride?: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS'
+    provisionedThroughputOverride?: {
+      readCapacityUnits?: number
+    }
+    onDemandThroughputOverride?: {
+      maxReadRequestUnits?: number
+    }
+    globalSecondaryIndexes?: {
+      indexName: string
+      provisionedThroughputOverride?: {
+        readCapacityUnits?: number
+      }
+      onDemandThroughputOverride?: {
+        maxReadRequestUnits?: number
+      }
+    }[]
+  }[]
   storage?: {
     central?: boolean
     pool?: string

@@ -39,6 +39,10 @@ export type LocalIndex = Member<'localSecondaryIndexes'>[number]
 export type GlobalIndex = Member<'globalSecondaryIndexes'>[number]
 export type VectorIndex = Member<'vectorIndexes'>[number]
 export type RestoreFrom = Member<'restoreFrom'>
+/** The table of the same name in another region. */
+export type TableReplica = Member<'tableReplicas'>[number]
+/** The overrides of one replica; see specs/replicas.ts. */
+export type Overrides = Record<string, string | number>
 /** With `central`, the other fields have no effect. */
 export type Storage = Member<'storage'>
 
@@ -65,6 +69,9 @@ export type TableStatus = {
   storage?: { pool: string; statefulSet: string; nodes: number; readyNodes: number; selector: string }
   /** What resource and table last agreed on; see specs/settings.ts. */
   synced?: Settings
+  tableReplicas?: { regionName: string; replicaStatus: string }[]
+  /** The regions that were listed while they had a replica, with the overrides that were last applied. */
+  syncedReplicas?: Record<string, Overrides>
 }
 
 export type Table = KubeObject & { spec: TableSpec; status?: TableStatus }

@@ -1,4 +1,5 @@
 /** Translates `spec.autoScaling` into calls of the Application Auto Scaling API. Pure. */
+import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { metricOf, type ScalableTarget, type TargetId, wireId } from '../../server/services/autoscaling/records.ts'
 import type { CapacityScaling, CapacitySchedule } from '../resources/scaling.ts'
@@ -10,22 +11,33 @@ export type ScalingRequest = [operation: string, input: object]
 /** This tag marks the operator's targets. Its value holds the bounds that the operator set last. */
 const BOUNDS_TAG = `${GROUP}/bounds`
 
+/** On a target that several regions share, this tag holds a digest of the spec that was applied last. */
+const APPLIED_TAG = `${GROUP}/applied`
+
 export function isManaged({ tags }: ScalableTarget): boolean {
   return tags.some(({ Key }) => Key === BOUNDS_TAG)
 }
 
-/** Returns the requests that make a target match its spec. `actual` is undefined if it is not registered. */
+/**
+ * Returns the requests that make a target match its spec. `actual` is undefined if it is not registered. A shared target
+ * is set only once for each spec, because another region's resource may state others.
+ */
 export function scalingRequests(
   id: TargetId,
   arn: string,
   spec: CapacityScaling,
   actual: ScalableTarget | undefined,
+  isShared = false,
 ): ScalingRequest[] {
+  const digest = hash('sha256', JSON.stringify(spec)).slice(0, 16)
+  const isApplied = isShared && actual?.tags.some(({ Key, Value }) => Key === APPLIED_TAG && Value === digest)
+  if (isApplied) return []
   const requests = [
     ...targetRequests(arn, spec, actual),
     ...policyRequests(id, spec, actual),
     ...actionRequests(spec, actual),
   ]
+  if (isShared) requests.push(['TagResource', { ResourceARN: arn, Tags: { [APPLIED_TAG]: digest } }])
   return requests.map(([operation, input]) => [operation, 'ResourceARN' in input ? input : { ...wireId(id), ...input }])
 }
 

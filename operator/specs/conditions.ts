@@ -49,7 +49,7 @@ export function timeOf(ms: number): string {
 }
 
 /** These faults often end without intervention, for example when related resources are applied together. */
-const TRANSIENT = ['NoAnswer', 'NoTable', 'NoStream', 'NoSecret', 'WaitingForBackup']
+const TRANSIENT = ['NoAnswer', 'NoTable', 'NoStream', 'NoSecret', 'WaitingForBackup', 'PeerUnavailable']
 
 /**
  * Returns Ready with Reconciling and Stalled, which Flux, `helm --wait` and other users of kstatus read. Exactly one of

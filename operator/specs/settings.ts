@@ -194,9 +194,8 @@ function canonical(policy: string): string {
 }
 
 /** Returns the fields of a spec that are accepted for compatibility with ACK but have no effect. */
-export function unsupportedFields({ tableReplicas, sseSpecification, streamSpecification }: TableSpec): string[] {
+export function unsupportedFields({ sseSpecification, streamSpecification }: TableSpec): string[] {
   return [
-    ...(tableReplicas?.length ? ['tableReplicas'] : []),
     ...(sseSpecification?.kmsMasterKeyRef ? ['sseSpecification.kmsMasterKeyRef'] : []),
     ...(streamSpecification?.resourcePolicy ? ['streamSpecification.resourcePolicy'] : []),
   ]

@@ -37,7 +37,24 @@ export const PLAIN = KEYS
 /** Undefined takes a field away. */
 export const taken: [what: string, spec: Spec][] = [
   ['the least there can be', {}],
-  ['spellings and unsupported fields of ACK', { contributorInsights: 'ENABLED', tableReplicas: [{ regionName: 'a' }] }],
+  [
+    'spellings and unsupported fields of ACK',
+    { contributorInsights: 'ENABLED', sseSpecification: { kmsMasterKeyRef: {} } },
+  ],
+  [
+    'a replica with overrides',
+    {
+      tableReplicas: [
+        {
+          regionName: 'eu-west-1',
+          kmsMasterKeyID: 'alias/shop',
+          tableClassOverride: 'STANDARD',
+          onDemandThroughputOverride: { maxReadRequestUnits: -1 },
+          globalSecondaryIndexes: [{ indexName: 'one', provisionedThroughputOverride: { readCapacityUnits: 1 } }],
+        },
+      ],
+    },
+  ],
   [
     'what ACK’s own example has',
     {

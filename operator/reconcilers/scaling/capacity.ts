@@ -1,6 +1,7 @@
 /** Applies `spec.autoScaling` of a Table, and reports scaling activities as its events. */
 
 import { parseQualifiedName } from '../../../server/data/model/account.ts'
+import { isGlobal } from '../../../server/data/model/replication-group.ts'
 import { type Activity, digestOf, type TargetId } from '../../../server/services/autoscaling/records.ts'
 import { isInvalid } from '../../dataplane/api.ts'
 import type { CapacityScaling } from '../../resources/scaling.ts'
@@ -12,15 +13,16 @@ import type { ReconcileState, TableStep } from '../table/reconcile-state.ts'
 const SLOW_REQUEUE_MS = 60_000
 
 /** Targets that were registered through the API stay as they are, unless the spec names them. */
-export const autoScaling: TableStep = async ({ table, key }, context) => {
+export const autoScaling: TableStep = async ({ table, key, record }, context) => {
   const { targets, api } = context
   const specs = table.spec.autoScaling ?? []
   await deregisterTargets(key, context, specs)
   const refusals: string[] = []
   for (const spec of specs) {
     const id = idOf(key, spec)
+    const isShared = id.access === 'write' && isGlobal(record!)
     try {
-      for (const [operation, input] of scalingRequests(id, targets.arnOf(id), spec, await targets.latest(id)))
+      for (const [operation, input] of scalingRequests(id, targets.arnOf(id), spec, await targets.latest(id), isShared))
         await api.call(`AnyScaleFrontendService.${operation}`, input)
     } catch (error) {
       if (!isInvalid(error)) throw error

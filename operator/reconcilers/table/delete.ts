@@ -11,6 +11,7 @@ import { deregisterTargets } from '../scaling/capacity.ts'
 import { leave, notePlace, placesOf } from './former-pools.ts'
 import { recordOwner } from './ownership.ts'
 import { findTable, patchTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
+import { removeAllReplicas } from './replicas.ts'
 
 const REQUEUE_MS = 1000
 const SLOW_REQUEUE_MS = 30_000
@@ -67,7 +68,8 @@ export async function forget(
   return claimed(await records.setClaim(name, undefined))
 }
 
-async function deleteTable({ table, name, record }: ReconcileState, context: Context): Promise<Pause> {
+async function deleteTable(work: ReconcileState, context: Context): Promise<Pause> {
+  const { table, name, record } = work
   const { api } = context
   const gone: Pause = { reason: 'Deleting', message: 'The table is being deleted.', requeueMs: REQUEUE_MS }
   if (record!.status === 'DELETING') return gone
@@ -77,6 +79,8 @@ async function deleteTable({ table, name, record }: ReconcileState, context: Con
       if (table.spec.deletionProtectionEnabled !== false) return protectedPause(name)
       await api.call('UpdateTable', { TableName: name, DeletionProtectionEnabled: false })
     }
+    const pause = await removeAllReplicas(work, context)
+    if (pause) return pause
     await api.call('DeleteTable', { TableName: name })
     context.record(table, 'Normal', 'Deleting', `Deleting the table ${name}.`)
     return gone

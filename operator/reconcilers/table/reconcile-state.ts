@@ -1,6 +1,6 @@
 /** The state that the reconcile steps of one Table share. */
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import { isFromApi, type Settings, TABLES, type Table, tableNameOf } from '../../resources/table.ts'
+import { isFromApi, type Overrides, type Settings, TABLES, type Table, tableNameOf } from '../../resources/table.ts'
 import type { Pool } from '../../specs/pool.ts'
 import { tableKeyOf } from '../claims.ts'
 import type { Context, Pause } from '../context.ts'
@@ -21,6 +21,10 @@ export type ReconcileState = {
   synced: Settings | undefined
   /** One message for each setting that the API refused. */
   refused: string[]
+  /** The next value of `status.syncedReplicas`. */
+  replicas: Map<string, Overrides>
+  /** The installation knows no other region, so `tableReplicas` has no effect. */
+  lacksPeers?: boolean
 }
 
 export type TableStep = (work: ReconcileState, context: Context) => Promise<Pause | undefined>
@@ -39,6 +43,7 @@ export function workOf(table: Table, context: Context): ReconcileState {
     tableId: known?.tableId,
     synced: known?.synced,
     refused: [],
+    replicas: new Map(Object.entries(table.status?.syncedReplicas ?? {})),
   }
 }
 
@@ -53,6 +58,7 @@ export function findTable(work: ReconcileState, { records }: Context): void {
   if (isAnother) {
     work.tableId = record.id
     work.synced = undefined
+    work.replicas.clear()
   }
 }
 

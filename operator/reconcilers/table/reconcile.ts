@@ -12,8 +12,15 @@ import { moved } from './former-pools.ts'
 import { recordOwner } from './ownership.ts'
 import { capacity, choosePool, placement } from './place.ts'
 import { findTable, type ReconcileState, type TableStep, workOf } from './reconcile-state.ts'
+import { removeUnlisted, syncReplicas } from './replicas.ts'
 import { report } from './status.ts'
 import { syncSettings } from './sync-settings.ts'
+
+/** Some settings, such as another stream, are refused until the replicas are gone. */
+const settings: TableStep = async (work, context) => {
+  const pause = await syncSettings(work, context)
+  return pause?.reason === 'Refused' ? ((await removeUnlisted(work, context)) ?? pause) : pause
+}
 
 const STEPS: TableStep[] = [
   finalizer,
@@ -24,9 +31,10 @@ const STEPS: TableStep[] = [
   create,
   recordOwner,
   awaitActive,
-  syncSettings,
+  settings,
   autoScaling,
   moved,
+  syncReplicas,
 ]
 
 /** Item counts and sizes change without an event, so they are polled. */

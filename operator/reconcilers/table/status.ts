@@ -2,9 +2,18 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from '../../../server/base/logger.ts'
+import { isGlobal, peersOf } from '../../../server/data/model/replication-group.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { replicaStatus } from '../../../server/services/dynamodb/global-tables/describe.ts'
 import { type Answer, isMissing } from '../../dataplane/api.ts'
-import { backupProblem, type ClusterState, keyProblem, liveNodes, logProblem } from '../../dataplane/state.ts'
+import {
+  backupProblem,
+  type ClusterState,
+  keyProblem,
+  liveNodes,
+  logProblem,
+  replicationProblem,
+} from '../../dataplane/state.ts'
 import type { Condition } from '../../kube/objects.ts'
 import { API_VERSION, TABLES, type TableStatus } from '../../resources/table.ts'
 import { delayOf, type Finding, readiness, timeOf, withFindings } from '../../specs/conditions.ts'
@@ -17,6 +26,7 @@ import type { ReconcileState } from './reconcile-state.ts'
 
 const DELAYED = 'ChangesDelayed'
 const BACKUPS_FAILING = 'BackupsFailing'
+const REPLICATION = 'ReplicationDegraded'
 const UNSUPPORTED = 'Unsupported'
 
 /** Writes the status if it has changed. */
@@ -66,6 +76,7 @@ function statusOf(work: ReconcileState, context: Context, seen: Seen): TableStat
     tableName: name,
     tableId: work.tableId,
     synced: work.synced,
+    ...(work.replicas.size > 0 && { syncedReplicas: Object.fromEntries(work.replicas) }),
     ...(shown && { replicas: { ...shown.replicas, summary: `${shown.replicas.healthy}/${shown.replicas.wanted}` } }),
     ...(zones.length > 0 && { zones, zoneSummary: zones.join(',') }),
     storage: {
@@ -118,6 +129,9 @@ function recordStatus(record: TableRecord, described: Answer, arn: string): Tabl
     ...(described && { itemCount: described.ItemCount, tableSizeBytes: described.TableSizeBytes }),
     indexes: [...local, ...global],
     partitions: record.partitions.length,
+    ...(isGlobal(record) && {
+      tableReplicas: peersOf(record).map(peer => ({ regionName: peer.region, replicaStatus: replicaStatus(peer) })),
+    }),
   }
 }
 
@@ -125,13 +139,13 @@ type Shown = ClusterState['tables'][number] | undefined
 
 /** Drops the optional conditions that `notices` can decide again. */
 function lasting(before: Condition[], state: ClusterState | undefined): Condition[] {
-  const decided = state ? [UNSUPPORTED, DELAYED, BACKUPS_FAILING] : [UNSUPPORTED]
+  const decided = state ? [UNSUPPORTED, DELAYED, BACKUPS_FAILING, REPLICATION] : [UNSUPPORTED]
   return before.filter(({ type }) => !decided.includes(type))
 }
 
 /** Returns the conditions that exist only where they apply. They do not affect Ready. */
 function notices(
-  { table, key, record, pool }: ReconcileState,
+  { table, key, record, pool, lacksPeers }: ReconcileState,
   state: ClusterState | undefined,
   shown: Shown,
   home: string,
@@ -140,12 +154,25 @@ function notices(
   const ignored = unsupportedFields(table.spec)
   if (table.spec.storage && locationOf(table, home).id !== pool.id)
     ignored.push('storage (this namespace may not run storage pods)')
+  if (lacksPeers) ignored.push('tableReplicas (this installation has no other regions)')
+  const { streamSpecification: stream } = table.spec
+  if (record && isGlobal(record) && stream && !stream.streamEnabled)
+    ignored.push('streamSpecification (a global table always has a stream)')
+  const replication = state && record && replicationOf(record, replicationProblem(state, key))
   const message = `These fields are not supported and have no effect: ${ignored.join(', ')}.`
   return {
     ...(shown?.publishLagMs !== undefined && { [DELAYED]: delayOf(shown.publishLagMs) }),
     ...(backups && { [BACKUPS_FAILING]: { status: true, ...backups } }),
+    ...(replication && { [REPLICATION]: replication }),
     ...(ignored.length > 0 && { [UNSUPPORTED]: { status: true, reason: 'FieldsIgnored', message } }),
   }
+}
+
+/** A table that is no longer global has the condition only while it has a problem. */
+function replicationOf(record: TableRecord, problem: Omit<Finding, 'status'> | undefined): Finding | undefined {
+  if (problem) return { status: true, ...problem }
+  if (!isGlobal(record)) return undefined
+  return { status: false, reason: 'Replicating', message: 'The writes of all other regions arrive in time.' }
 }
 
 /** `pods` is what the table's pool is waiting for. Ready and Degraded are never both true. */

@@ -1,7 +1,8 @@
 /** Copies each setting between resource and table, from the side that changed it. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { definedNames } from '../../../server/data/model/table.ts'
+import { isGlobal } from '../../../server/data/model/replication-group.ts'
+import { definedNames, type TableRecord } from '../../../server/data/model/table.ts'
 import { isBusy, isInvalid } from '../../dataplane/api.ts'
 import type { Settings } from '../../resources/table.ts'
 import { withScaledUnits } from '../../specs/capacity-scaling.ts'
@@ -29,7 +30,7 @@ export const syncSettings: TableStep = async (work, context) => {
   const scaled = scaledCapacities(work, context)
   const desired = withScaledUnits(normal, actual, scaled)
   const base = withScaledUnits(work.synced as Partial<Normal> | undefined, actual, scaled)
-  const merged = mergeSettings(desired, given, actual, base)
+  const merged = mergeSettings(desired, given, ...withReplicationStream(record, { desired, given, actual, base }))
   work.synced = merged.synced as Settings
   if (merged.mirror.length > 0) {
     await patchTable(work, context, { spec: mirrorPatch(record, merged.mirror, table.spec) }, API_MANAGER)
@@ -53,6 +54,18 @@ export const syncSettings: TableStep = async (work, context) => {
       `The table and this resource were both changed; the resource takes precedence: ${listed(merged.overruled)}.`,
     )
   return pushAll(work, context, merged.push, desired)
+}
+
+type Sides = { desired: Normal; given: Set<Setting>; actual: Normal; base: Partial<Normal> | undefined }
+
+/**
+ * Returns the table's settings and the base for the merge. A global table has a stream even if its spec has none. That
+ * stream is not written to the spec, and it outlasts the replicas unless the spec explicitly disables streams.
+ */
+function withReplicationStream(record: TableRecord, { desired, given, actual, base }: Sides): [Normal, Sides['base']] {
+  if (!record.group || desired.stream !== null) return [actual, base]
+  if (isGlobal(record) || (!given.has('stream') && !base?.stream)) return [{ ...actual, stream: null }, base]
+  return [actual, base && { ...base, stream: actual.stream }]
 }
 
 async function pushAll(

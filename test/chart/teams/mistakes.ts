@@ -12,7 +12,7 @@ export function testMistakes(tavola: () => Installation): void {
   const table = (name: string, spec: object = {}) => tavola().apply('Table', `trusted/${name}`, { ...KEYS, ...spec })
   const plugin = (...args: string[]) => runPlugin(tavola(), ...args, '-n', 'trusted')
 
-  test.serial("ACK's spellings are accepted, and unsupported fields are reported", async t => {
+  test.serial("ACK's spellings are accepted, and replicas without other regions are reported", async t => {
     await table('orders', { contributorInsights: 'ENABLED', tableReplicas: [{ regionName: 'eu-west-1' }] })
     await tavola().condition('Table', 'trusted/orders')
     t.regex((await tavola().condition('Table', 'trusted/orders', { type: 'Unsupported' })).message, /tableReplicas/)

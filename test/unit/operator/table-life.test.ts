@@ -370,13 +370,13 @@ test('a table is unavailable while its encryption key is inaccessible', async t 
 })
 
 test('unsupported fields and backup problems are reported while they last', async t => {
-  const setup = await withOrders(t, { tableReplicas: [{ regionName: 'eu-west-1' }], contributorInsights: 'DISABLED' })
+  const setup = await withOrders(t, { sseSpecification: { kmsMasterKeyRef: {} }, contributorInsights: 'DISABLED' })
   setup.problems = [{ level: 'risk', reason: 'BackupStoreUnavailable', what: 'down', doing: 'check it' }]
   await setup.pass()
   t.is(trueConditions(setup.table('orders')), 'Available,BackupsFailing,Ready,Unsupported')
   t.is(setup.table('orders')?.metadata.generation, 1, 'the operator leaves the spec as it was applied')
   setup.problems = [{ level: 'risk', reason: 'ArchiveLate', table: 'another', what: 'late', doing: '' }]
-  await setup.change('orders', { tableReplicas: [] })
+  await setup.change('orders', { sseSpecification: null as never })
   t.is(trueConditions(setup.table('orders')), 'Available,Ready')
 })
 
