@@ -11,12 +11,10 @@ export type OperationRow = {
   differences?: string
 }
 
-const EMPTY = 'The list is always empty.'
 const IMMEDIATE = 'Changes are visible immediately.'
 const NO_COOLDOWN = 'Changes apply immediately, without the cooldown of 15 seconds.'
-const NO_GLOBAL_TABLE = 'It returns GlobalTableNotFoundException.'
+const NO_GLOBAL_TABLE = 'It belongs to version 2017.11.29, and returns GlobalTableNotFoundException.'
 const NO_KINESIS = 'No destination ever becomes ACTIVE.'
-const NO_REPLICAS = 'It returns ResourceNotFoundException, as for any table without replicas.'
 
 export const OPERATIONS: OperationRow[] = [
   { name: 'BatchExecuteStatement', state: 'works', limits: '25 single-item statements' },
@@ -84,7 +82,7 @@ export const OPERATIONS: OperationRow[] = [
     differences: 'A shard is a partition. It closes on a split, or when the stream ends.',
   },
   { name: 'DescribeTable', state: 'works', differences: 'ItemCount and sizes are current.' },
-  { name: 'DescribeTableReplicaAutoScaling', state: 'off', differences: NO_REPLICAS },
+  { name: 'DescribeTableReplicaAutoScaling', state: 'works' },
   { name: 'DescribeTimeToLive', state: 'works' },
   { name: 'DisableKinesisStreamingDestination', state: 'refused', differences: NO_KINESIS },
   {
@@ -126,7 +124,11 @@ export const OPERATIONS: OperationRow[] = [
     differences: 'Every page except the last is full.',
   },
   { name: 'ListExports', state: 'works', limits: '25 per page' },
-  { name: 'ListGlobalTables', state: 'off', differences: EMPTY },
+  {
+    name: 'ListGlobalTables',
+    state: 'off',
+    differences: 'The list is always empty, because it is for version 2017.11.29.',
+  },
   { name: 'ListImports', state: 'works', limits: '25 per page' },
   { name: 'ListStreams', state: 'works', limits: '100 per page' },
   { name: 'ListTables', state: 'works', limits: '100 per page' },
@@ -170,7 +172,7 @@ export const OPERATIONS: OperationRow[] = [
     limits: 'top 25 of about 200 counted keys, in five-minute windows',
     differences: 'Each API server counts its own requests since it started. An index counts only reads.',
   },
-  { name: 'UpdateGlobalTable', state: 'refused', differences: 'There are no global tables.' },
+  { name: 'UpdateGlobalTable', state: 'refused', differences: 'It belongs to version 2017.11.29. Use UpdateTable.' },
   { name: 'UpdateGlobalTableSettings', state: 'off', differences: NO_GLOBAL_TABLE },
   { name: 'UpdateItem', state: 'works', limits: '400 KB per item' },
   { name: 'UpdateKinesisStreamingDestination', state: 'refused', differences: NO_KINESIS },
@@ -179,9 +181,10 @@ export const OPERATIONS: OperationRow[] = [
     state: 'works',
     limits:
       "one kind of change at a time; DynamoDB's quotas for decreases, billing switches, table class and encryption",
-    differences: 'Changes take milliseconds, except for index backfills. Deletion protection has no cooldown.',
+    differences:
+      'Changes take milliseconds, except for index backfills and replicas. Deletion protection has no cooldown.',
   },
-  { name: 'UpdateTableReplicaAutoScaling', state: 'off', differences: NO_REPLICAS },
+  { name: 'UpdateTableReplicaAutoScaling', state: 'works' },
   {
     name: 'UpdateTimeToLive',
     state: 'works',

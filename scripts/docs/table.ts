@@ -20,7 +20,7 @@ lists the differences. Other pages cover the operations of [STS](../use/access.m
 - Signatures are verified and resource policies are enforced only when [authentication](../operate/security.md) is on.
 - Provisioned and on-demand throughput limit requests only if [capacity is enforced](../use/capacity.md).
 - S3 bucket owners are described but not used. KMS keys are used only with [encryption](../operate/encryption.md).
-- \`GlobalTableSettingsReplicationMode\` is stored, but has no effect without replicas.
+- \`GlobalTableSettingsReplicationMode\` is stored, but only global tables across accounts would use it.
 - \`Tags\` of an event source mapping are accepted but not stored.
 
 ## Consistency
@@ -34,8 +34,8 @@ A request with one of these members fails with an error that names the cause.
 
 | feature | members |
 | --- | --- |
-| global tables | \`ReplicaUpdates\`, \`GlobalTableSourceArn\`, \`DisassociationProtectionEnabled\` |
-| multi-region consistency | \`MultiRegionConsistency\`, \`GlobalTableWitnessUpdates\` |
+| [global tables](../operate/global-tables.md) across accounts | \`GlobalTableSourceArn\` |
+| strongly consistent global tables; see [three sites](../operate/three-sites.md) | \`MultiRegionConsistency: STRONG\`, \`GlobalTableWitnessUpdates\` |
 | options of event source mappings | \`KMSKeyArn\`, \`MetricsConfig\`, \`LoggingConfig\`, members for other event sources |
 
 Backups and point-in-time recovery are refused in a cluster without a [backup store](../operate/backup.md).

@@ -9,13 +9,15 @@ import { FuzzFailure } from './fuzz/campaign.ts'
 import { OPERATIONS } from './fuzz/requests.ts'
 import { runSession, type Session, shown } from './fuzz/session.ts'
 
-/** These operations need a random id that the seed cannot predict. */
+/** These operations need a random id that the seed cannot predict, or another region. */
 const NEVER_GRANTED = new Set([
   'DescribeBackup',
   'DeleteBackup',
   'RestoreTableFromBackup',
   'DescribeExport',
   'DescribeImport',
+  'DescribeTableReplicaAutoScaling',
+  'UpdateTableReplicaAutoScaling',
 ])
 
 /** About seven in ten differ from a valid request. */

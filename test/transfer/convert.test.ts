@@ -16,7 +16,7 @@ const sample = (name: string) => readFileSync(pathOf(name), 'utf8')
 
 /** The output is read as YAML 1.1, as kubectl reads it. */
 function convert(text: string, values: Record<string, string> = {}, region = 'us-east-1') {
-  const { tables, skipped } = readTemplate(text, { region, values: Object.entries(values) })
+  const { tables, skipped } = readTemplate(text, { region, withReplicas: true, values: Object.entries(values) })
   const resources = parseAllDocuments(formatResources(tables), { version: '1.1' }).map(document => document.toJS())
   return { resources, specs: resources.map(({ spec }) => spec), skipped }
 }
@@ -114,7 +114,7 @@ test('--set gives parameters, attributes, the name of the stack and the names of
   t.throws(() => convert(sample('shop.yaml'), { stage: 'prod' }), { message: /no table uses stage/ })
 })
 
-test('a global table becomes the replica of the chosen region', t => {
+test('a global table becomes the table of the chosen region, with the others as its replicas', t => {
   const { specs, skipped } = convert(sample('global.template.json'))
   t.like(specs[0], {
     provisionedThroughput: { readCapacityUnits: 3, writeCapacityUnits: 4 },
@@ -122,8 +122,21 @@ test('a global table becomes the replica of the chosen region', t => {
     continuousBackups: { recoveryPeriodInDays: 7 },
     autoScaling: [{ dimension: 'Write', minCapacity: 1, maxCapacity: 10, targetTracking: { targetValue: 70 } }],
   })
-  t.deepEqual(skipped, ['Carts.Properties.Replicas[0]: the replica in eu-west-1 is not created.'])
-  t.is(convert(sample('global.template.json'), {}, 'eu-west-1').specs[0].provisionedThroughput.readCapacityUnits, 9)
+  t.deepEqual(specs[0].tableReplicas, [
+    { regionName: 'eu-west-1', provisionedThroughputOverride: { readCapacityUnits: 9 } },
+  ])
+  t.deepEqual(skipped, [])
+  t.deepEqual(readTemplate(sample('global.template.json'), { region: 'us-east-1', values: [] }).skipped, [
+    'Carts.Properties.Replicas[0]: the replica in eu-west-1 is not created. Add it with UpdateTable.',
+  ])
+  const fixed = sample('global.template.json').replace('{ "Ref": "AWS::Region" }', '"us-east-1"')
+  const west = convert(fixed, {}, 'eu-west-1')
+  t.is(west.specs[0].provisionedThroughput.readCapacityUnits, 9)
+  t.regex(
+    west.skipped.join(),
+    /Replicas\[1\]\.DeletionProtectionEnabled: this must be set in the region of the replica/,
+  )
+  t.throws(() => convert(sample('global.template.json'), {}, 'eu-west-1'), { message: /a region is listed twice/ })
   const elsewhere = sample('global.template.json').replace('{ "Ref": "AWS::Region" }', '"eu-north-1"')
   t.throws(() => convert(elsewhere), { message: /Choose one with --region: eu-west-1, eu-north-1/ })
 })

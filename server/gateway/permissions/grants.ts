@@ -7,7 +7,7 @@ import { isPublicPolicy } from '../../data/policy/public-access.ts'
 const COMMON_ACTIONS = `GetResourcePolicy PutResourcePolicy DeleteResourcePolicy
   TagResource UntagResource ListTagsOfResource`
 
-/** The actions that a resource policy can govern. Those of replication have no operation here, but are valid. */
+/** The actions that a resource policy can govern. Some are never checked here, but are valid. */
 const ACTIONS = {
   table: actionsOf(`${COMMON_ACTIONS}
     GetItem PutItem UpdateItem DeleteItem ConditionCheckItem BatchGetItem BatchWriteItem Query Scan SearchVectors
@@ -20,7 +20,7 @@ const ACTIONS = {
     DisableKinesisStreamingDestination UpdateKinesisStreamingDestination
     DescribeTableReplicaAutoScaling UpdateTableReplicaAutoScaling
     AssociateTableReplica CreateTableReplica DeleteTableReplica CreateGlobalTableWitness DeleteGlobalTableWitness
-    ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`),
+    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`),
   stream: actionsOf(`${COMMON_ACTIONS} DescribeStream GetShardIterator GetRecords`),
 }
 

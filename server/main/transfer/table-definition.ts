@@ -86,7 +86,9 @@ export function createInputOf(table: TableDescription): CreateTableInput {
 export function omissionsOf({ Replicas = [], SSEDescription }: TableDescription): string[] {
   const key = SSEDescription?.KMSMasterKeyArn
   return [
-    ...Replicas.map(({ RegionName }) => `The replica in ${RegionName} is left out.`),
+    ...Replicas.map(
+      ({ RegionName }) => `The replica in ${RegionName} is left out. UpdateTable can add replicas to the copy.`,
+    ),
     ...(key ? [`The KMS key ${key} is replaced by the default key.`] : []),
   ]
 }

@@ -24,6 +24,7 @@ import {
   kinesis,
   listInsights,
   putPolicy,
+  replicaScaling,
   searchVectors,
   updateInsights,
 } from './setting-requests.ts'
@@ -97,6 +98,7 @@ export const OPERATIONS: { [operation: string]: readonly [weight: number, make: 
   DisableKinesisStreamingDestination: [0.2, kinesis],
   DescribeKinesisStreamingDestination: [0.2, target],
   DescribeTableReplicaAutoScaling: [0.2, target],
+  UpdateTableReplicaAutoScaling: [0.2, replicaScaling],
   DescribeGlobalTable: [0.2, globalTable],
   SearchVectors: [0.2, searchVectors],
 }

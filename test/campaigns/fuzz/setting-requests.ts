@@ -51,6 +51,14 @@ export const kinesis: Make = (random, table) => ({
 
 export const globalTable: Make = (_, { name }) => ({ GlobalTableName: name })
 
+export const replicaScaling: Make = (random, table) => ({
+  ...target(random, table),
+  ProvisionedWriteCapacityAutoScalingUpdate: { MinimumUnits: 1, MaximumUnits: 1 + random.below(9) },
+  ReplicaUpdates: [
+    { RegionName: 'eu-west-1', ReplicaProvisionedReadCapacityAutoScalingUpdate: { AutoScalingDisabled: true } },
+  ],
+})
+
 export const searchVectors: Make = (random, table) => ({
   ...target(random, table),
   IndexName: 'vectors',

@@ -59,6 +59,7 @@ export const updateTable: Make = (random, table) => {
     [1, () => ({ AttributeDefinitions: definitions(key) })],
     [1, () => ({ OnDemandThroughput: { MaxReadRequestUnits: random.pick([-1, 1, 4000]) } })],
     [1, () => ({ WarmThroughput: { ReadUnitsPerSecond: 12_000, WriteUnitsPerSecond: 4000 } })],
+    [1, () => ({ ReplicaUpdates: [{ [random.pick(['Create', 'Update', 'Delete'])]: { RegionName: 'eu-west-1' } }] })],
   ])()
   return { ...target(random, table), ...settings }
 }

@@ -1,12 +1,25 @@
-/** Reads AWS::DynamoDB::GlobalTable as the table of one region. The CDK's TableV2 is always such a resource. */
+/** Reads AWS::DynamoDB::GlobalTable as the table of one region with its replicas. The CDK's TableV2 is always such a resource. */
 import { trackingPolicy } from './auto-scaling.ts'
 import { quoted } from './inputs.ts'
 import type { Property } from './property.ts'
 import { each, indexOf, readShared, warmThroughputOf } from './table-properties.ts'
-import type { TableProperties, TemplateScaling } from './template-table.ts'
+import type { TableInput, TableProperties, TemplateReplica, TemplateScaling } from './template-table.ts'
 
-export function readGlobalTable(TableName: string, table: Property, region: string): TableProperties {
-  const replica = chooseReplica(table.required('Replicas'), region)
+/** These settings of a replica do not travel. */
+const REGIONAL = [
+  'ContributorInsightsSpecification',
+  'DeletionProtectionEnabled',
+  'PointInTimeRecoverySpecification',
+  'ResourcePolicy',
+  'Tags',
+]
+const ELSEWHERE = 'this must be set in the region of the replica'
+
+/** Without `withReplicas`, the other regions are skipped. */
+export type Place = { region: string; withReplicas?: boolean }
+
+export function readGlobalTable(TableName: string, table: Property, { region, withReplicas }: Place): TableProperties {
+  const [replica, others] = chooseReplica(table.required('Replicas'), region)
   const { input, ...rest } = readShared(table, replica)
   const scaling: TemplateScaling[] = []
 
@@ -41,19 +54,53 @@ export function readGlobalTable(TableName: string, table: Property, region: stri
     const index = indexOf(global)
     return { ...index, ...capacityOf(global, regional.get(index.IndexName), index.IndexName) }
   })
-  return { ...rest, scaling, input: { TableName, ...input, ...capacity, GlobalSecondaryIndexes } }
+  if (!withReplicas)
+    for (const other of others)
+      other.skip(`the replica in ${quoted(other.required('Region').text())} is not created. Add it with UpdateTable`)
+  const replicas = withReplicas && others.length > 0 ? others.map(other => replicaOf(other, table, input)) : undefined
+  return { ...rest, scaling, replicas, input: { TableName, ...input, ...capacity, GlobalSecondaryIndexes } }
 }
 
-/** A table with a single replica needs no region. */
-function chooseReplica(list: Property, region: string): Property {
+/** Returns what can be set from this region. The replica's other properties are reported as left out. */
+function replicaOf(
+  replica: Property,
+  table: Property,
+  own: Pick<TableInput, 'BillingMode' | 'TableClass'>,
+): TemplateReplica {
+  function readsOf(regional: Property) {
+    const maximum = regional.get('ReadOnDemandThroughputSettings')?.get('MaxReadRequestUnits')?.integer()
+    const settings = own.BillingMode === 'PROVISIONED' ? regional.get('ReadProvisionedThroughputSettings') : undefined
+    settings?.get('ReadCapacityAutoScalingSettings')?.skip(ELSEWHERE)
+    const units = settings?.get('ReadCapacityUnits')?.integer(1)
+    return {
+      ProvisionedThroughputOverride: units === undefined ? undefined : { ReadCapacityUnits: units },
+      OnDemandThroughputOverride: maximum === undefined ? undefined : { MaxReadRequestUnits: maximum },
+    }
+  }
+  const tableClass = replica.get('TableClass')?.text() ?? 'STANDARD'
+  const isEncrypted = table.get('SSESpecification')?.required('SSEEnabled').boolean()
+  for (const name of REGIONAL) replica.get(name)?.skip(ELSEWHERE)
+  return {
+    RegionName: replica.required('Region').text(),
+    KMSMasterKeyId: isEncrypted ? replica.get('SSESpecification')?.textIfKnown('KMSMasterKeyId') : undefined,
+    TableClassOverride: tableClass === (own.TableClass ?? 'STANDARD') ? undefined : tableClass,
+    ...readsOf(replica),
+    GlobalSecondaryIndexes: each(replica.get('GlobalSecondaryIndexes'), index => ({
+      IndexName: index.required('IndexName').text(),
+      ...readsOf(index),
+    })),
+  }
+}
+
+/** Returns the replica in `region` and the others. A table with a single replica needs no region. */
+function chooseReplica(list: Property, region: string): [Property, Property[]] {
   const replicas = list.list()
   const regions = replicas.map(replica => replica.required('Region').text())
   const chosen = replicas.length === 1 ? replicas[0] : replicas[regions.indexOf(region)]
   if (!chosen)
     list.fail(`no replica is in ${region}. Choose one with --region: ${regions.slice(0, 40).map(quoted).join(', ')}`)
-  for (const [i, replica] of replicas.entries())
-    if (replica !== chosen) replica.skip(`the replica in ${quoted(regions[i]!)} is not created`)
-  return chosen
+  if (new Set(regions).size < regions.length) list.fail('a region is listed twice')
+  return [chosen, replicas.filter(replica => replica !== chosen)]
 }
 
 function scalingOf(settings: Property, kind: 'Read' | 'Write', IndexName: string | undefined): TemplateScaling {

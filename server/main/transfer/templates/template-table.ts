@@ -40,11 +40,24 @@ export type TemplateScaling = Omit<Scaling, 'SuspendedState' | 'Policies' | 'Sch
   ScheduledActions?: ScheduledAction[]
 }
 
+type ReadOverrides = {
+  ProvisionedThroughputOverride?: { ReadCapacityUnits: number }
+  OnDemandThroughputOverride?: { MaxReadRequestUnits: number }
+}
+
+export type TemplateReplica = ReadOverrides & {
+  RegionName: string
+  KMSMasterKeyId?: string
+  TableClassOverride?: string
+  GlobalSecondaryIndexes?: (ReadOverrides & { IndexName: string })[]
+}
+
 export type TableProperties = {
   input: TableInput
   settings: Pick<TableSettings, 'timeToLive' | 'recovery' | 'policy'>
   scaling: TemplateScaling[]
   hasInsights: boolean
+  replicas?: TemplateReplica[]
 }
 
 export type TemplateTable = TableProperties & { logicalId: string; isDeletedWithStack: boolean }

@@ -3,14 +3,14 @@ import { parseTaggedYaml, type Tree } from '../../../base/tagged-yaml.ts'
 import { InvalidFile } from '../../../base/text-file.ts'
 import { addScaling } from './auto-scaling.ts'
 import { Functions, longForm } from './functions.ts'
-import { readGlobalTable } from './global-table.ts'
+import { type Place, readGlobalTable } from './global-table.ts'
 import { Inputs, quoted } from './inputs.ts'
 import { Property } from './property.ts'
 import { readSimpleTable, readTable } from './table-properties.ts'
 import type { TemplateTable } from './template-table.ts'
 import { refusalOf } from './validation.ts'
 
-export type TemplateOptions = { region: string; stackName?: string; values: [name: string, value: string][] }
+export type TemplateOptions = Place & { stackName?: string; values: [name: string, value: string][] }
 
 /** `skipped` has a sentence for each resource and property that the tables lack. */
 export type Template = { tables: TemplateTable[]; skipped: string[] }
@@ -33,7 +33,10 @@ const REASONS = new Map([
   ['AWS::CloudFormation::Stack', NESTED],
   ['AWS::Serverless::Application', NESTED],
   ['AWS::Lambda::EventSourceMapping', 'is not converted. A StreamTrigger can replace it'],
-  ['Custom::DynamoDBReplica', 'is a replica in another region, which is not created'],
+  [
+    'Custom::DynamoDBReplica',
+    'is a replica in another region, which is not created. Add it to tableReplicas, or with UpdateTable',
+  ],
 ])
 
 /** Errors: InvalidFile. */
@@ -46,14 +49,14 @@ export function readTemplate(text: string, options: TemplateOptions): Template {
 }
 
 class TemplateReader {
-  readonly #region: string
+  readonly #place: Place
   readonly #inputs: Inputs
   readonly #functions: Functions
   readonly #resources = new Map<string, Resource>()
   readonly #skipped: string[] = []
 
-  constructor(root: Map<string, Tree>, { region, stackName, values }: TemplateOptions) {
-    this.#region = region
+  constructor(root: Map<string, Tree>, { region, withReplicas, stackName, values }: TemplateOptions) {
+    this.#place = { region, withReplicas }
     this.#inputs = new Inputs(values)
     const stack = { region, name: stackName, inputs: this.#inputs, tableName: (id: string) => this.#tableName(id) }
     this.#functions = new Functions(root, stack)
@@ -103,7 +106,7 @@ class TemplateReader {
       type === TABLE
         ? readTable(name, properties)
         : type === GLOBAL_TABLE
-          ? readGlobalTable(name, properties, this.#region)
+          ? readGlobalTable(name, properties, this.#place)
           : readSimpleTable(name, properties, globals())
     const refusal = refusalOf(table)
     if (refusal !== undefined) body.fail(`DynamoDB refuses this table: ${quoted(refusal)}`)
