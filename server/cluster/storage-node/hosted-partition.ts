@@ -57,6 +57,8 @@ export class HostedPartition {
   #replica: Replica | undefined
   #failure: Error | undefined
   #isLedElsewhere = false
+  /** A removal is retried until `close`, so nothing that precedes `close` may wait behind it. */
+  #isDropping = false
   /** Whether a reconciliation is queued. */
   #isDue = false
   /** The name of the log that the condition refers to. */
@@ -207,7 +209,7 @@ export class HostedPartition {
 
   /** Transfers leadership if possible. It does not wait for a replica that is still opening, which can take hours. */
   async handOver(): Promise<void> {
-    if (this.#replica) await this.#tasks.add(() => this.#handOver())
+    if (this.#replica && !this.#isDropping) await this.#tasks.add(() => this.#handOver())
   }
 
   /** Accepts a leadership transfer and resolves when this node leads. */
@@ -259,6 +261,7 @@ export class HostedPartition {
    * key.
    */
   async drop(isGone: boolean): Promise<void> {
+    this.#isDropping = true
     this.leave()
     await this.#tasks.add(async () => {
       const { leaseKeeper, followers, clock } = this.#deps

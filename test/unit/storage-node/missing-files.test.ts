@@ -8,7 +8,7 @@ import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
-import { until } from '../replica/fakes.ts'
+import { until, watch } from '../replica/fakes.ts'
 import { ID, startHost } from './host.ts'
 
 test('a partition whose file is gone is not taken for a new one', async t => {
@@ -93,5 +93,20 @@ test('a partition that was dropped before it could be opened leaves nothing', as
   await metadata.commit({ guards: [], deletes: [partitionKey(ID)] })
   await until(() => !existsSync(join(folder, `${ID}.db`)) && dropped.length > 0)
   t.deepEqual(dropped, [ID])
+  await close()
+})
+
+test('a node can leave while the removal of a partition waits for the metadata', async t => {
+  const folder = await tempFolder(t)
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
+  const { host, close } = await startHost(folder, metadata)
+  const commit = metadata.commit.bind(metadata)
+  metadata.commit = () => Promise.reject(new Error('etcd is lost'))
+  await commit({ guards: [], deletes: [partitionKey(ID)] })
+  await until(() => !existsSync(join(folder, `${ID}.db`)))
+  const left = watch(host.leave())
+  await t.notThrowsAsync(until(() => left.outcome === 'done'))
   await close()
 })
