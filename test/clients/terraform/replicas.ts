@@ -7,6 +7,8 @@
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { keyOf, writeCredentials } from '../../api/access.ts'
@@ -43,11 +45,16 @@ const stopNginx = await startNginx(folder.path, 'One endpoint for several region
 
 /** Compares the regions of the replicas that each installation lists. Undefined means that it has no table. */
 async function expectReplicas(...expected: (string[] | undefined)[]): Promise<void> {
-  const read = async (db: DynamoDB) => {
-    if ((await db.listTables({})).TableNames!.length === 0) return undefined
-    return (await db.describeTable({ TableName })).Table!.Replicas?.map(({ RegionName }) => RegionName) ?? []
-  }
-  assert.deepEqual(await Promise.all([east, west].map(read)), expected)
+  const read = (db: DynamoDB) =>
+    db.describeTable({ TableName }).then(
+      ({ Table }) => Table!.Replicas?.map(({ RegionName }) => RegionName) ?? [],
+      error => assert.equal(error.name, 'ResourceNotFoundException'),
+    )
+  const readAll = () => Promise.all([east, west].map(read))
+  // As in DynamoDB, a deleted replica outlasts its entry in the other region by some seconds.
+  const deadline = Date.now() + 60_000
+  while (!isDeepStrictEqual(await readAll(), expected) && Date.now() < deadline) await sleep(200)
+  assert.deepEqual(await readAll(), expected)
 }
 
 try {
