@@ -23,6 +23,7 @@ export type Installations = {
   security: string[]
   isCluster: boolean
   sourcePids(): number[]
+  signalReceivers(signal: 'SIGSTOP' | 'SIGCONT'): void
   stop(): Promise<void>
 }
 
@@ -62,6 +63,9 @@ export async function startInstallations(isCluster: boolean): Promise<Installati
   const options = { port: first, folder: join(folder, 'cluster'), servers: 1, environment, patienceMs: START_MS }
   const cluster = isCluster ? await TavolaCluster.prepare(options) : undefined
   const sourcePids = () => (cluster?.processes() ?? [singles[0]!]).flatMap(({ pid }) => processTree(pid!))
+  const signalReceivers = (signal: string) => {
+    for (const { pid } of singles.slice(-2)) process.kill(pid!, signal)
+  }
   const stop = async () => {
     await Promise.all([cluster?.stop(), ...singles.map(single => single.stop())])
     await Promise.all(proxies.map(proxy => proxy.close()))
@@ -77,7 +81,7 @@ export async function startInstallations(isCluster: boolean): Promise<Installati
     await stop()
     throw error
   }
-  return { source, receivers, table, security, isCluster, sourcePids, stop }
+  return { source, receivers, table, security, isCluster, sourcePids, signalReceivers, stop }
 }
 
 async function addReplica({ port }: Region, TableName: string, RegionName: string): Promise<void> {
