@@ -1,7 +1,7 @@
 /**
  * Tracks the followers of the partitions led here, so that the log is kept for them (INV-R6). A follower that is down
- * for longer than the grace period no longer holds the log, and copies a file when it returns. Of several followers,
- * the furthest always holds the log, because trimmed entries would otherwise exist on the leader's disk alone.
+ * for longer than the grace period no longer holds the log, and copies a file when it returns. The furthest follower
+ * always holds the log, because trimmed entries would otherwise exist on the leader's disk alone.
  */
 
 import type { Clock } from '../../base/clock.ts'
@@ -67,7 +67,7 @@ export class FollowerProgress extends Periodic {
     const grace = isLong ? Math.min(this.#grace.ms, SHORT_GRACE_MS) : this.#grace.ms
     const since = this.#deps.clock.monotonic() - grace
     const all = [...heard.values()]
-    const furthest = all.length > 1 ? Math.max(...all.map(({ durable }) => durable)) : Number.POSITIVE_INFINITY
+    const furthest = Math.max(...all.map(({ durable }) => durable))
     return Math.min(furthest, ...all.filter(({ at }) => at >= since).map(({ durable }) => durable))
   }
 
