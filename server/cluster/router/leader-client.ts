@@ -78,7 +78,11 @@ export class LeaderClient {
   }
 
   #loss(partition: string, table: TableRecord, target?: RangeTarget): Loss {
-    return { gone: () => this.gone(table, target), moved: () => this.moved(partition, table, target) }
+    return {
+      gone: () => this.gone(table, target),
+      moved: () => this.moved(partition, table, target),
+      outlivesTable: table.group !== undefined,
+    }
   }
 
   /** Returns an error if the partition was replaced by a split or merge. */
@@ -101,7 +105,12 @@ export class LeaderClient {
 }
 
 /** Checks whether a partition will never have a leader again, because it was deleted or replaced. */
-type Loss = { gone(): Error | undefined; moved(): Error | undefined }
+type Loss = {
+  gone(): Error | undefined
+  moved(): Error | undefined
+  /** An interrupted write to a global table may survive in other regions, so it must not be reported as refused. */
+  outlivesTable?: boolean
+}
 
 const NO_LOSS: Loss = { gone: () => undefined, moved: () => undefined }
 
@@ -125,7 +134,8 @@ export async function callLeader<T>(
       // Not awaiting a synchronous result saves a microtask.
       return answer instanceof Promise ? await answer : answer
     } catch (error) {
-      if (!(error instanceof NotLeading)) throw (error instanceof Interrupted && loss.gone()) || error
+      if (!(error instanceof NotLeading))
+        throw (error instanceof Interrupted && !loss.outlivesTable && loss.gone()) || error
       retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, limitMs: leaders.waitMs ?? LEADER_WAIT_MS })
       const lost = loss.gone() ?? loss.moved()
       if (lost || !retries.allowAnother()) throw lost ?? error

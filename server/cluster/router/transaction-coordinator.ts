@@ -21,6 +21,7 @@ import type {
   TransactionResult,
   Vote,
 } from '../../engine/partition/transaction.ts'
+import { NotLeading } from '../../engine/replica/errors.ts'
 import { replayUnits } from '../../engine/replica/transactions/decider.ts'
 import type { Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Image } from '../../engine/store/rows.ts'
@@ -196,10 +197,18 @@ export class TransactionCoordinator implements Transactions {
 
   /** Requests the commit. If it rejects, the result is unknown, and the participants will ask for it themselves. */
   async #decide(home: WritePart, request: CommitRequest): Promise<CommitAnswer> {
+    let mayHaveCommitted = false
     try {
-      return await this.#call(home, leader => leader.commit(request))
+      return await this.#call(home, leader =>
+        leader.commit(request).catch(error => {
+          mayHaveCommitted = !(error instanceof NotLeading)
+          throw error
+        }),
+      )
     } catch {
       const result = await this.#queryResult(home, request.transaction, request.participants[0]!)
+      // A deleted table takes its decisions with it, but their effects remain in other tables and regions.
+      if (result === 'aborted' && mayHaveCommitted && this.#deps.routes.gone(home.table)) throw internalServerError()
       if (result === 'aborted') return { kind: 'aborted' }
       return { kind: 'committed', outcomes: undefined, time: result.committed }
     }

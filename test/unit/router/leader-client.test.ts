@@ -86,3 +86,15 @@ test('between distant sites, a request waits longer for a leader', async t => {
   await manual.advance(5300)
   t.deepEqual(await answers, ['failed', 'answered'])
 })
+
+test('an interrupted write to a deleted table counts as refused, unless other regions may have it', async t => {
+  const leaders = { find: () => ({}) as PartitionLeader }
+  const write = (outlivesTable: boolean) =>
+    callLeader(leaders, clock, 'p', () => Promise.reject(new Interrupted('closed')), {
+      gone: () => new Error('not found'),
+      moved: () => undefined,
+      outlivesTable,
+    })
+  await t.throwsAsync(write(false), { message: 'not found' })
+  await t.throwsAsync(write(true), { instanceOf: Interrupted })
+})
