@@ -4,7 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import type { ICompare, IRequestOp, ITxnResponse } from 'etcd3'
+import type { Etcd3, ICompare, IRequestOp, ITxnResponse } from 'etcd3'
 import { keepAliveClock } from '../../../base/clock.ts'
 import { retry } from '../../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable, isTransient } from '../../etcd/client.ts'
@@ -38,6 +38,8 @@ const GROUP_ENTRIES = 500
 /** An append is retried this long, which covers member failures and elections. */
 const RETRY_LIMIT_MS = 15_000
 const RETRY_MS = 50
+/** A transaction gets the time to be stored at this rate, because sending a large one again only slows it down. */
+const BYTES_PER_MS = 4000
 /** Fewer entries than this are read without listing their sizes first. */
 const FEW_ENTRIES = 4
 const PAGE_ENTRIES = 1000
@@ -77,7 +79,11 @@ export class EtcdLog extends RemoteLog implements PartitionLog {
     const first = Math.max(after + 1, this.start())
     if (first > this.end()) return []
     const range = await this.#pageOf(first, maxBytes)
-    const { kvs } = await available(this.#client.repeat(member => member.kv.range(range)))
+    // The size of the page is not known, so each attempt gets twice as long.
+    let attempts = 0
+    const limitMs = () => Math.min(RETRY_LIMIT_MS, this.#client.timeouts.etcdCallMs * 2 ** attempts++)
+    const read = (member: Etcd3) => member.kv.range(range, { deadline: Date.now() + limitMs() })
+    const { kvs } = await available(this.#client.repeat(read, RETRY_LIMIT_MS))
     const found: LoggedEntry[] = []
     for (let bytes = 0, i = 0; i < kvs.length && bytes < maxBytes; i++) {
       const { position, size, isPacked } = placeOf(kvs[i]!.key)
@@ -170,21 +176,23 @@ export class EtcdLog extends RemoteLog implements PartitionLog {
   async #commit(group: Append[]): Promise<void> {
     const mark = `${group.at(-1)!.position} ${randomUUID()}`
     const puts = await Promise.all(group.map(append => this.#putOf(append)))
+    const extraMs = puts.reduce((sum, put) => sum + put.request_put!.value!.length, 0) / BYTES_PER_MS
     const retryIf = (error: Error) => isTransient(error) && !this.over
     const answer = await retry(keepAliveClock, { pauseMs: RETRY_MS, limitMs: RETRY_LIMIT_MS, retryIf }, () =>
-      this.#sendUntilAnswered(this.#requestOf(puts, mark)),
+      this.#sendUntilAnswered(this.#requestOf(puts, mark), extraMs),
     ).catch(error => Promise.reject(new LogUnavailable(`partition ${this.#partition}: ${error.message}`)))
     if (!answer.succeeded && endOf(answer) !== mark) throw this.#conflict(group[0]!.position - 1)
     this.#mark = mark
   }
 
   /** Resends a transaction until a response arrives. It takes effect at most once. */
-  #sendUntilAnswered(request: Txn): Promise<ITxnResponse> {
+  #sendUntilAnswered(request: Txn, extraMs: number): Promise<ITxnResponse> {
+    const { etcdCallMs, etcdResendMs } = this.#client.timeouts
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout
       const send = () =>
         this.#client
-          .once(member => member.kv.txn(request))
+          .once(member => member.kv.txn(request, { deadline: Date.now() + etcdCallMs + extraMs }))
           .then(resolve, reject)
           .finally(() => clearTimeout(timer))
       // The delay doubles, because etcd may only be slow.
@@ -195,7 +203,7 @@ export class EtcdLog extends RemoteLog implements PartitionLog {
         }, ms)
       }
       // etcd drops pending proposals when it loses its leader.
-      sendAfter(this.#client.timeouts.etcdResendMs)
+      sendAfter(etcdResendMs + extraMs)
       void send()
     })
   }
