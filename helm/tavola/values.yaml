@@ -27,7 +27,7 @@ storage:
     requests: { cpu: 500m, memory: 1Gi }
     limits: { memory: 4Gi }
   # Processes per pod: a number, or auto to follow the load, up to one per core and per GiB of the memory limit.
-  # Defaults to auto with the secure profile, and to 1 otherwise.
+  # Defaults to 1.
   processes: ''
   # Other namespaces in which Tables may have their own storage pods. They get Secrets that give access to ALL data.
   namespaces: []

@@ -131,8 +131,7 @@ imagePullSecrets: {{ include "tavola.pullSecrets" $root }}
 {{- /* The variables that values add to all storage pods, as JSON. */ -}}
 {{- define "tavola.storageEnv" -}}
 {{- $env := concat (include "tavola.changes" . | fromJsonArray) (include "tavola.podSecurity" (list . "storage") | fromJson).env -}}
-{{- $isNew := eq (include "tavola.settings" . | fromJson).profile "secure" -}}
-{{- with .Values.storage.processes | default (and $isNew "auto") }}
+{{- with .Values.storage.processes }}
 {{- $env = append $env (dict "name" "TAVOLA_PROCESSES" "value" (toString .)) }}
 {{- end -}}
 {{- concat $env (.Values.extraEnv | default list) | default list | toJson }}
