@@ -32,6 +32,7 @@ function script({ root, image, etc, mounts, readOnly, workingDir, hostname, user
     ...['/dev', '/proc'].map(path => ({ from: path, to: path })),
     { from: etc, to: '/etc' },
     ...files,
+    ...Object.entries(image.caches ?? {}).map(([to, from]) => ({ from, to })),
     ...mounts,
   ]
   // Nested mounts come after their parents.
