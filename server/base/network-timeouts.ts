@@ -32,8 +32,10 @@ export function networkTimeouts({ roundTripMs: trip = 0 }: Distance) {
   }
 }
 
-/** The settings that etcd needs, in milliseconds. The chart computes the same. */
+/**
+ * The settings that etcd needs, in milliseconds. The chart computes the same. Heartbeats are most of the work of an idle
+ * etcd, which requires at least five of them per election timeout.
+ */
 export function etcdTimeouts({ roundTripMs = 0 }: Distance): { heartbeatMs: number; electionMs: number } {
-  const heartbeatMs = Math.max(50, roundTripMs)
-  return { heartbeatMs, electionMs: 10 * heartbeatMs }
+  return { heartbeatMs: Math.max(100, roundTripMs), electionMs: Math.max(500, 10 * roundTripMs) }
 }

@@ -270,7 +270,7 @@ groupUnless(whyMissing(helmBinaryHere), 'the rendered chart', () => {
   test('etcd elects quickly, checks for corruption, and has a quota below its volume size', async t => {
     const flags = async (...set: string[]) =>
       podSpec(only(await render(...set), 'StatefulSet', 'etcd')).containers[0].command.join(' ')
-    t.regex(await flags(), /interval=50 --election-timeout=500 --feature-gates=InitialCorruptCheck=true.*=6442450944/)
+    t.regex(await flags(), /interval=100 --election-timeout=500 --feature-gates=InitialCorruptCheck=true.*=6442450944/)
     t.regex(await flags('etcd.image.tag=v3.5.21', 'etcd.size=1Gi'), /initial-corrupt-check=true.*=805306368/)
   })
 
@@ -350,7 +350,8 @@ groupUnless(whyMissing(helmBinaryHere), 'the rendered chart', () => {
       }
     t.deepEqual(open, [2381, 9090], 'health and metrics')
     t.deepEqual(only(all, 'PodMonitor').spec.namespaceSelector, { matchNames: values })
-    t.like(variables(operatorPool(all)), { TAVOLA_ENCRYPTION_KEY_FILE: '/encryption/key', TAVOLA_PROCESSES: 'auto' })
+    t.like(variables(operatorPool(all)), { TAVOLA_ENCRYPTION_KEY_FILE: '/encryption/key' })
+    t.false('TAVOLA_PROCESSES' in variables(operatorPool(all)))
   })
 
   test('a shared issuer of cert-manager signs only the certificate of the API', async t => {

@@ -13,6 +13,7 @@ import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { retry } from '../../base/retry.ts'
 import { nearerMember } from './nearest-member.ts'
+import { RevisionProbe } from './revision-probe.ts'
 import { type EtcdSpace, FREE_ETCD_SPACE, SpaceReader } from './space.ts'
 
 export type EtcdOptions = Distance & {
@@ -61,6 +62,10 @@ const CHANNEL = {
 
 export class EtcdClient {
   readonly timeouts: ReturnType<typeof networkTimeouts>
+  readonly revisions = new RevisionProbe(async key => {
+    const { header } = await this.once(member => member.kv.range({ key: Buffer.from(key), count_only: true }))
+    return Number(header.revision)
+  })
   readonly #options: EtcdOptions
   readonly #moveListeners = new Set<() => void>()
   readonly #space: SpaceReader

@@ -18,8 +18,6 @@ type Listener = (changes: KeyChange[], revision: number) => void
 /** Keeps a watch from reporting the keys of another store. Both functions reject if the store is not the expected one. */
 export type WatchFence = { read: ReadRange; verify(): Promise<void> }
 
-/** The watch checks at this interval that its stream has not stalled. */
-const CHECK_MS = 2000
 const RETRY_MS = 100
 /** A store that answers but is not the expected one is asked less often. */
 const FENCED_RETRY_MS = 1000
@@ -148,19 +146,17 @@ export class PrefixWatch {
     this.#notify(changes, Number(response.events.at(-1)?.kv.mod_revision))
   }
 
-  /** Calls `lags` if the stream has not reached the revision of the previous check. Returns a cancel function. */
+  /**
+   * Calls `lags` if the stream has not reached the revision of the previous check. A stalled stream raises no error, so
+   * the revision comes from a separate request. Returns a cancel function.
+   */
   #detectStall(stream: Stream, lags: () => void): () => void {
     let target = 0
-    const timer = setInterval(async () => {
+    return this.#client.revisions.subscribe(this.#prefix, revision => {
       if (this.#seen < target) return lags()
-      // A stalled stream raises no error, so the revision is read with a separate request.
-      const range = { key: Buffer.from(this.#prefix), count_only: true }
-      const answer = await this.#client.once(member => member.kv.range(range)).catch(() => undefined)
-      if (answer) target = Number(answer.header.revision)
-      stream.write({ progress_request: {} })
-    }, CHECK_MS)
-    timer.unref()
-    return () => clearInterval(timer)
+      target = revision
+      if (this.#seen < target) stream.write({ progress_request: {} })
+    })
   }
 }
 

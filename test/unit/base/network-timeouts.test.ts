@@ -3,7 +3,7 @@ import { etcdTimeouts, networkTimeouts } from '../../../server/base/network-time
 
 test('a local network has the timeouts that the manual states', t => {
   t.like(networkTimeouts({}), { leaseSeconds: 2, leaderWaitMs: 5000, nodeCallMs: 10_000, slowNodeMs: 200 })
-  t.deepEqual(etcdTimeouts({}), { heartbeatMs: 50, electionMs: 500 })
+  t.deepEqual(etcdTimeouts({}), { heartbeatMs: 100, electionMs: 500 })
 })
 
 test('at every distance, a lease outlasts an election of etcd, and a request outlasts a lease', t => {

@@ -86,9 +86,9 @@ spec:
             - --initial-cluster-token={{ .Release.Namespace }}-{{ $name }}
             - --initial-cluster-state=new
             # An election must finish within Tavola's lease of two seconds, which grows with the round trip too.
-            {{- $heartbeat := max 50 (include "tavola.roundTripMs" . | int) }}
-            - --heartbeat-interval={{ $heartbeat }}
-            - --election-timeout={{ mul 10 $heartbeat }}
+            {{- $roundTrip := include "tavola.roundTripMs" . | int }}
+            - --heartbeat-interval={{ max 100 $roundTrip }}
+            - --election-timeout={{ max 500 (mul 10 $roundTrip) }}
             {{- if $hasOldFlags }}
             - --experimental-initial-corrupt-check=true
             {{- else }}

@@ -3,9 +3,10 @@
  * expire before etcd does.
  */
 
-import type { Clock } from '../../../base/clock.ts'
-import { sleep } from '../../../base/clock.ts'
+import type { Etcd3 } from 'etcd3'
+import { type Clock, sleep } from '../../../base/clock.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { Lease } from '../metadata.ts'
 
@@ -19,6 +20,7 @@ export class EtcdLease implements Lease {
   readonly #clock: Clock
   readonly #lost = new AbortController()
   #validUntil: number
+  #stream: RenewalStream | undefined
 
   /**
    * `seconds` must exceed twice etcd's election timeout, or an etcd election can end the lease. Errors:
@@ -66,6 +68,7 @@ export class EtcdLease implements Lease {
       await sleep(this.#clock, everyMs)
       await retryUntilAborted(this.#clock, { pauseMs: RETRY_MS, signal: this.#lost.signal }, () => this.#renew())
     }
+    this.#stream?.close()
   }
 
   async #renew(): Promise<void> {
@@ -75,19 +78,19 @@ export class EtcdLease implements Lease {
     else this.#validUntil = Math.max(this.#validUntil, before + seconds * 1000)
   }
 
-  /** Renews the lease on a new stream, and returns its remaining seconds. */
+  /** Renews the lease, and returns its remaining seconds. */
   async #requestRenewal(): Promise<number> {
     const { member, timeouts } = this.#client
-    const stream = await member.leaseClient.leaseKeepAlive({ deadline: Date.now() + timeouts.leaseRenewalMs })
+    if (this.#stream?.member !== member || this.#stream.isClosed) {
+      this.#stream?.close()
+      this.#stream = new RenewalStream(member)
+    }
     try {
-      return await new Promise<number>((resolve, reject) => {
-        stream.on('data', ({ TTL }) => resolve(Number(TTL)))
-        stream.on('error', reject)
-        stream.on('end', () => reject(new Error('the stream ended')))
-        stream.write({ ID: this.id })
-      })
-    } finally {
-      stream.end()
+      return await withTimeout(this.#clock, timeouts.leaseRenewalMs, this.#stream.renew(this.id))
+    } catch (error) {
+      // A late answer must not be taken for the answer to the next request, which is counted from a later time.
+      this.#stream.close()
+      throw error
     }
   }
 
@@ -97,5 +100,41 @@ export class EtcdLease implements Lease {
     if (this.#lost.signal.aborted) return
     if (rest <= 0) this.#lost.abort()
     else this.#clock.after(rest, () => this.#watchTime())
+  }
+}
+
+/** A stream that carries one renewal at a time. It is reused, because opening one costs more than a renewal. */
+class RenewalStream {
+  readonly member: Etcd3
+  isClosed = false
+  readonly #opened: ReturnType<Etcd3['leaseClient']['leaseKeepAlive']>
+  #answer: PromiseWithResolvers<number> | undefined
+
+  constructor(member: Etcd3) {
+    this.member = member
+    this.#opened = member.leaseClient.leaseKeepAlive().then(stream => {
+      stream.on('data', ({ TTL }) => this.#answer?.resolve(Number(TTL)))
+      stream.on('error', error => this.#ended(error))
+      stream.on('end', () => this.#ended(new Error('the stream ended')))
+      return stream
+    })
+  }
+
+  async renew(id: string): Promise<number> {
+    const stream = await this.#opened
+    if (this.isClosed) throw new Error('the stream ended')
+    this.#answer = Promise.withResolvers()
+    stream.write({ ID: id })
+    return this.#answer.promise
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.#opened.then(stream => stream.cancel()).catch(() => {})
+  }
+
+  #ended(error: Error): void {
+    this.isClosed = true
+    this.#answer?.reject(error)
   }
 }
