@@ -12,7 +12,7 @@ import { type Effect, effectBytes } from '../partition/entry.ts'
 import type { CurrentRow } from '../partition/evaluate.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import { isCommit, stepBytes, type TransactionStep } from '../partition/transaction-steps.ts'
-import { nextStamp, tombstoneOf } from '../partition/versions.ts'
+import { nextStamp, tombstoneOf, type Version } from '../partition/versions.ts'
 import type { StoreReader } from '../store/reader.ts'
 import type { Image, Stamp } from '../store/rows.ts'
 import type { StampReader } from '../store/stamps.ts'
@@ -21,6 +21,7 @@ import { LoggedNotApplied, NotLeading } from './errors.ts'
 import { type PendingRow, PendingRows } from './pending.ts'
 import type { Pipeline } from './pipeline.ts'
 import type { LeaderLease } from './read-guard.ts'
+import { RecentVersions } from './regions/recent-versions.ts'
 import { BatchTrace } from './trace.ts'
 import { TraceParents } from './trace-parents.ts'
 
@@ -44,6 +45,7 @@ export class Batches {
   readonly origins = new TraceParents()
   readonly #reader: StoreReader
   readonly #stamps: StampReader
+  readonly #recent = new RecentVersions()
   readonly #pipeline: Pipeline
   readonly #clock: Clock
   readonly #lease: LeaderLease
@@ -149,6 +151,12 @@ export class Batches {
   latest(key: Buffer, applied: Image): Image | undefined {
     const pending = this.#pending.get(key)
     return pending ? pending.image : applied
+  }
+
+  /** Returns the version that the file has, if it is known without a read. */
+  recentVersion(key: Buffer): Version | undefined {
+    // The file may have a pending row already, and after a failure it may have one that was never settled.
+    return this.#closed || this.#pending.get(key) ? undefined : this.#recent.get(key)
   }
 
   /** Returns the stamp of the row that an evaluation sees. */
@@ -286,6 +294,8 @@ export class Batches {
   }
 
   #settle(batch: Batch): void {
+    const replica = this.#schema?.table.replica
+    if (replica) for (const effect of batch.effects) this.#recent.add(effect, replica.id)
     this.#finish(batch)
     for (const settle of batch.settle) settle()
   }

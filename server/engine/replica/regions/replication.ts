@@ -76,7 +76,7 @@ export class Replication {
     if (!oldest || oldest.first > after! + 1) return { ...page, isLost: true }
     const keys = rows.flatMap(row => row.keys).slice(after! + 1 - oldest.first, after! + 1 - oldest.first + PAGE_KEYS)
     // A version from another region has replaced the write. That region offers it.
-    const { versions, count } = await this.#read(keys, ({ stamp }) => stamp.origin === replica.id)
+    const { versions, count } = await this.#read(keys, replica.id)
     const next = after! + count
     const ageMs = Math.max(0, clock.now() - oldest.time)
     return { ...page, versions, next, head: Math.max(head, next), isFinal: hasEnded && next >= head, ageMs }
@@ -91,7 +91,7 @@ export class Replication {
     const { keys, until } = await this.#list(request)
     const known = new Set(request.known)
     const unknown = keys.filter(({ key, stamp = OLDEST }) => !known.has(digestOf(key, stamp))).map(({ key }) => key)
-    const { versions, count } = await this.#read(unknown, () => true)
+    const { versions, count } = await this.#read(unknown)
     return { versions, until: unknown[count] ?? until }
   }
 
@@ -151,18 +151,30 @@ export class Replication {
     return store.stamps.list(from, to, PAGE_KEYS)
   }
 
-  /** Returns the current versions of the first `count` keys, which are as many as fit into a page. */
-  async #read(keys: Buffer[], isWanted: (version: Version) => boolean) {
-    const { store } = this.#deps
+  /**
+   * Returns the current versions of the first `count` keys, which are as many as fit into a page. With `own`, which is
+   * this replica's ID, those of other regions are left out.
+   */
+  async #read(keys: Buffer[], own?: string) {
+    const { store, batches } = this.#deps
+    // A comparison reads the file, because it may ask for items from before the table last became global.
+    const recent = (key: Buffer) => (own === undefined ? undefined : batches.recentVersion(key))
+    const isUnknown = (key: Buffer) => !recent(key)
     const versions: Version[] = []
     const seen = new Set<string>()
     let [count, bytes] = [0, 0]
     for (; count < keys.length && bytes < PAGE_BYTES; count++) {
-      if (count % GROUP_KEYS === 0) await store.items.with(keys.slice(count, count + GROUP_KEYS), () => {})
+      if (count % GROUP_KEYS === 0)
+        await store.items.with(keys.slice(count, count + GROUP_KEYS).filter(isUnknown), () => {})
       const key = keys[count]!
       if (seen.size === seen.add(key.toString('latin1')).size) continue
-      const version = { key, image: store.reader.get(key), stamp: store.stamps.get(key) ?? OLDEST }
-      if (!(version.image || version.stamp.deletedAt !== undefined) || !isWanted(version)) continue
+      const version = recent(key) ?? {
+        key,
+        image: store.reader.get(key),
+        stamp: store.stamps.get(key) ?? OLDEST,
+      }
+      if (!(version.image || version.stamp.deletedAt !== undefined)) continue
+      if (own !== undefined && version.stamp.origin !== own) continue
       versions.push(version)
       bytes += version.image?.json.length ?? 0
     }
