@@ -21,13 +21,15 @@ export async function logFloor({ cluster }: Deployment, { streams, bytes, second
   const jetstream = await JetStream.connect({ servers: cluster.nats!.urls })
   try {
     const latencies: number[] = []
-    const logs = await Promise.all(Array.from({ length: streams }, () => BareLog.make(jetstream, bytes, latencies)))
+    const logs = await Promise.all(Array.from({ length: streams }, () => BareLog.make(jetstream, bytes)))
     const begin = performance.now()
     const end = begin + seconds * 1000
     for (let due = begin; due < end; ) {
       due = rate === undefined ? performance.now() : due + 1000 / rate
       if (due > performance.now()) await sleep(due - performance.now())
-      const appended = logs[Math.floor(Math.random() * streams)]!.append(due)
+      const from = due
+      const appended = logs[Math.floor(Math.random() * streams)]!.append()
+      void appended.then(() => latencies.push(performance.now() - from))
       if (rate === undefined) await appended
     }
     await Promise.all(logs.map(log => log.drop()))
@@ -39,36 +41,35 @@ export async function logFloor({ cluster }: Deployment, { streams, bytes, second
   }
 }
 
-class BareLog {
+export class BareLog {
   readonly #jetstream: JetStream
   readonly #stream: string
   readonly #bytes: number
-  readonly #latencies: number[]
-  #waiting: number[] = []
+  #waiting: (() => void)[] = []
   #working: Promise<void> | undefined
   /** The log has its first entry before the measurement begins. */
   #end = 1
 
-  static async make(jetstream: JetStream, bytes: number, latencies: number[]): Promise<BareLog> {
+  static async make(jetstream: JetStream, bytes: number): Promise<BareLog> {
     const stream = `floor-${process.pid}-${++made}`
     await jetstream.create(stream, `floor.${stream}`, REPLICAS, 1)
     // A new stream takes a moment to reach all servers.
     while ((await jetstream.send(`floor.${stream}`, 1, Buffer.alloc(bytes))).kind !== 'stored') await sleep(50)
-    return new BareLog(jetstream, stream, bytes, latencies)
+    return new BareLog(jetstream, stream, bytes)
   }
 
-  private constructor(jetstream: JetStream, stream: string, bytes: number, latencies: number[]) {
+  private constructor(jetstream: JetStream, stream: string, bytes: number) {
     this.#jetstream = jetstream
     this.#stream = stream
     this.#bytes = bytes
-    this.#latencies = latencies
   }
 
-  /** Resolves when all pending entries are stored. */
-  append(due: number): Promise<void> {
-    this.#waiting.push(due)
-    this.#working ??= this.#work()
-    return this.#working
+  /** Resolves when the item is stored. */
+  append(): Promise<void> {
+    return new Promise(resolve => {
+      this.#waiting.push(resolve)
+      this.#working ??= this.#work()
+    })
   }
 
   async drop(): Promise<void> {
@@ -84,8 +85,7 @@ class BareLog {
       if (outcome.kind !== 'stored')
         throw new Error(`an append of the floor was not stored: ${JSON.stringify(outcome)}`)
       this.#end += 1
-      const now = performance.now()
-      for (const due of batch) this.#latencies.push(now - due)
+      for (const resolve of batch) resolve()
     }
     this.#working = undefined
   }

@@ -1,8 +1,8 @@
-/** What the disk benchmark needs from a database. */
+/** What the benchmarks `disk` and `replicated` need from a database. */
 import type { Dataset } from './dataset.ts'
 
 /** All requests choose their keys uniformly. `hot GetItem` chooses among the hot items only. */
-export type Request = 'GetItem' | 'hot GetItem' | 'Query' | 'PutItem' | 'new PutItem'
+export type Request = 'GetItem' | 'consistent GetItem' | 'hot GetItem' | 'Query' | 'PutItem' | 'new PutItem'
 
 export type Traffic = {
   /** The share of each request in percent. */

@@ -5,6 +5,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { connect as connectTls } from 'node:tls'
 import { encodeRequest } from '../client.ts'
 import { now, type Request, type Sample, type StopTraffic, type Traffic } from './contestant.ts'
 import {
@@ -20,8 +21,11 @@ import {
   TABLE,
 } from './dataset.ts'
 
-/** Unless `isSigned`, all requests of an operation carry the same signature, which an open server does not verify. */
-export type Target = { port: number; dataset: Dataset; isSigned: boolean }
+/**
+ * Unless `isSigned`, all requests of an operation carry the same signature, which an open server does not verify. With
+ * `ca`, the port serves HTTPS.
+ */
+export type Target = { port: number; dataset: Dataset; isSigned: boolean; ca?: Buffer }
 
 /** A successful response has at least as many bytes as its `items`. */
 type Shape = { operation: string; items: number; body(dataset: Dataset): string }
@@ -50,6 +54,11 @@ function queryBody(dataset: Dataset): string {
 
 const SHAPES: Record<Request, Shape> = {
   GetItem: { operation: 'GetItem', items: 1, body: dataset => getItemBody(dataset, below(dataset.items)) },
+  'consistent GetItem': {
+    operation: 'GetItem',
+    items: 1,
+    body: dataset => `{"ConsistentRead":true,${getItemBody(dataset, below(dataset.items)).slice(1)}`,
+  },
   'hot GetItem': {
     operation: 'GetItem',
     items: 1,
@@ -117,7 +126,9 @@ class Generator {
 
   #connect(): Socket {
     const onread = { buffer: this.#buffer, callback: (length: number) => this.#receive(client, length) }
-    const socket = connect({ host: '127.0.0.1', port: this.#target.port, noDelay: true, onread })
+    const { port, ca } = this.#target
+    const options = { host: '127.0.0.1', port, noDelay: true, onread }
+    const socket: Socket = ca ? connectTls({ ...options, ca }).setNoDelay() : connect(options)
     const client: Client = { socket, sample: undefined, missing: 0, isClosing: false }
     this.#clients.add(client)
     this.#idle.push(client)

@@ -30,32 +30,55 @@ const SETTINGS = ['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'syn
 /** This only bounds a pgbench that is never stopped. */
 const LONGEST_SECONDS = 7200
 
-export const POSTGRES: Contestant = {
-  name: 'postgres',
-  copies: 1,
-  hasJobs: false,
-  async start(folder, dataset) {
-    const data = join(folder, 'postgres')
-    if (!existsSync(data)) {
-      execFileSync('install', ['-d', '-m700', `-o${USER}`, data])
-      await launch('initdb', ['--auth=trust', '--locale=C', '--no-sync', data], USER).succeeds
-    }
-    const port = await freePorts(1)
-    const server = launch('postgres', ['-D', data, `-p${port}`, ...SETTINGS.map(setting => `-c${setting}`)], USER)
-    await prints(server, 'ready to accept connections')
-    const address = `host=127.0.0.1 port=${port} user=${USER} dbname=postgres`
-    return {
-      pids: () => [server.child.pid!],
-      fill: () => fill(address, dataset),
-      readHotItems: () => readHotItems(address, dataset),
-      offer: traffic => offer(address, dataset, traffic),
-      stop() {
-        // This is the fast shutdown, which ends with a checkpoint.
-        server.child.kill('SIGINT')
-        return server.succeeds
-      },
-    }
-  },
+export const POSTGRES = postgres(0)
+
+/** With standbys, a commit waits until one of them has synced it. They need an empty folder. */
+export function postgres(standbys: number): Contestant {
+  return {
+    name: 'postgres',
+    copies: 1 + standbys,
+    hasJobs: false,
+    async start(folder, dataset) {
+      const data = join(folder, 'postgres')
+      if (!existsSync(data))
+        await launch('initdb', ['--auth=trust', '--locale=C', '--no-sync', own(data)], USER).succeeds
+      const primary = await serve(data, standbys > 0 ? ['synchronous_standby_names=ANY 1 (*)'] : [])
+      const { address } = primary
+      const servers = [primary]
+      for (let i = 1; i <= standbys; i++) {
+        const copy = own(`${data}-${i}`)
+        await launch('pg_basebackup', ['-R', '--checkpoint=fast', '-D', copy, '-d', address], USER).succeeds
+        servers.push(await serve(copy, []))
+      }
+      return {
+        pids: () => servers.map(({ child }) => child.pid!),
+        fill: () => fill(address, dataset),
+        readHotItems: () => readHotItems(address, dataset),
+        offer: traffic => offer(address, dataset, traffic),
+        async stop() {
+          for (const { child, succeeds } of servers) {
+            // This is the fast shutdown, which ends with a checkpoint.
+            child.kill('SIGINT')
+            await succeeds
+          }
+        },
+      }
+    },
+  }
+}
+
+/** Creates a folder that belongs to PostgreSQL's user, and returns its path. */
+function own(path: string): string {
+  execFileSync('install', ['-d', '-m700', `-o${USER}`, path])
+  return path
+}
+
+async function serve(data: string, more: string[]): Promise<Program & { address: string }> {
+  const port = await freePorts(1)
+  const settings = [...SETTINGS, ...more].map(setting => `-c${setting}`)
+  const server = launch('postgres', ['-D', data, `-p${port}`, ...settings], USER)
+  await prints(server, 'database system is ready to accept')
+  return { ...server, address: `host=127.0.0.1 port=${port} user=${USER} dbname=postgres` }
 }
 
 /** Starts a program of the newest installed version. It gets SIGQUIT if the benchmark ends first. */
@@ -116,6 +139,7 @@ function scriptOf(request: Request, dataset: Dataset): string {
   const put = `INSERT INTO ${TABLE} VALUES (${pk}, :sk, :item) ON CONFLICT (pk, sk) DO UPDATE SET item = excluded.item;`
   switch (request) {
     case 'GetItem':
+    case 'consistent GetItem':
       return `${anyPlace}${select} AND sk = :sk \\gset`
     case 'hot GetItem':
       return `${place(`random(0, ${HOT_ITEMS - 1}) * ${hotStride(dataset)}`)}${select} AND sk = :sk \\gset`

@@ -9,7 +9,7 @@ import { Server } from '../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { drop, makeFolder } from '../process.ts'
-import { BATCH, createTable } from '../workload.ts'
+import { BATCH, type BenchTable, createTable } from '../workload.ts'
 import type { Contestant, Database, Job } from './contestant.ts'
 import { type Dataset, HOT_ITEMS, hotStride, itemsOf, TABLE } from './dataset.ts'
 import { generate, getItemBody } from './generator.ts'
@@ -20,7 +20,7 @@ type Processes = Pick<Database, 'pids' | 'stop'> & { port: number }
 type ClusterPage = { tables: { partitions: number; led: number }[]; partitions: { name: string }[] }
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
-const CREDENTIALS = fileURLToPath(new URL('../credentials.yaml', import.meta.url))
+export const CREDENTIALS = fileURLToPath(new URL('../credentials.yaml', import.meta.url))
 const PATIENCE_MS = 180_000
 const LOAD_CONNECTIONS = 16
 /** A cluster takes its ports from a range of this length. */
@@ -119,8 +119,9 @@ async function stopPatiently(servers: Server[]): Promise<void> {
   await until('Tavola has stopped', async () => servers.every(({ pid }) => pid === undefined))
 }
 
-async function fill(port: number, dataset: Dataset): Promise<void> {
-  await ask(port, 'CreateTable', createTable({ name: TABLE, ...dataset }))
+/** Creates the table, with a stream if there is a `viewType`, and loads it. */
+export async function fill(port: number, dataset: Dataset, viewType?: BenchTable['viewType']): Promise<void> {
+  await ask(port, 'CreateTable', createTable({ name: TABLE, ...dataset, viewType }))
   await until('the table is active', async () =>
     (await ask(port, 'DescribeTable', { TableName: TABLE })).includes('"TableStatus":"ACTIVE"'),
   )

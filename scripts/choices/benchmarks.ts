@@ -10,6 +10,7 @@ export const BENCHMARKS: Choices = {
   profile: ['node bench/profile.ts', 'Where the request thread spends its time.'],
   storage: ['node bench/storage.ts', 'Reads of a storage node with one process, two and auto.'],
   'storage-auto': ['node bench/storage-auto.ts', 'How a storage node adds and removes a process.'],
+  replicated: ['node bench/replicated.ts', 'A cluster against PostgreSQL with two standbys, by number of partitions.'],
   cluster: ['node bench/cluster.ts', 'Latency, CPU, failover and graceful stops with real etcd and NATS.'],
   zipf: ['node bench/zipf.ts', 'Whether partitions and leaders settle when hot keys move.'],
   vectors: ['node bench/vectors.ts', 'Recall, speed and memory of vector search, against pgvector.'],

@@ -1,8 +1,13 @@
 /** Runs a local etcd cluster with the settings that Tavola needs. */
 
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
 import { join } from 'node:path'
 import { type Distance, etcdTimeouts } from '../../server/base/network-timeouts.ts'
+import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
@@ -16,6 +21,8 @@ export type EtcdOptions = Distance & {
   quotaBytes?: number
   /** The zone of each member. */
   zones?: Zone[]
+  /** One certificate for localhost, which clients and peers must present too. `replace` does not support it. */
+  tls?: TlsFiles
 }
 
 /** A log entry must fit in one request. */
@@ -35,10 +42,8 @@ export class EtcdCluster {
     this.#options = options
     this.#places = Array.from({ length: options.members ?? 3 }, (_, i) => {
       const { host, front, enter } = zoneAt(options.zones, i)
-      const [client, peer] = [0, 1].map(offset => `http://${front}:${options.port + 2 * i + offset}`) as [
-        string,
-        string,
-      ]
+      const origin = options.tls ? 'https://localhost' : `http://${front}`
+      const [client, peer] = [0, 1].map(offset => `${origin}:${options.port + 2 * i + offset}`) as [string, string]
       return { name: `etcd-${i + 1}`, client, peer, host, enter }
     })
     this.urls = this.#places.map(({ client }) => client)
@@ -76,9 +81,9 @@ export class EtcdCluster {
   }
 
   #member({ name, client, peer, host, enter }: Place, state: 'new' | 'existing'): Server {
-    const { binary, folder } = this.#options
+    const { binary, folder, tls } = this.#options
     const { heartbeatMs, electionMs } = etcdTimeouts(this.#options)
-    const own = (url: string) => `http://${host}:${new URL(url).port}`
+    const own = (url: string) => `${new URL(url).protocol}//${host}:${new URL(url).port}`
     const flags = {
       name,
       'data-dir': join(folder, name),
@@ -99,9 +104,10 @@ export class EtcdCluster {
       // A member whose data differs from its peers' refuses to start.
       'feature-gates': 'InitialCorruptCheck=true',
       'log-level': 'warn',
+      ...(tls && { ...tlsFlags('', tls), ...tlsFlags('peer-', tls) }),
     }
     const command = [...enter, binary, ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)]
-    return new Server({ name, command, log: join(folder, `${name}.log`), ready: () => isHealthy(own(client)) })
+    return new Server({ name, command, log: join(folder, `${name}.log`), ready: () => isHealthy(own(client), tls) })
   }
 
   /** Asks any member that answers, over etcd's HTTP gateway. */
@@ -124,7 +130,16 @@ export class EtcdCluster {
   }
 }
 
+function tlsFlags(prefix: string, { ca, certificate, key }: TlsFiles): object {
+  const flags = { 'cert-file': certificate, 'key-file': key, 'trusted-ca-file': ca, 'client-cert-auth': true }
+  return Object.fromEntries(Object.entries(flags).map(([flag, value]) => [prefix + flag, value]))
+}
+
 /** A healthy member answers linearizable reads. */
-async function isHealthy(url: string): Promise<boolean> {
-  return (await fetch(`${url}/health`, { signal: AbortSignal.timeout(1000) })).ok
+async function isHealthy(url: string, tls?: TlsFiles): Promise<boolean> {
+  const signal = AbortSignal.timeout(1000)
+  if (!tls) return (await fetch(`${url}/health`, { signal })).ok
+  const [ca, cert, key] = [tls.ca, tls.certificate, tls.key].map(path => readFileSync(path))
+  const [response] = await once(get(`${url}/health`, { ca, cert, key, signal, agent: false }), 'response')
+  return (response as IncomingMessage).resume().statusCode === 200
 }

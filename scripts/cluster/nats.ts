@@ -3,6 +3,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Distance } from '../../server/base/network-timeouts.ts'
+import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
@@ -18,6 +19,8 @@ export type NatsOptions = Distance & {
   sync?: string
   /** The zone of each server. */
   zones?: Zone[]
+  /** One certificate for localhost, which clients and routes must present too. */
+  tls?: TlsFiles
 }
 
 /** The default payload limit in MB. The entry of one transaction can exceed 4 MB. */
@@ -39,7 +42,8 @@ export class NatsCluster {
     this.#sync = sync
     this.#maxPayloadMb = maxPayloadMb
     const ports = Array.from({ length: servers }, (_, i) => port + 3 * i)
-    this.urls = ports.map((port, i) => `nats://${zoneAt(zones, i).front}:${port}`)
+    const originOf = (i: number) => (options.tls ? 'tls://localhost' : `nats://${zoneAt(zones, i).front}`)
+    this.urls = ports.map((port, i) => `${originOf(i)}:${port}`)
     this.servers = ports.map((port, i) => {
       const { host, enter } = zoneAt(zones, i)
       const name = `nats-${i + 1}`
@@ -81,7 +85,9 @@ export class NatsCluster {
     const { host, front } = zoneAt(this.#options.zones, i)
     const url = this.urls[i]!
     const [client, route, http] = [0, 1, 2].map(offset => placeOf(url, offset, host))
+    const tls = this.#options.tls ? [tlsBlock(this.#options.tls)] : []
     const cluster = [
+      ...tls,
       ...(front === host ? [] : [`advertise: "${placeOf(url, 1)}"`, 'no_advertise: true']),
       ...(this.#options.roundTripMs ? ['ping_interval: "1s"', 'ping_max: 2'] : []),
       'pool_size: 3',
@@ -95,6 +101,7 @@ listen: ${client}
 http: ${http}
 max_payload: ${this.#maxPayloadMb}MB
 ping_interval: "5s"
+${tls}
 jetstream {
   store_dir: ${JSON.stringify(this.disk(server))}
   sync_interval: ${JSON.stringify(this.#sync)}
@@ -109,6 +116,10 @@ ${
 }
 `
   }
+}
+
+function tlsBlock({ ca, certificate, key }: TlsFiles): string {
+  return `tls ${JSON.stringify({ ca_file: ca, cert_file: certificate, key_file: key, verify: true })}`
 }
 
 /** Returns `host:port` for a port at an offset from the client port. */

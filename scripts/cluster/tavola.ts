@@ -5,6 +5,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Distance } from '../../server/base/network-timeouts.ts'
+import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { binaries } from './binaries.ts'
 import { EtcdCluster } from './etcd.ts'
 import { NatsCluster } from './nats.ts'
@@ -31,6 +32,8 @@ export type TavolaClusterOptions = Distance & {
   main?: string | ((process: string) => string)
   /** Three networks; without them, all run on 127.0.0.1. */
   zones?: Zone[]
+  /** One certificate for localhost, with which all processes authenticate each other. It excludes `zones`. */
+  tls?: TlsFiles
 }
 
 export type ProcessRecord = {
@@ -71,7 +74,7 @@ export class TavolaCluster {
   private constructor(options: TavolaClusterOptions, programs: { etcd: string; nats: string }) {
     const { port, folder, storageNodes = 3, servers = 2, log = 'jetstream', zones, roundTripMs } = options
     this.#options = options
-    const sites = { zones, roundTripMs }
+    const sites = { zones, roundTripMs, tls: options.tls }
     this.etcd = new EtcdCluster({
       binary: programs.etcd,
       folder: join(folder, 'etcd'),
@@ -133,6 +136,7 @@ export class TavolaCluster {
       ...{ node: name, 'data-dir': join(folder, name), host, 'rpc-host': host, 'rpc-port': rpc, port: status, log },
       ...(this.nats && { nats: this.nats.urls.join() }),
       ...(front !== host && { advertise: front }),
+      ...(this.#options.tls && { advertise: 'localhost' }),
     }
     return { ...this.#process('storage', name, i, flags), address: `http://${host}:${rpc}` }
   }
@@ -149,10 +153,14 @@ export class TavolaCluster {
 
   /** Defines a process that serves its readiness probe on `flags.port`. */
   #process(role: string, name: string, i: number, flags: Record<string, string | number>) {
-    const { folder, environment, patienceMs, main = MAIN, zones, roundTripMs } = this.#options
+    const { folder, environment, patienceMs, main = MAIN, zones, roundTripMs, tls } = this.#options
     const { enter } = zoneAt(zones, i)
     const zone = zoneOf(i)
-    const all = { ...flags, zone, etcd: this.etcd.urls.join(), ...(roundTripMs && { 'round-trip-ms': roundTripMs }) }
+    const all = {
+      ...{ ...flags, zone, etcd: this.etcd.urls.join() },
+      ...(roundTripMs && { 'round-trip-ms': roundTripMs }),
+      ...(tls && { 'tls-ca': tls.ca, 'tls-cert': tls.certificate, 'tls-key': tls.key }),
+    }
     const words = [role, ...Object.entries(all).map(([flag, value]) => `--${flag}=${value}`)]
     const program = {
       name,
