@@ -50,6 +50,7 @@ export class CheckpointScheduler extends Periodic {
       if (!this.isStarted) return
       // The replica may have been closed during this round.
       if (replica.closed || replica.damage || !(isFullRound || replica.hasUncommitted)) continue
+      if (replica.isAtRest) continue
       await this.#maintain(replica, isFullRound, long)
       // A commit takes milliseconds, so requests are served between commits.
       await new Promise<void>(resolve => this.#clock.soon(resolve))

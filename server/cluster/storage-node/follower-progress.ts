@@ -63,10 +63,11 @@ export class FollowerProgress extends Periodic {
   durable(partition: string): Position {
     const heard = this.#progress.get(partition)
     if (!heard || heard.size === 0) return Number.POSITIVE_INFINITY
-    const isLong = this.#deps.logBytes() > this.#grace.bytes
-    const grace = isLong ? Math.min(this.#grace.ms, SHORT_GRACE_MS) : this.#grace.ms
-    const since = this.#deps.clock.monotonic() - grace
     const all = [...heard.values()]
+    const now = this.#deps.clock.monotonic()
+    // The size is a sum over all partitions, so it is computed only if it matters.
+    const isLong = all.some(({ at }) => at < now - SHORT_GRACE_MS) && this.#deps.logBytes() > this.#grace.bytes
+    const since = now - (isLong ? Math.min(this.#grace.ms, SHORT_GRACE_MS) : this.#grace.ms)
     const furthest = Math.max(...all.map(({ durable }) => durable))
     return Math.min(furthest, ...all.filter(({ at }) => at >= since).map(({ durable }) => durable))
   }

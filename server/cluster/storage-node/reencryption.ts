@@ -43,20 +43,28 @@ export class Reencryption extends Periodic {
   }
 
   async #round(): Promise<void> {
-    await this.#forEach(async (replica, hosted) => {
+    await this.#forEach(hasRowsOrFileToEncrypt, async (replica, hosted) => {
       await this.#rewriteRows(replica)
       if (!this.#mayWorkOn(replica) || replica.encryption.state?.phase !== 'file') return
       const { compactor, checkpointer } = this.#deps
       await compactor.run(hosted, replica, { space: 1, write: (from, to) => checkpointer.compact(from, to) })
     })
     let erasure: Promise<() => boolean> | undefined
-    await this.#forEach(replica => this.#awaitLog(replica, () => (erasure ??= this.#deps.logs.startNewFile?.())))
+    // The controller waits for the leader of the latest epoch (INV-E7).
+    for (const { replica, isStopped } of this.#deps.hosted())
+      if (replica?.encryption.state && !isStopped && this.#mayWorkOn(replica)) replica.checkNotFenced()
+    await this.#forEach(awaitsLog, replica =>
+      this.#awaitLog(replica, () => (erasure ??= this.#deps.logs.startNewFile?.())),
+    )
   }
 
-  async #forEach(work: (replica: Replica, hosted: HostedPartition) => Promise<void>): Promise<void> {
+  async #forEach(
+    isDue: (replica: Replica) => boolean,
+    work: (replica: Replica, hosted: HostedPartition) => Promise<void>,
+  ): Promise<void> {
     for (const hosted of [...this.#deps.hosted()]) {
       const { id: partition, replica, isStopped } = hosted
-      if (!replica || isStopped || !this.#mayWorkOn(replica)) continue
+      if (!replica || isStopped || !this.#mayWorkOn(replica) || !isDue(replica)) continue
       await work(replica, hosted).catch(error => {
         if (error instanceof Abandoned) return
         this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
@@ -80,10 +88,7 @@ export class Reencryption extends Periodic {
   }
 
   async #awaitLog(replica: Replica, startNewFile: () => Promise<() => boolean> | undefined): Promise<void> {
-    const { state } = replica.encryption
-    // The controller waits for the leader of the latest epoch (INV-E7).
-    if (state) replica.checkNotFenced()
-    if (state?.phase !== 'log') return
+    const state = replica.encryption.state!
     if (!this.#erasures.has(state)) {
       const isErased = (await startNewFile()) ?? (() => true)
       if (!this.#mayWorkOn(replica)) return
@@ -93,4 +98,12 @@ export class Reencryption extends Periodic {
     if (this.#mayWorkOn(replica) && replica.isTrimmed(state.position!) && this.#erasures.get(state)!())
       await replica.maintain(({ encryption }) => encryption.advance(state, 'done'))
   }
+}
+
+function hasRowsOrFileToEncrypt({ encryption: { state, hasNewKey } }: Replica): boolean {
+  return hasNewKey || state?.phase === 'rows' || state?.phase === 'file'
+}
+
+function awaitsLog({ encryption }: Replica): boolean {
+  return encryption.state?.phase === 'log'
 }

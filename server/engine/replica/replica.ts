@@ -316,6 +316,14 @@ export class Replica {
     return this.#store.writer.isOpen
   }
 
+  /** Whether there is nothing to commit, checkpoint or trim. This is cheap, because a node asks every idle replica. */
+  get isAtRest(): boolean {
+    const { unsaved, hasSpareSpace, durable } = this.checkpoints
+    if (this.hasUncommitted || unsaved > 0 || hasSpareSpace || this.encryption.state?.phase === 'rows') return false
+    const start = this.#log.start()
+    return !(this.#leader && start <= durable) && !this.#store.tail?.needsTrim(Math.min(start - 1, durable))
+  }
+
   /** Commits the store without syncing. Errors: those of the disk, after which the leader has stepped down. */
   commit(): void {
     this.#changing(() => this.#applier.commit())
