@@ -49,13 +49,7 @@ export async function startDeployment(
 
 /** Returns the number of entries ever appended to the cluster's logs, as counted by NATS. */
 export async function appended({ cluster }: Deployment): Promise<number> {
-  const { hostname, port } = new URL(cluster.nats!.urls[0]!)
-  const answer = await fetch(`http://${hostname}:${Number(port) + 2}/jsz?accounts=true&streams=true`)
-  const { account_details: accounts = [] } = (await answer.json()) as {
-    account_details?: { stream_detail?: { state: { last_seq: number } }[] }[]
-  }
-  const streams = accounts.flatMap(({ stream_detail: streams = [] }) => streams)
-  return streams.reduce((sum, { state }) => sum + state.last_seq, 0)
+  return (await cluster.nats!.streams()).reduce((sum, { state }) => sum + state.last_seq, 0)
 }
 
 /** Share of a core that the processes use for `seconds`. */

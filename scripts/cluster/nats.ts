@@ -23,6 +23,8 @@ export type NatsOptions = Distance & {
   tls?: TlsFiles
 }
 
+type StreamDetail = { state: { last_seq: number }; cluster: { leader?: string } }
+
 /** The default payload limit in MB. The entry of one transaction can exceed 4 MB. */
 const MAX_PAYLOAD = 16
 
@@ -70,6 +72,13 @@ export class NatsCluster {
   /** Throws away the disk of a server that is stopped. */
   async wipe(server: Server): Promise<void> {
     await rm(this.disk(server), { recursive: true, force: true })
+  }
+
+  /** Returns the streams as the first server knows them. */
+  async streams(): Promise<StreamDetail[]> {
+    const answer = await fetch(`http://${placeOf(this.urls[0]!, 2)}/jsz?accounts=true&streams=true`)
+    const { account_details = [] } = (await answer.json()) as { account_details?: { stream_detail?: StreamDetail[] }[] }
+    return account_details.flatMap(({ stream_detail = [] }) => stream_detail)
   }
 
   /** The folder of a server's data. */

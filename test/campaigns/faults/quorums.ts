@@ -40,12 +40,14 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
   'nats-kill': {
     expects: SMALL,
     log: 'jetstream',
-    async play({ cluster }, random) {
-      const server = random.pick(cluster.nats!.servers)
+    async play({ cluster }) {
+      const leaders = (await cluster.nats!.streams()).map(({ cluster }) => cluster.leader)
+      const led = ({ name }: { name: string }) => leaders.filter(leader => leader === name).length
+      const server = cluster.nats!.servers.reduce((most, other) => (led(other) > led(most) ? other : most))
       await server.kill()
       await sleep(AWAY_MS)
       await server.start()
-      return server.name
+      return `${server.name}, which led ${led(server)} of ${leaders.length} streams`
     },
   },
   'nats-empty': {
