@@ -1,7 +1,9 @@
 /**
  * Key-encryption keys in a file, such as a mounted Secret. Each line holds 32 bytes in base64, optionally after a name.
- * The first line of a name wraps new keys. The file is read for every call, so changes need no restart.
+ * The first line of a name wraps new keys. The file is read after every call, so changes need no restart. Concurrent
+ * calls share a read.
  */
+import { SingleFlight } from '../../../base/single-flight.ts'
 import { InvalidFile, readLines } from '../../../base/text-file.ts'
 import { DataKey, keyIdOf } from '../data-key.ts'
 import { KeyRefused } from '../errors.ts'
@@ -14,10 +16,10 @@ const LINE = /^(?:(\w[\w.-]*)\s+)?([A-Za-z0-9+/]{43}=?)$/
 
 export class FileKeyProvider implements KeyProvider {
   readonly kind = 'file'
-  readonly #read: () => Promise<NamedKey[]>
+  readonly #reads: SingleFlight<NamedKey[]>
 
   constructor(read: () => Promise<NamedKey[]>) {
-    this.#read = read
+    this.#reads = new SingleFlight(read)
   }
 
   async describe(keyId = DEFAULT_NAME): Promise<MasterKey> {
@@ -31,14 +33,14 @@ export class FileKeyProvider implements KeyProvider {
 
   async unwrap(name: string, wrapped: string, tableId: string): Promise<Buffer> {
     const ciphertext = Buffer.from(wrapped, 'base64')
-    const found = (await this.#read()).find(({ key }) => key.id === keyIdOf(ciphertext))
+    const found = (await this.#reads.run()).find(({ key }) => key.id === keyIdOf(ciphertext))
     if (!found)
       throw new KeyRefused(`wrong key: the key file lacks the key '${name}' that this data was encrypted with`)
     return found.key.decrypt(ciphertext, tableId)
   }
 
   async #first(name: string): Promise<DataKey> {
-    const found = (await this.#read()).find(key => key.name === name)
+    const found = (await this.#reads.run()).find(key => key.name === name)
     if (!found) throw new KeyRefused(`Key '${name}' does not exist in the key file`)
     return found.key
   }
