@@ -118,8 +118,10 @@ export class PrefixWatch {
         let handled = Promise.resolve()
         stream.on('data', response => {
           if (response.canceled) return reject(new Error(response.cancel_reason))
+          // The check begins at once, so that the checks of several responses overlap.
+          const verified = needsFence(response) && this.#fence?.verify().catch(end)
           handled = handled.then(async () => {
-            if (needsFence(response)) await this.#fence?.verify().catch(end)
+            if (verified) await verified
             // After its end, a new listing may already have reported later states.
             if (!hasEnded) this.#onResponse(response)
           })

@@ -10,6 +10,7 @@ import {
 } from 'etcd3'
 import type { Clock } from '../../../base/clock.ts'
 import { retry } from '../../../base/retry.ts'
+import { SingleFlight } from '../../../base/single-flight.ts'
 import { EtcdClient, EtcdFull, type EtcdOptions, EtcdUnavailable } from '../../etcd/client.ts'
 import { listPrefix, type ReadRange, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'
@@ -47,6 +48,8 @@ export class EtcdMetadata implements Metadata {
   readonly #read: ReadRange
   readonly #watches = new Set<PrefixWatch>()
   readonly #leases = new Set<EtcdLease>()
+  /** Many watches see the same deletions, and each must verify the fence afterwards. */
+  readonly #fenceChecks = new SingleFlight(() => this.#verifyFence())
 
   /** Only `fenced` passes `view`. */
   constructor(options: EtcdMetadataOptions, view?: { client: EtcdClient; fence: Fence }) {
@@ -96,7 +99,7 @@ export class EtcdMetadata implements Metadata {
         })),
         revision,
       )
-    const fence = this.#fence && { read: this.#read, verify: () => this.#verifyFence() }
+    const fence = this.#fence && { read: this.#read, verify: () => this.#fenceChecks.run() }
     const watch = await available(PrefixWatch.begin(this.#client, this.#prefix + prefix, onChanges, fence))
     this.#watches.add(watch)
     return () => {
