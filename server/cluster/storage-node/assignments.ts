@@ -36,6 +36,10 @@ export class Assignments implements Iterable<HostedPartition> {
     return this.#hosted.values()
   }
 
+  get size(): number {
+    return this.#hosted.size
+  }
+
   get(id: string): HostedPartition | undefined {
     return this.#hosted.get(id)
   }

@@ -15,6 +15,8 @@ export type HostedDeps = OpenReplicaDeps & {
   childNumber?: number
   disk: DiskHealth
   turns: Turns
+  /** Returns the number of partitions in this process. */
+  partitionCount(): number
   /** Logs a failure of the partition. */
   reportFailure(partition: FailedPartition, failure: Error): void
 }

@@ -46,7 +46,7 @@ const DISK_USAGE_MS = 2000
 /** A node with many files measures them less often. */
 const USAGE_MS_PER_FILE = 20
 
-type OwnDeps = 'files' | 'followers' | 'disk' | 'copies' | 'turns' | 'newFormat' | 'reportFailure'
+type OwnDeps = 'files' | 'followers' | 'disk' | 'copies' | 'turns' | 'newFormat' | 'partitionCount' | 'reportFailure'
 
 export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   /** The folder for partition files. Undefined keeps them in memory. */
@@ -118,12 +118,12 @@ export class PartitionHost {
         ? Math.min(maxFormat, agreedFormat(formats(), holders) ?? FIRST_FORMAT)
         : maxFormat
     const own = { maxFormat, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
-    this.#deps = { ...deps, ...own, turns: new Turns(clock), reportFailure }
+    this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs)
     this.followerProgress = followers
-    const usageMs = () => Math.max(DISK_USAGE_MS, [...this.#hosted].length * USAGE_MS_PER_FILE)
+    const usageMs = () => Math.max(DISK_USAGE_MS, this.#hosted.size * USAGE_MS_PER_FILE)
     this.diskUsage = new Periodic(clock, usageMs, () => files.measure([...this.#hosted].map(({ id }) => id)))
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     const compactor = new Compactor(files, clock)

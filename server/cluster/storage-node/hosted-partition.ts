@@ -34,8 +34,9 @@ const RACE_RETRY_MS = 20
 const REPAIR_MS = 3000
 /** The interval between checks whether the other replicas are back. */
 const CHECK_MS = 100
-/** The interval between searches for a lost log. */
+/** The interval between searches for a lost log. It grows with the partitions, whose searches would slow a recovery. */
 const FIND_LOG_MS = 5000
+const FIND_LOG_MS_PER_PARTITION = 100
 /** An interrupted recovery keeps a replica out of elections for this long. */
 const HOLD_MS = 300_000
 
@@ -346,7 +347,8 @@ export class HostedPartition {
     this.#isLedElsewhere = false
     await this.#leadership.giveUp()
     if (!this.#isHeld) await replica.findLog()
-    if (this.#isHeld || replica.lacksLog) return this.#later(FIND_LOG_MS)
+    const pauseMs = Math.max(FIND_LOG_MS, this.#deps.partitionCount() * FIND_LOG_MS_PER_PARTITION)
+    if (this.#isHeld || replica.lacksLog) return this.#later(pauseMs)
     if (replica.isDetached) await this.#startOver()
     this.#later(0)
   }

@@ -24,6 +24,9 @@ export type ScrubSettings = {
 /** The default rate in MB per second, which is 600 GB per week. */
 const RATE = 1
 
+/** A smaller page counts as this much, because each comparison calls all replicas. */
+const MIN_PAGE_BYTES = 64 * 1024
+
 /** The pause when there was nothing to compare. */
 const IDLE_MS = 1000
 
@@ -82,7 +85,7 @@ export class Scrubber extends Periodic {
 
   async #run(): Promise<void> {
     const bytes = await this.#step()
-    if (bytes > 0) this.runAfter((bytes / this.#settings.rate) * 1000)
+    if (bytes > 0) this.runAfter((Math.max(bytes, MIN_PAGE_BYTES) / this.#settings.rate) * 1000)
   }
 
   /** Compares one page and returns its size. */
