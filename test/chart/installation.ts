@@ -128,8 +128,9 @@ export class Installation {
     return until(`${kind} ${id} has the condition ${wanted.join(' ')}`, async () => {
       conditions = (await this.status(kind, id, version)).conditions ?? []
       return conditions.find(condition => wanted.every(([name, value]) => condition[name] === value))
-    }).catch((error: Error) => {
-      throw new Error(`${error.message}\n${conditions.map(condition => JSON.stringify(condition)).join('\n')}`)
+    }).catch(async (error: Error) => {
+      const lines = conditions.map(condition => JSON.stringify(condition))
+      throw new Error([error.message, ...lines, await this.describePods()].join('\n'))
     })
   }
 
