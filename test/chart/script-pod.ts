@@ -10,7 +10,7 @@ type Extras = { pod?: object; container?: object; labels?: Record<string, string
 export function applicationImage(): Image {
   const image = tavolaImage()
   image.files['/app/node_modules'] = join(CHECKOUT, 'test/node_modules')
-  return image
+  return { ...image, caches: {} }
 }
 
 /** Returns the settings with which a pod uses the Secret of an AccessRole. */
