@@ -31,6 +31,7 @@ export const SUITES: Choices = {
   console: [ava('TAVOLA_TEST_CONSOLE=1', 'test/console/large.test.ts'), 'The console with many items and tables.'],
   operator: [endToEnd(`--concurrency=1 ${OPERATOR}`), 'The operator, end to end.'],
   chart: [endToEnd(`--concurrency=2 ${CHART}`), 'The chart, end to end.'],
+  'operator+chart': [endToEnd(`--concurrency=2 ${CHART} ${OPERATOR}`), 'Both of them, with two clusters at a time.'],
   disasters: [endToEnd('test/chart/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
   image: [endToEnd('test/image/built.test.ts'), "Every role, started from the Dockerfile's result."],
   'many-tables': [endToEnd('test/operator/thousand.test.ts'), 'One pool with 1,000 Tables.'],

@@ -15,8 +15,8 @@ const CI: Plan = [
   ['package'],
   // Each of these suites runs one test file at a time.
   ['oldest-kubernetes', 'console'],
-  // These suites often wait, and each of their clusters has its own network.
-  ['operator', 'chart'],
+  // Three clusters at a time are too many for two cores: etcd stalls, and leases expire.
+  ['operator+chart'],
 ]
 
 export const PLANS: Record<string, Plan> = { test: TEST, ci: CI }

@@ -68,7 +68,7 @@ export function duration(seconds: number): string {
 
 /** Drops the skipped tests that belong to another suite of this run, because they ran there. */
 function withoutCoveredSkips(outcomes: Outcome[]): Outcome[] {
-  const covered = new Set(outcomes.map(({ name }) => separateSuite(name)))
+  const covered = new Set(outcomes.flatMap(({ name }) => name.split('+').map(separateSuite)))
   return outcomes.map(({ results, ...outcome }) => {
     const skips = results.skips.filter(({ reason }) => !covered.has(reason))
     return { ...outcome, results: { ...results, skips } }
