@@ -20,8 +20,8 @@ export type KeyManagerDeps = ProgressDeps & { backedUpTables: BackedUpTables }
 
 const ROUND_MS = 2000
 const CONCURRENCY = 16
-/** With many tables, the interval of the checks grows, so that at most 50 keys are checked per second. */
-const CHECK_MS_PER_KEY = 20
+/** With many tables, the interval of the checks grows in whole seconds, so that it stays near this rate. */
+const CHECKS_PER_SECOND = 50
 /** A check that failed is repeated at least this often. */
 const RETRY_MS = 10_000
 /** Tables are served with the keys in memory while their provider is unreachable for up to this long. */
@@ -103,7 +103,10 @@ export class KeyManager implements BackgroundTask {
 
   async #checkIfDue(user: KeyUser, record: KeyRecord | undefined): Promise<Check> {
     const { clock, encryption } = this.#deps
-    const checkMs = Math.max(encryption.settings.checkMs, encryption.records.size * CHECK_MS_PER_KEY)
+    const checkMs = Math.max(
+      encryption.settings.checkMs,
+      1000 * Math.floor(encryption.records.size / CHECKS_PER_SECOND),
+    )
     const now = clock.monotonic()
     const last = this.#checks.get(user.tableId)
     const isRequested = user.table && record && !last?.failure && awaitsRotation(user.table, record)
