@@ -1,6 +1,6 @@
 /**
  * Key-encryption keys in a file, such as a mounted Secret. Each line holds 32 bytes in base64, optionally after a name.
- * The first line of a name wraps new keys. The file is read after every call, so changes need no restart. Concurrent
+ * The first line of a name wraps new keys. Every call reads the file again, so changes need no restart. Concurrent
  * calls share a read.
  */
 import { SingleFlight } from '../../../base/single-flight.ts'
