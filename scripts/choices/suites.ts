@@ -33,6 +33,7 @@ export const SUITES: Choices = {
   chart: [endToEnd(`--concurrency=2 ${CHART}`), 'The chart, end to end.'],
   'operator+chart': [endToEnd(`--concurrency=2 ${CHART} ${OPERATOR}`), 'Both of them, with two clusters at a time.'],
   disasters: [endToEnd('test/chart/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
+  regions: [endToEnd('test/chart/regions.test.ts'), 'A Table with a replica in a second cluster.'],
   image: [endToEnd('test/image/built.test.ts'), "Every role, started from the Dockerfile's result."],
   'many-tables': [endToEnd('test/operator/thousand.test.ts'), 'One pool with 1,000 Tables.'],
   ramp: ['sh scripts/packages && TAVOLA_TEST_E2E=1 node test/operator/ramp.ts', 'Scaling under a load ramp.'],
