@@ -65,7 +65,7 @@ try {
         for (const read of ['consistent GetItem', 'Query'] as const) await compare(setup, read, cluster, only(read))
       }
       idle.push(idleText(setup, await idleShares(cluster, 2 * seconds)))
-      if (has.hasTls || has.hasStream || options.partitions > 100) continue
+      if (has.hasTls || has.hasStream) continue
       const bare = await jetStreamAlone(cluster, options.partitions, dataset.bytes)
       await compare(setup, 'JetStream alone', bare, only('PutItem')).finally(bare.close)
     } finally {

@@ -1,9 +1,12 @@
 /**
  * Measures the log alone, with direct appends to the cluster's NATS servers. Like a leader, it keeps one append in
- * flight for each stream and batches what arrives meanwhile.
+ * flight for each log and batches what arrives meanwhile.
  */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JetStream } from '../../server/ports/log/jetstream/connection.ts'
+import { systemClock } from '../../server/base/clock.ts'
+import { JetStreamLogStore } from '../../server/ports/log/jetstream/jetstream.ts'
+import type { LogStore, PartitionLog } from '../../server/ports/log/log.ts'
 import type { Deployment } from './deployment.ts'
 import type { Light } from './measures.ts'
 
@@ -14,79 +17,83 @@ import type { Light } from './measures.ts'
 export type FloorTask = { streams: number; bytes: number; seconds: number; rate?: number }
 
 const REPLICAS = 3
-let made = 0
 
 /** Errors: those of NATS. */
 export async function logFloor({ cluster }: Deployment, { streams, bytes, seconds, rate }: FloorTask): Promise<Light> {
-  const jetstream = await JetStream.connect({ servers: cluster.nats!.urls })
+  const logs = await BareLogs.open(cluster.nats!.urls, streams, bytes)
   try {
     const latencies: number[] = []
-    const logs = await Promise.all(Array.from({ length: streams }, () => BareLog.make(jetstream, bytes)))
     const begin = performance.now()
     const end = begin + seconds * 1000
     for (let due = begin; due < end; ) {
       due = rate === undefined ? performance.now() : due + 1000 / rate
       if (due > performance.now()) await sleep(due - performance.now())
       const from = due
-      const appended = logs[Math.floor(Math.random() * streams)]!.append()
+      const appended = logs.append()
       void appended.then(() => latencies.push(performance.now() - from))
       if (rate === undefined) await appended
     }
-    await Promise.all(logs.map(log => log.drop()))
     latencies.sort((a, b) => a - b)
     const at = (share: number) => latencies[Math.floor(latencies.length * share)] ?? Number.NaN
     return { p50: at(0.5), p99: at(0.99) }
   } finally {
-    await jetstream.close()
+    await logs.close()
   }
 }
 
-export class BareLog {
-  readonly #jetstream: JetStream
-  readonly #stream: string
-  readonly #bytes: number
-  #waiting: (() => void)[] = []
-  #working: Promise<void> | undefined
-  /** The log has its first entry before the measurement begins. */
-  #end = 1
+/** Appends without followers. The logs have a prefix of their own, so they share no stream with the cluster's. */
+export class BareLogs {
+  readonly #store: LogStore
+  readonly #logs: BareLog[]
 
-  static async make(jetstream: JetStream, bytes: number): Promise<BareLog> {
-    const stream = `floor-${process.pid}-${++made}`
-    await jetstream.create(stream, `floor.${stream}`, REPLICAS, 1)
-    // A new stream takes a moment to reach all servers.
-    while ((await jetstream.send(`floor.${stream}`, 1, Buffer.alloc(bytes))).kind !== 'stored') await sleep(50)
-    return new BareLog(jetstream, stream, bytes)
+  static async open(servers: string[], count: number, bytes: number): Promise<BareLogs> {
+    const store = await JetStreamLogStore.open({ servers, prefix: 'floor', replicas: REPLICAS, clock: systemClock })
+    const logs: BareLog[] = []
+    while (logs.length < count) logs.push(new BareLog(await store.open(randomUUID(), 0), bytes))
+    return new BareLogs(store, logs)
   }
 
-  private constructor(jetstream: JetStream, stream: string, bytes: number) {
-    this.#jetstream = jetstream
-    this.#stream = stream
+  private constructor(store: LogStore, logs: BareLog[]) {
+    this.#store = store
+    this.#logs = logs
+  }
+
+  /** Resolves when an item is stored in a random log. */
+  append(): Promise<void> {
+    return this.#logs[Math.floor(Math.random() * this.#logs.length)]!.append()
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#logs.map(log => log.working))
+    for (const name of this.#store.partitions()) await this.#store.drop(name)
+    await this.#store.close()
+  }
+}
+
+class BareLog {
+  working: Promise<void> | undefined
+  readonly #log: PartitionLog
+  readonly #bytes: number
+  readonly #waiting: (() => void)[] = []
+
+  constructor(log: PartitionLog, bytes: number) {
+    this.#log = log
     this.#bytes = bytes
   }
 
-  /** Resolves when the item is stored. */
   append(): Promise<void> {
     return new Promise(resolve => {
       this.#waiting.push(resolve)
-      this.#working ??= this.#work()
+      this.working ??= this.#work()
     })
-  }
-
-  async drop(): Promise<void> {
-    await this.#working
-    await this.#jetstream.delete(this.#stream)
   }
 
   async #work(): Promise<void> {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0)
-      const entry = Buffer.alloc(batch.length * this.#bytes, 'x')
-      const outcome = await this.#jetstream.send(`floor.${this.#stream}`, this.#end + 1, entry)
-      if (outcome.kind !== 'stored')
-        throw new Error(`an append of the floor was not stored: ${JSON.stringify(outcome)}`)
-      this.#end += 1
+      await this.#log.append(Buffer.alloc(batch.length * this.#bytes, 'x'), this.#log.end())
       for (const resolve of batch) resolve()
     }
-    this.#working = undefined
+    this.working = undefined
   }
 }

@@ -1,19 +1,16 @@
-/** Appends items directly to streams of the cluster's NATS. No database that uses one stream per partition is faster. */
+/** Appends items directly to logs in the cluster's NATS, which is the limit for the database above them. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { JetStream } from '../../server/ports/log/jetstream/connection.ts'
-import { BareLog } from '../cluster/logfloor.ts'
+import { BareLogs } from '../cluster/logfloor.ts'
 import { now, type Sample } from '../disk/contestant.ts'
 import type { RunningCluster } from './tavola.ts'
 import type { Competitor } from './turn.ts'
 
 export async function jetStreamAlone(
   cluster: RunningCluster,
-  streams: number,
+  partitions: number,
   bytes: number,
 ): Promise<Competitor & { close(): Promise<void> }> {
-  const jetstream = await JetStream.connect({ servers: cluster.nats })
-  const logs: BareLog[] = []
-  while (logs.length < streams) logs.push(await BareLog.make(jetstream, bytes))
+  const logs = await BareLogs.open(cluster.nats, partitions, bytes)
   return {
     roles: () => ({ nats: cluster.roles().nats! }),
     offer({ connections }) {
@@ -22,7 +19,7 @@ export async function jetStreamAlone(
       const write = async () => {
         while (isRunning) {
           const due = now()
-          await logs[Math.floor(Math.random() * streams)]!.append()
+          await logs.append()
           samples.push({ request: 'PutItem', due, ms: now() - due })
         }
       }
@@ -33,6 +30,6 @@ export async function jetStreamAlone(
         return samples
       })
     },
-    close: () => jetstream.close(),
+    close: () => logs.close(),
   }
 }

@@ -5,7 +5,8 @@
 
 import { validation } from '../../data/model/errors.ts'
 import { NODES, RUNNERS } from '../../ports/metadata/keys.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import { holdersOf, nodeKey, parsePartition, partitionKey } from './records.ts'
 
 /** The revision that introduced each rule. Processes that announce no revision have revision 0. */
 const REVISIONS = {
@@ -16,6 +17,7 @@ const REVISIONS = {
   'vector indexes': 3,
   'renewed logs': 3,
   'global tables': 4,
+  'shared streams': 5,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))
@@ -25,8 +27,25 @@ type Rule = keyof typeof REVISIONS
 /** Errors: MetadataUnavailable. */
 export async function isKnownEverywhere(metadata: Pick<Metadata, 'list'>, rule: Rule): Promise<boolean> {
   const processes = await Promise.all([metadata.list(NODES), metadata.list(RUNNERS)])
-  const revisions = processes.flat().map(({ value }) => (JSON.parse(value) as { protocol?: number }).protocol ?? 0)
-  return revisions.every(revision => revision >= REVISIONS[rule])
+  return processes.flat().every(process => knows(process, rule))
+}
+
+/**
+ * Whether all live storage nodes know a rule, and none that holds the partition is down. Such a node could return with
+ * an older version. Errors: MetadataUnavailable.
+ */
+export async function isKnownToHolders(
+  metadata: Pick<Metadata, 'get' | 'list'>,
+  partition: string,
+  rule: Rule,
+): Promise<boolean> {
+  const [nodes, entry] = await Promise.all([metadata.list(NODES), metadata.get(partitionKey(partition))])
+  if (!entry || !nodes.every(node => knows(node, rule))) return false
+  return holdersOf(parsePartition(entry.value)).every(holder => nodes.some(({ key }) => key === nodeKey(holder)))
+}
+
+function knows({ value }: MetadataEntry, rule: Rule): boolean {
+  return ((JSON.parse(value) as { protocol?: number }).protocol ?? 0) >= REVISIONS[rule]
 }
 
 /** Refuses a request that older processes could neither run nor describe. Errors: ValidationException. */

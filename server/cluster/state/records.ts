@@ -236,6 +236,10 @@ export function renewedLogName({ id, log = '' }: PartitionRecord, base: number, 
   return repair ? `${name}_${crc32(JSON.stringify(repair)).toString(16)}` : name
 }
 
+export function partitionOfLog(name: string): string {
+  return name.split('_')[0]!
+}
+
 export function isRenewedLog(name: string): boolean {
   return name.includes('_')
 }

@@ -9,7 +9,8 @@ import { Periodic } from '../../base/periodic.ts'
 import { readPem } from '../../base/text-file.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
-import { FILE_MADE, isRenewedLog } from '../../cluster/state/records.ts'
+import { isKnownToHolders } from '../../cluster/state/protocol.ts'
+import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
 import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
@@ -142,6 +143,9 @@ export async function openLogs(
       roundTripMs: options.roundTripMs,
       clock: systemClock,
       made,
+      // Between distant sites, each log needs a stream whose leader can follow that of its partition.
+      mayShare: async name =>
+        !options.roundTripMs && isKnownToHolders(metadata, partitionOfLog(name), 'shared streams'),
     })
   } catch (error) {
     if (!(error instanceof LogUnavailable)) throw error

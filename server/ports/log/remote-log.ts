@@ -37,6 +37,16 @@ export abstract class RemoteLog {
   /** Deletes the entries up to and including a position. */
   protected abstract purge(upTo: Position): Promise<void>
 
+  /** The logs of one group become unavailable together. */
+  get group(): string {
+    return ''
+  }
+
+  /** Whether a reader must poll to learn of changes. By default it hears of all appends, but of no trim. */
+  get needsPoll(): boolean {
+    return this.#first <= this.#end
+  }
+
   start(): Position {
     return this.#first
   }

@@ -2,6 +2,7 @@
 import { type Clock, sleep } from '../../base/clock.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import { LogLost } from './log.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 const POLL_MS = 10_000
@@ -15,11 +16,12 @@ export class RemoteLogs<L extends RemoteLog> {
   protected readonly polling: Periodic
   readonly #clock: Clock
   readonly #partitions: Set<string>
+  #rounds = 0
 
   constructor(clock: Clock, partitions: string[]) {
     this.#clock = clock
     this.#partitions = new Set(partitions)
-    this.polling = new Periodic(clock, POLL_MS, () => this.poll())
+    this.polling = new Periodic(clock, POLL_MS, () => this.#poll())
   }
 
   partitions(): string[] {
@@ -49,12 +51,36 @@ export class RemoteLogs<L extends RemoteLog> {
     await Promise.all([...this.logs.values()].map(log => log.close('the log is closed')))
   }
 
-  /** Polls the logs with waiting readers in turn, because notices can be lost. A slow one delays the next briefly. */
-  protected async poll(): Promise<void> {
-    for (const log of this.logs.values()) {
-      if (log.waiters.size === 0) continue
-      const polled = withTimeout(this.#clock, ANSWER_MS, log.poll()).catch(() => (log.isSilent = true))
-      await Promise.race([polled, sleep(this.#clock, PACE_MS)])
-    }
+  /** Polls the logs with waiting readers in turn. */
+  protected async pollEach(logs: Iterable<L>): Promise<void> {
+    for (const log of logs) if (log.waiters.size > 0) await this.#paced(log.poll(), () => (log.isSilent = true))
+  }
+
+  /** Polls one log of each group, and those that are silent or need it. Idle logs therefore cost no requests. */
+  async #poll(): Promise<void> {
+    const waiting = [...this.logs.values()].filter(log => log.waiters.size > 0)
+    const due = new Set(waiting.filter(log => log.isSilent || log.needsPoll))
+    const others = waiting.filter(log => !due.has(log))
+    this.#rounds += 1
+    for (const group of Map.groupBy(others, log => log.group).values()) await this.#sample(group)
+    await this.pollEach(due)
+  }
+
+  /** If the sample does not answer, the whole group counts as silent. If it is lost, the others may be too. */
+  async #sample(group: L[]): Promise<void> {
+    const sample = group[this.#rounds % group.length]!
+    const others = group.filter(log => log !== sample)
+    const polled = sample.poll()
+    await this.#paced(polled, error => {
+      if (sample.over) return
+      if (!(error instanceof LogLost)) for (const log of group) log.isSilent = true
+      const pollOthers = () => this.pollEach(others)
+      void (error instanceof LogLost ? pollOthers() : polled.then(pollOthers, () => {}))
+    })
+  }
+
+  /** Waits briefly for a poll, so that a slow one hardly delays the next. */
+  async #paced(poll: Promise<void>, onFailure: (error: Error) => void): Promise<void> {
+    await Promise.race([withTimeout(this.#clock, ANSWER_MS, poll).catch(onFailure), sleep(this.#clock, PACE_MS)])
   }
 }

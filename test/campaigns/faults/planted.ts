@@ -20,13 +20,8 @@ export const BUGS: Record<string, Bug> = {
     changes: [
       {
         file: 'server/ports/log/jetstream/connection.ts',
-        from: 'header.set(EXPECTED_LAST_SEQUENCE, String(position - 1))',
-        to: '',
-      },
-      {
-        file: 'server/ports/log/jetstream/connection.ts',
-        from: "if (seq === position) return { kind: 'stored' }",
-        to: "if (seq !== undefined) return { kind: 'stored' }",
+        from: 'if (expects) header.set(',
+        to: 'if (expects?.last === 0) header.set(',
       },
     ],
     faults: ['freeze', 'standstill'],

@@ -1,12 +1,12 @@
 /** The process that appends moves the stream's leader to its own NATS server, without disturbing appends. */
 import type { PeerInfo } from '@nats-io/jetstream'
 import test from 'ava'
-import type { AppendOutcome } from '../../../server/ports/log/jetstream/appender.ts'
 import { LeaderPull } from '../../../server/ports/log/jetstream/leader-pull.ts'
+import type { Receipt } from '../../../server/ports/log/jetstream/streams.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 const ROUND_TRIP_MS = 100
-const STORED: AppendOutcome = { kind: 'stored' }
+const STORED: Receipt = { kind: 'stored', sequence: 1 }
 
 function streamLedBy(leader: string, own: Partial<PeerInfo> = {}) {
   const clock = new ManualClock()
@@ -51,7 +51,7 @@ test('a failed attempt makes the next append check the leader', async t => {
 
 test('a deposed writer pulls nothing', async t => {
   const { stream, append } = streamLedBy('far')
-  await append({ kind: 'taken' })
+  await append({ kind: 'refused', last: 2 })
   t.is(stream.checks, 0)
 })
 
@@ -73,7 +73,7 @@ test('the leader moves only to a server that keeps up', async t => {
 test('a move waits for the append in flight, and the next append waits for the vote', async t => {
   const { clock, stream, pull } = streamLedBy('far')
   await pull.around(async () => STORED)
-  const inFlight = Promise.withResolvers<AppendOutcome>()
+  const inFlight = Promise.withResolvers<Receipt>()
   const second = pull.around(() => inFlight.promise)
   await flushTasks()
   await clock.advance(500)

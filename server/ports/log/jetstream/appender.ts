@@ -1,5 +1,5 @@
 /**
- * Sends appends to a stream one at a time. Pipelining would defeat fencing: if another leader takes the position of the
+ * Sends the appends of a log one at a time. Pipelining would defeat fencing: if another leader takes the position of the
  * first append, the second finds exactly the sequence that it expects.
  *
  * An append without a response is sent again with the same expected sequence. If its position is taken, the stored
@@ -7,14 +7,12 @@
  */
 
 import type { Clock } from '../../../base/clock.ts'
-import { Retries } from '../../../base/retry.ts'
+import { doubling, Retries } from '../../../base/retry.ts'
 import { LogUnavailable, type Position, PositionConflict } from '../log.ts'
+import { RETRY_LIMIT_MS, type Unknown } from './streams.ts'
 
-/** The result of one attempt. `taken` means that the stream has already reached the position. */
-export type AppendOutcome =
-  | { kind: 'stored' }
-  | { kind: 'taken' }
-  | { kind: 'unknown'; reason: string; final?: boolean }
+/** The result of one attempt. `taken` means that the log has already reached the position. */
+export type AppendOutcome = { kind: 'stored' } | { kind: 'taken' } | Unknown
 
 export type Transport = {
   /** Tries to store the entry at exactly this position. It has a short timeout and never rejects. */
@@ -25,8 +23,8 @@ export type Transport = {
 
 type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reject: (error: Error) => void }
 
-/** How long an append is tried: the election of a stream's leader takes nats-server up to ten seconds. */
-const RETRIES = { pauseMs: 50, limitMs: 20_000 }
+/** The first pause is short, because a shared stream can refuse an append just after it has acknowledged the last. */
+const RETRIES = { pauseMs: doubling(1, 50), limitMs: RETRY_LIMIT_MS }
 
 export class Appender {
   readonly #transport: Transport

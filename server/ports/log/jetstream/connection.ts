@@ -1,4 +1,4 @@
-/** The JetStream requests that a log needs, each with a timeout. */
+/** The connection to NATS. See `Streams` for what its methods promise. */
 
 import {
   DiscardPolicy,
@@ -6,22 +6,32 @@ import {
   JetStreamApiError,
   type JetStreamManager,
   jetstreamManager,
+  type MsgRequest,
+  type PurgeOpts,
   RetentionPolicy,
   StorageType,
-  type StreamState,
 } from '@nats-io/jetstream'
-import { connect, createInbox, headers, type NatsConnection } from '@nats-io/transport-node'
-import { keepAliveClock, systemClock } from '../../../base/clock.ts'
+import { connect, createInbox, headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
+import { systemClock } from '../../../base/clock.ts'
 import { natsTlsOption } from '../../../base/nats-tls.ts'
 import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
 import { Periodic } from '../../../base/periodic.ts'
-import { retry } from '../../../base/retry.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { pack, unpack } from '../compression.ts'
-import { type LoggedEntry, LogUnavailable, type Position } from '../log.ts'
-import type { AppendOutcome } from './appender.ts'
-import type { StreamLeadership } from './leader-pull.ts'
+import { LogLost, LogUnavailable } from '../log.ts'
+import { LeaderPull, type StreamLeadership } from './leader-pull.ts'
 import { NearestServer } from './nearest-server.ts'
+import { Requests } from './requests.ts'
+import {
+  type Address,
+  type Message,
+  type Publication,
+  type Receipt,
+  type StreamShape,
+  type StreamState,
+  type Streams,
+  unknown,
+} from './streams.ts'
 
 export type NatsOptions = Distance & {
   servers: string[]
@@ -35,25 +45,29 @@ const PING_MS = 1000
 /** The interval between searches for a nearer server, and the time limit of one. */
 const APPROACH_MS = 5000
 const APPROACH_LIMIT_MS = 10_000
-const RETRY_LIMIT_MS = 20_000
-const RETRY_MS = 100
 /** This much of `max_payload` is reserved for headers. */
 const HEADERS_BYTES = 1024
-const EXPECTED_LAST_SEQUENCE = 'Nats-Expected-Last-Sequence'
-/** This header marks a compressed entry. */
+const EXPECTED = { stream: 'Nats-Expected-Last-Sequence', subject: 'Nats-Expected-Last-Subject-Sequence' }
+/** This header marks a compressed message. */
 const PACKED = 'Tavola-Packed'
-const PAGE_ENTRIES = 1000
+const MOVED_TO = 'Tavola-Moved-To'
+const PAGE_MESSAGES = 1000
 /** These status codes end a page. A lagging server answers with NOT_FOUND. */
 const END_OF_BATCH = 204
 const NOT_FOUND = 404
+/** JetStream's error code for a stream that exists with another configuration. */
+const NAME_IN_USE = 10_058
 
-type StoredEntry = LoggedEntry & { isPacked: boolean }
+type Stored = { seq: number; data: Uint8Array; header: MsgHdrs | undefined }
 
-export class JetStream {
-  readonly nats: NatsConnection
+export class JetStream implements Streams {
+  readonly #nats: NatsConnection
   readonly #manager: JetStreamManager
+  readonly #requests: Requests
   readonly #requestMs: number
-  /** It runs only if the servers are in different sites. */
+  readonly #roundTripMs: number
+  /** These two are used only if the servers are in different sites. */
+  readonly #pulls = new Map<string, LeaderPull>()
   #approaching: Periodic | undefined
 
   /** Errors: LogUnavailable. */
@@ -74,7 +88,7 @@ export class JetStream {
         noAsyncTraces: true,
       })
       const timeout = networkTimeouts({ roundTripMs }).natsRequestMs
-      const jetstream = new JetStream(nats, await jetstreamManager(nats, { timeout, checkAPI: false }), timeout)
+      const jetstream = new JetStream(nats, await jetstreamManager(nats, { timeout, checkAPI: false }), { roundTripMs })
       if (nearest) await jetstream.#stayAt(nearest)
       return jetstream
     } catch (error) {
@@ -82,15 +96,22 @@ export class JetStream {
     }
   }
 
-  private constructor(nats: NatsConnection, manager: JetStreamManager, requestMs: number) {
-    this.nats = nats
+  private constructor(nats: NatsConnection, manager: JetStreamManager, distance: Distance) {
+    this.#nats = nats
     this.#manager = manager
-    this.#requestMs = requestMs
+    this.#roundTripMs = distance.roundTripMs ?? 0
+    this.#requestMs = networkTimeouts(distance).natsRequestMs
+    this.#requests = new Requests(nats, this.#requestMs)
+    this.onReconnect(() => this.#requests.abandon('the connection was lost'))
+  }
+
+  get isClosed(): boolean {
+    return this.#nats.isClosed()
   }
 
   async #stayAt(nearest: NearestServer): Promise<void> {
     // It fails only while the connection is lost, and the client then chooses another server anyway.
-    const approach = () => withTimeout(systemClock, APPROACH_LIMIT_MS, nearest.approach(this.nats)).catch(() => {})
+    const approach = () => withTimeout(systemClock, APPROACH_LIMIT_MS, nearest.approach(this.#nats)).catch(() => {})
     await approach()
     this.#approaching = new Periodic(systemClock, APPROACH_MS, approach)
     this.#approaching.start()
@@ -99,38 +120,34 @@ export class JetStream {
   /** The requests that show and move a stream's leader. Each is sent once. */
   leadership(stream: string): StreamLeadership {
     return {
-      ownServer: () => this.nats.info?.server_name,
+      ownServer: () => this.#nats.info?.server_name,
       members: async () => (await this.#manager.streams.info(stream)).cluster,
       stepDown: async preferred => {
         const request = JSON.stringify({ placement: { preferred } })
-        await this.nats.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, request, { timeout: this.#requestMs })
+        await this.#nats.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, request, { timeout: this.#requestMs })
       },
     }
   }
 
-  /** Lists the streams that match a subject. Errors: LogUnavailable. */
-  names(subject: string): Promise<string[]> {
-    return this.#retry(async () => {
-      const names: string[] = []
-      for await (const name of this.#manager.streams.names(subject)) names.push(name)
-      return names
-    })
+  async names(subject: string): Promise<string[]> {
+    const names: string[] = []
+    for await (const name of this.#manager.streams.names(subject)) names.push(name)
+    return names
   }
 
-  /** Returns the state from the stream's leader, or undefined if the stream does not exist. Errors: LogUnavailable. */
-  state(stream: string): Promise<StreamState | undefined> {
-    return this.#retry(async () => {
-      try {
-        return (await this.#manager.streams.info(stream)).state
-      } catch (error) {
-        if (codeOf(error) === JetStreamApiCodes.StreamNotFound) return undefined
-        throw error
-      }
-    })
+  async state(stream: string): Promise<StreamState | undefined> {
+    const info = await this.#requests.track(stream, this.#manager.streams.info(stream)).catch(unlessNotFound)
+    if (!info) return undefined
+    const { first_seq, last_seq, messages, num_subjects = 0 } = info.state
+    return { first: first_seq, last: last_seq, messages, subjects: num_subjects }
   }
 
-  /** Makes a stream whose first entry will be at `first`. Errors: LogUnavailable. */
-  async create(stream: string, subject: string, replicas: number, first: Position): Promise<void> {
+  async subjects(stream: string): Promise<string[]> {
+    const info = await this.#manager.streams.info(stream, { subjects_filter: '>' }).catch(unlessNotFound)
+    return Object.keys(info?.state.subjects ?? {})
+  }
+
+  async create({ stream, subject, replicas, first, keepsOnlyLast }: StreamShape): Promise<void> {
     const config = {
       name: stream,
       subjects: [subject],
@@ -139,77 +156,104 @@ export class JetStream {
       retention: RetentionPolicy.Limits,
       discard: DiscardPolicy.New,
       first_seq: first,
-      // Entries are removed only by purging the start of the stream.
+      ...(keepsOnlyLast && { max_msgs_per_subject: 1 }),
+      // Entries are removed only by purging.
       deny_delete: true,
       allow_direct: true,
     }
-    await this.#retry(() => this.#manager.streams.add(config))
+    await this.#manager.streams.add(config).catch(error => {
+      if (codeOf(error) !== NAME_IN_USE) throw error
+    })
   }
 
-  /** Deletes the entries before `first`. Errors: LogUnavailable. */
-  async purge(stream: string, first: Position): Promise<void> {
-    await this.#retry(() => this.#manager.streams.purge(stream, { seq: first }))
-  }
-
-  /** Errors: LogUnavailable. */
   async delete(stream: string): Promise<void> {
-    await this.#retry(() =>
-      this.#manager.streams.delete(stream).catch(error => {
-        if (codeOf(error) !== JetStreamApiCodes.StreamNotFound) throw error
-      }),
-    )
+    this.#pulls.delete(stream)
+    await this.#manager.streams.delete(stream).catch(unlessNotFound)
   }
 
-  /** See `Transport.send`. */
-  async send(subject: string, position: Position, bytes: Uint8Array): Promise<AppendOutcome> {
-    const limit = (this.nats.info?.max_payload ?? Number.POSITIVE_INFINITY) - HEADERS_BYTES
-    const isPacked = bytes.length > limit
-    const payload = isPacked ? await pack(bytes) : bytes
+  async purge(stream: string, { subject, before }: { subject?: string; before?: number }): Promise<void> {
+    await this.#manager.streams.purge(stream, { filter: subject, seq: before } as PurgeOpts).catch(unlessNotFound)
+  }
+
+  publish(address: Address, publication: Publication): Promise<Receipt> {
+    const send = () => this.#send(address, publication)
+    if (this.#roundTripMs === 0 || !publication.expects?.last) return send()
+    const { stream } = address
+    if (!this.#pulls.has(stream))
+      this.#pulls.set(stream, new LeaderPull(this.leadership(stream), systemClock, this.#roundTripMs))
+    return this.#pulls.get(stream)!.around(send)
+  }
+
+  async #send({ stream, subject }: Address, { data, expects, movedTo }: Publication): Promise<Receipt> {
+    const limit = (this.#nats.info?.max_payload ?? Number.POSITIVE_INFINITY) - HEADERS_BYTES
+    const isPacked = data.length > limit
+    const payload = isPacked ? await pack(data) : data
     if (payload.length > limit)
       return {
-        ...unknown(`an entry of ${bytes.length} bytes exceeds the limit of ${limit}; raise max_payload of nats-server`),
+        ...unknown(`an entry of ${data.length} bytes exceeds the limit of ${limit}; raise max_payload of nats-server`),
         final: true,
       }
     const header = headers()
-    header.set(EXPECTED_LAST_SEQUENCE, String(position - 1))
+    if (expects) header.set(EXPECTED[expects.of], String(expects.last))
     if (isPacked) header.set(PACKED, 'zstd')
+    if (movedTo) header.set(MOVED_TO, movedTo)
     try {
-      const options = { timeout: this.#requestMs, headers: header }
-      return outcomeOf((await this.nats.request(subject, payload, options)).string(), position)
+      return receiptOf((await this.#requests.send(stream, subject, payload, header)).string())
     } catch (error) {
       return unknown((error as Error).message)
     }
   }
 
-  /** The entry that the stream's leader has at a position; undefined if it has none, or does not answer. */
-  async entry(stream: string, position: Position): Promise<Uint8Array | undefined> {
-    const message = await this.#manager.streams.getMessage(stream, { seq: position }).catch(() => null)
-    return message?.header?.has(PACKED) ? unpack(message.data) : message?.data
+  last({ stream, subject }: Address): Promise<Message | undefined> {
+    return this.#get(stream, { last_by_subj: subject })
   }
 
-  /** Reads about `maxBytes` of entries from any replica. A lagging replica may return none. Errors: LogUnavailable. */
-  page(stream: string, first: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    const request = JSON.stringify({ seq: first, batch: PAGE_ENTRIES, max_bytes: maxBytes })
-    return this.#retry(async () => {
-      const found = await this.#collect(`$JS.API.DIRECT.GET.${stream}`, request)
-      return Promise.all(
-        found.map(async ({ isPacked, position, bytes }) => ({
-          position,
-          bytes: isPacked ? await unpack(bytes) : bytes,
-        })),
-      )
+  next({ stream, subject }: Address, from: number): Promise<Message | undefined> {
+    return this.#get(stream, { seq: from, next_by_subj: subject } as MsgRequest)
+  }
+
+  async #get(stream: string, query: MsgRequest): Promise<Message | undefined> {
+    const request = this.#manager.streams.getMessage(stream, query)
+    const stored = await this.#requests.track(stream, request).catch(unlessNotFound)
+    if (stored === undefined) throw new LogLost(`the stream ${stream} is gone from NATS`)
+    return stored ? messageOf(stored) : undefined
+  }
+
+  async page({ stream, subject }: Address, from: number, maxBytes: number): Promise<Message[]> {
+    const request = JSON.stringify({ seq: from, next_by_subj: subject, batch: PAGE_MESSAGES, max_bytes: maxBytes })
+    return Promise.all((await this.#collect(`$JS.API.DIRECT.GET.${stream}`, request)).map(messageOf))
+  }
+
+  notify(subject: string, data: Uint8Array): void {
+    if (!this.isClosed) this.#nats.publish(subject, data)
+  }
+
+  listen(subject: string, listener: (data: Uint8Array) => void): () => void {
+    const subscription = this.#nats.subscribe(subject, {
+      callback: (error, message) => {
+        if (!error) listener(message.data)
+      },
     })
+    return () => subscription.unsubscribe()
+  }
+
+  onReconnect(listener: () => void): void {
+    const watch = async () => {
+      for await (const { type } of this.#nats.status()) if (type === 'reconnect') listener()
+    }
+    void watch()
   }
 
   async close(): Promise<void> {
     this.#approaching?.stop()
-    await this.nats.close()
+    await this.#nats.close()
+    this.#requests.abandon('the connection is closed')
   }
 
   /** Collects the responses to a batched direct get. */
-  #collect(subject: string, request: string): Promise<StoredEntry[]> {
+  #collect(subject: string, request: string): Promise<Stored[]> {
     return new Promise((resolve, reject) => {
-      const found: StoredEntry[] = []
+      const found: Stored[] = []
       const inbox = createInbox()
       const end = (error?: Error) => {
         clearTimeout(timer)
@@ -217,42 +261,34 @@ export class JetStream {
         if (error) reject(error)
         else resolve(found)
       }
-      const subscription = this.nats.subscribe(inbox, {
+      const subscription = this.#nats.subscribe(inbox, {
         callback: (error, { headers, data }) => {
           if (error) return end(error)
           if (headers?.code === END_OF_BATCH || headers?.code === NOT_FOUND) return end()
-          if (headers?.code === 0)
-            found.push({ position: Number(headers.get('Nats-Sequence')), bytes: data, isPacked: headers.has(PACKED) })
+          if (headers?.code === 0) found.push({ seq: Number(headers.get('Nats-Sequence')), data, header: headers })
           else end(new Error(`${headers?.code} ${headers?.description}`))
         },
       })
       const timer = setTimeout(() => end(new Error('timeout')), this.#requestMs)
-      this.nats.publish(subject, request, { reply: inbox })
-    })
-  }
-
-  /** Retries a request until `RETRY_LIMIT_MS` has passed or the connection is closed. Errors: LogUnavailable. */
-  #retry<T>(ask: () => Promise<T>): Promise<T> {
-    const policy = { pauseMs: RETRY_MS, limitMs: RETRY_LIMIT_MS, retryIf: () => !this.nats.isClosed() }
-    return retry(keepAliveClock, policy, ask).catch(error => {
-      throw new LogUnavailable(`NATS does not answer: ${error.message}`)
+      this.#nats.publish(subject, request, { reply: inbox })
     })
   }
 }
 
-function outcomeOf(answer: string, position: Position): AppendOutcome {
+async function messageOf({ seq, data, header }: Stored): Promise<Message> {
+  const movedTo = header?.get(MOVED_TO) || undefined
+  return { sequence: seq, data: header?.has(PACKED) ? await unpack(data) : data, movedTo }
+}
+
+function receiptOf(answer: string): Receipt {
   const { seq, error } = JSON.parse(answer) as { seq?: number; error?: { err_code: number; description: string } }
-  if (seq === position) return { kind: 'stored' }
-  if (error?.err_code === JetStreamApiCodes.StreamWrongLastSequence) {
-    const last = Number(/: (\d+)$/.exec(error.description)?.[1])
-    // If the stream ends earlier, it has not caught up yet, and the append is retried.
-    if (last >= position) return { kind: 'taken' }
-  }
-  return unknown(error?.description ?? `stored at ${seq} instead of ${position}`)
+  if (!error) return seq ? { kind: 'stored', sequence: seq } : unknown(`unexpected answer: ${answer}`)
+  const last = error.err_code === JetStreamApiCodes.StreamWrongLastSequence && /: (\d+)$/.exec(error.description)
+  return last ? { kind: 'refused', last: Number(last[1]) } : unknown(error.description)
 }
 
-function unknown(reason: string) {
-  return { kind: 'unknown' as const, reason }
+function unlessNotFound(error: unknown): undefined {
+  if (codeOf(error) !== JetStreamApiCodes.StreamNotFound) throw error
 }
 
 function codeOf(error: unknown): number | undefined {

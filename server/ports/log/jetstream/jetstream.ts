@@ -1,65 +1,96 @@
-/**
- * Stores each partition's log in a JetStream stream. Streams are created and deleted here, but never reconfigured. See
- * ../README.md for the required NATS settings.
- */
+/** Stores the partitions' logs in JetStream. See ../README.md for the layout and the required NATS settings. */
 
 import type { Clock } from '../../../base/clock.ts'
+import { Periodic } from '../../../base/periodic.ts'
 import { poll } from '../../../base/retry.ts'
 import { LogLost, type LogStore, type Position } from '../log.ts'
+import type { Extent } from '../remote-log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
-import { JetStreamLog } from './partition.ts'
+import { NoticeSchedule } from './notices.ts'
+import { JetStreamLog, type LogDeps } from './partition.ts'
+import { Directory, type DirectoryOptions, OWN } from './places/directory.ts'
+import { LogPlace } from './places/place.ts'
+import { type Streams, untilAnswered } from './streams.ts'
 
-export type JetStreamLogOptions = NatsOptions & {
-  /** The prefix of streams and subjects, made of letters, digits and dashes. */
-  prefix: string
-  replicas: number
+export type StoreOptions = DirectoryOptions & {
   clock: Clock
   /** Reports whether a log was created before. Such a log is never created again. */
   made?: (partition: string) => Promise<boolean>
+  /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
+  mayShare?: (partition: string) => Promise<boolean>
 }
 
-/** A stream that should exist is considered lost after this time. */
+export type JetStreamLogOptions = NatsOptions & StoreOptions
+
+/** A log that should exist is considered lost after this time. */
 const GONE_MS = 5000
 const GONE_CHECK_MS = 200
+/** A log gets this long to catch up with the applied position. */
+const CATCH_UP = { pauseMs: 50, limitMs: 5000 }
+/** The interval of the leaders' reminders and moves. */
+const UPKEEP_MS = 5000
 
 export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogStore {
-  readonly #jetstream: JetStream
-  readonly #options: JetStreamLogOptions
-  /** These streams were not found in time, so later attempts look only once. */
+  readonly #deps: LogDeps
+  readonly #directory: Directory
+  readonly #options: StoreOptions
+  readonly #tasks: Periodic[]
+  /** These logs were not found in time, so later attempts look only once. */
   readonly #gone = new Set<string>()
-  /** Until this monotonic time other lookups do not wait either, because all streams may be lost. */
+  /** Until this monotonic time other lookups do not wait either, because all logs may be lost. */
   #hurriesUntil = Number.NEGATIVE_INFINITY
 
   /** Errors: LogUnavailable. */
   static async open(options: JetStreamLogOptions): Promise<JetStreamLogStore> {
-    const jetstream = await JetStream.connect(options)
+    return JetStreamLogStore.on(await JetStream.connect(options), options)
+  }
+
+  /** The store closes the connection when it ends. Errors: LogUnavailable. */
+  static async on(streams: Streams, options: StoreOptions): Promise<JetStreamLogStore> {
     try {
-      const streams = await jetstream.names(`${options.prefix}.log.*`)
-      const partitions = streams.map(stream => stream.slice(options.prefix.length + 1))
-      return new JetStreamLogStore(jetstream, options, partitions)
+      const directory = new Directory(streams, options)
+      const partitions = await untilAnswered(streams, options.clock, () => directory.logs())
+      return new JetStreamLogStore(streams, directory, options, partitions)
     } catch (error) {
-      await jetstream.close()
+      await streams.close()
       throw error
     }
   }
 
-  private constructor(jetstream: JetStream, options: JetStreamLogOptions, partitions: string[]) {
-    super(options.clock, partitions)
-    this.#jetstream = jetstream
+  private constructor(streams: Streams, directory: Directory, options: StoreOptions, partitions: string[]) {
+    const { clock } = options
+    super(clock, partitions)
+    this.#deps = { streams, clock, notices: new NoticeSchedule(clock) }
+    this.#directory = directory
     this.#options = options
-    void this.#watchConnection()
-    this.polling.start()
+    const remind = () => {
+      for (const log of this.logs.values()) log.remind()
+    }
+    this.#tasks = [
+      this.polling,
+      new Periodic(clock, UPKEEP_MS, remind),
+      new Periodic(clock, UPKEEP_MS, () => this.move()),
+    ]
+    for (const task of this.#tasks) task.start()
+    // Notices were missed meanwhile.
+    streams.onReconnect(() => void this.pollEach(this.logs.values()))
   }
 
   /** Errors: LogLost if the log was there before, and is gone; LogUnavailable. */
   async open(partition: string, base: Position, isRenewal = false): Promise<JetStreamLog> {
     let log = this.logs.get(partition)
     if (!log) {
-      await this.#ensureExists(partition, base, isRenewal)
-      log = this.add(partition, () => this.#log(partition))
-      await log.poll(base)
-      if (log.resume(log.end())) return log
+      const place = new LogPlace(partition, this.#deps.streams, this.#directory)
+      const { first, end } = await this.#findOrCreate(partition, place, base, isRenewal)
+      const isNew = !this.logs.has(partition)
+      const subject = `${this.#options.prefix}.news.${partition}`
+      const opened = this.add(partition, () => new JetStreamLog(place, subject, this.#deps))
+      if (isNew) opened.found(first, end)
+      const hasCaughtUp = () => opened.end() >= base
+      if (!hasCaughtUp()) await poll(this.#deps.clock, CATCH_UP, () => opened.poll().then(hasCaughtUp))
+      if (isNew && opened.resume(opened.end())) return opened
+      log = opened
     }
     await log.refresh()
     return log
@@ -67,62 +98,74 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   async drop(partition: string): Promise<void> {
     await this.forget(partition)
-    this.#gone.delete(this.#stream(partition))
-    await this.#jetstream.delete(this.#stream(partition))
+    this.#gone.delete(partition)
+    await this.#ask(() => this.#deps.streams.delete(this.#directory.address(OWN, partition).stream))
+    await this.#ask(() => this.#directory.remove(partition))
+  }
+
+  /** Moves the logs that this process leads from their own streams to shared ones, one at a time. */
+  async move(): Promise<void> {
+    for (const [partition, log] of this.logs) {
+      try {
+        if (log.isMovable && (await this.#mayShare(partition))) await log.move()
+      } catch {
+        // The next round tries again, and any process completes a move that was interrupted.
+      }
+    }
   }
 
   async close(): Promise<void> {
-    this.polling.stop()
+    for (const task of this.#tasks) task.stop()
     await this.closeLogs()
-    await this.#jetstream.close()
+    await this.#deps.streams.close()
   }
 
-  #stream(partition: string): string {
-    return `${this.#options.prefix}-${partition}`
-  }
-
-  #subject(partition: string): string {
-    return `${this.#options.prefix}.log.${partition}`
-  }
-
-  #log(partition: string): JetStreamLog {
-    const { prefix, clock, roundTripMs } = this.#options
-    const names = {
-      stream: this.#stream(partition),
-      subject: this.#subject(partition),
-      news: `${prefix}.news.${partition}`,
-    }
-    return new JetStreamLog(this.#jetstream, names, clock, roundTripMs)
-  }
-
-  async #ensureExists(partition: string, base: Position, isRenewal: boolean): Promise<void> {
-    const stream = this.#stream(partition)
+  async #findOrCreate(partition: string, place: LogPlace, base: Position, isRenewal: boolean): Promise<Extent> {
+    const { clock, made, replicas } = this.#options
     // This is read first, because another process may create and record the log during the lookup.
-    const wasGone = this.#gone.has(stream)
-    const isMade = wasGone || (!isRenewal && ((await this.#options.made?.(partition)) ?? false))
-    const { clock } = this.#options
-    if (await this.#exists(stream, isMade && !wasGone && clock.monotonic() > this.#hurriesUntil)) return
+    const wasGone = this.#gone.has(partition)
+    const isMade = wasGone || (!isRenewal && ((await made?.(partition)) ?? false))
+    const found = await this.#find(
+      partition,
+      place,
+      isMade,
+      isMade && !wasGone && clock.monotonic() > this.#hurriesUntil,
+    )
+    if (found) return found
     if (isMade) {
       if (!wasGone) this.#hurriesUntil = clock.monotonic() + GONE_MS
-      this.#gone.add(stream)
-      throw new LogLost(`the stream ${stream} is gone from NATS`)
+      this.#gone.add(partition)
+      throw new LogLost(`the log of partition ${partition} is gone from NATS`)
     }
-    await this.#jetstream.create(stream, this.#subject(partition), this.#options.replicas, base + 1)
-    // Other NATS servers may not know the new stream yet.
-    await this.#exists(stream, true)
+    const mayShare = await this.#mayShare(partition)
+    await this.#ask(() => place.create(base, mayShare, replicas))
+    // Other NATS servers may not know a new stream yet.
+    return (await this.#find(partition, place, false, true)) ?? this.#ask(() => place.locate())
   }
 
-  /** With `isMade`, the lookup is retried, because a restarted server may not know the stream yet. */
-  async #exists(stream: string, isMade: boolean): Promise<boolean> {
-    const schedule = {
-      pauseMs: (attempts: number) => attempts * GONE_CHECK_MS,
-      ...(isMade ? { limitMs: GONE_MS } : { attempts: 1 }),
+  /** With `waits`, the lookup is retried, because a restarted server may not know the log yet. */
+  #find(partition: string, place: LogPlace, isMade: boolean, waits: boolean): Promise<Extent | undefined> {
+    const locate = () =>
+      place.locate().catch(error => {
+        if (!(error instanceof LogLost)) throw error
+        return undefined
+      })
+    const look = async () => {
+      const found = await locate()
+      if (found || !isMade || place.isShared) return found
+      return (await this.#directory.search(partition)) === undefined ? undefined : locate()
     }
-    return (await poll(this.#options.clock, schedule, () => this.#jetstream.state(stream))) !== undefined
+    const pauseMs = (attempts: number) => attempts * GONE_CHECK_MS
+    return poll(this.#deps.clock, { pauseMs, ...(waits ? { limitMs: GONE_MS } : { attempts: 1 }) }, () =>
+      this.#ask(look),
+    )
   }
 
-  /** Polls after each reconnection, because notices were missed. */
-  async #watchConnection(): Promise<void> {
-    for await (const { type } of this.#jetstream.nats.status()) if (type === 'reconnect') void this.poll()
+  async #mayShare(partition: string): Promise<boolean> {
+    return (await this.#options.mayShare?.(partition)) ?? true
+  }
+
+  #ask<T>(ask: () => Promise<T>): Promise<T> {
+    return untilAnswered(this.#deps.streams, this.#deps.clock, ask)
   }
 }

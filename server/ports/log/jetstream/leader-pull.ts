@@ -5,7 +5,7 @@
  */
 import type { ClusterInfo } from '@nats-io/jetstream'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import type { AppendOutcome } from './appender.ts'
+import type { Receipt } from './streams.ts'
 
 export type StreamLeadership = {
   /** The name of the server that this process is connected to. */
@@ -45,7 +45,7 @@ export class LeaderPull {
   }
 
   /** Runs one attempt to append. It never overlaps a move, because a leader that steps down drops it silently. */
-  async around(send: () => Promise<AppendOutcome>): Promise<AppendOutcome> {
+  async around(send: () => Promise<Receipt>): Promise<Receipt> {
     if (this.#moving) await this.#moving
     const sending = send()
     this.#sending = sending

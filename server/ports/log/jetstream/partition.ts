@@ -1,94 +1,143 @@
-/** One partition's log: a stream of its own, whose sequence numbers are the positions. */
+/** One partition's log in JetStream, with the notices that its leader sends and its followers receive. */
 
-import type { Subscription } from '@nats-io/transport-node'
-import { type Clock, keepAliveClock } from '../../../base/clock.ts'
-import { poll, Retries } from '../../../base/retry.ts'
-import {
-  type LoggedEntry,
-  LogLost,
-  LogUnavailable,
-  type PartitionLog,
-  type Position,
-  PositionConflict,
-} from '../log.ts'
-import { type Extent, NOWHERE, RemoteLog } from '../remote-log.ts'
-import { decodeNotice, encodeNotice, ReceivedEntries } from './append-notices.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { poll } from '../../../base/retry.ts'
+import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
+import { NOWHERE, RemoteLog } from '../remote-log.ts'
 import { Appender } from './appender.ts'
-import type { JetStream } from './connection.ts'
-import { LeaderPull } from './leader-pull.ts'
+import { decodeNotice, encodeNotice, type NoticedEntry, type NoticeSchedule, noticeOf } from './notices.ts'
+import type { LogPlace } from './places/place.ts'
+import { ReceivedEntries } from './received-entries.ts'
+import { type Streams, untilAnswered } from './streams.ts'
 
-/** A stream gets this long to catch up with the applied position. */
-const CATCH_UP_MS = 5000
 const RETRY_MS = 50
 /** The number of attempts to read an entry that must exist. */
 const TRIES = 40
+/** A notice is sent at once at this many entries, so that a leadership transfer can carry all that a follower lacks. */
+const MAX_UNANNOUNCED = 4
 
-/** `news` is the subject of append notices. */
-export type LogNames = { stream: string; subject: string; news: string }
+export type LogDeps = { streams: Streams; notices: NoticeSchedule; clock: Clock }
 
 export class JetStreamLog extends RemoteLog implements PartitionLog {
-  readonly #jetstream: JetStream
-  readonly #stream: string
+  readonly #place: LogPlace
+  readonly #noticeSubject: string
+  readonly #deps: LogDeps
   readonly #appender: Appender
   readonly #received = new ReceivedEntries()
-  readonly #noticeSubject: string
-  /** The subscription exists while a follower reads the log. */
-  #subscription: Subscription | undefined
+  #unannounced: NoticedEntry[] = []
+  /** The first position after the last purge of this process. */
+  #purgedBefore: Position = 1
+  #isAppender = false
+  /** It is set while a follower reads the log. */
+  #unlisten: (() => void) | undefined
 
-  constructor(jetstream: JetStream, { stream, subject, news }: LogNames, clock: Clock, roundTripMs = 0) {
+  constructor(place: LogPlace, noticeSubject: string, deps: LogDeps) {
     super()
-    this.#jetstream = jetstream
-    this.#stream = stream
-    const pull = roundTripMs > 0 ? new LeaderPull(jetstream.leadership(stream), clock, roundTripMs) : undefined
-    const send = (position: Position, bytes: Uint8Array) => jetstream.send(subject, position, bytes)
-    const transport = {
-      send: pull ? (position: Position, bytes: Uint8Array) => pull.around(() => send(position, bytes)) : send,
-      stored: (position: Position) => jetstream.entry(stream, position),
-    }
-    this.#appender = new Appender(transport, clock)
-    this.#noticeSubject = news
+    this.#place = place
+    this.#noticeSubject = noticeSubject
+    this.#deps = deps
+    this.#appender = new Appender(place, deps.clock)
+  }
+
+  override get group(): string {
+    return this.#place.stream
+  }
+
+  /** The notices of a shared stream announce trims, and are repeated until every follower has the entries. */
+  override get needsPoll(): boolean {
+    return false
+  }
+
+  /** Whether this process leads a log that is still in a stream of its own. */
+  get isMovable(): boolean {
+    return this.#isAppender && !this.#place.isShared && !this.over
   }
 
   async append(bytes: Uint8Array, expected: Position): Promise<void> {
     if (this.over) throw this.over
     if (expected !== this.tail)
-      throw new PositionConflict(`${this.#stream}: expected ${expected}, the log ends at ${this.end()}`)
+      throw new PositionConflict(`${this.#place.stream}: expected ${expected}, the log ends at ${this.end()}`)
     const position = ++this.tail
+    this.#deps.notices.appendStarted()
     try {
       await this.#appender.append(position, bytes)
+      this.#isAppender = true
+      this.appended(position, bytes.length)
+      this.#queueNotice(position, bytes)
     } catch (error) {
       // New appends need a `refresh`.
       this.tail = NOWHERE
+      this.#isAppender = false
       this.isSilent ||= error instanceof LogUnavailable
       throw error
+    } finally {
+      this.#deps.notices.appendEnded(this.#announceEntries)
     }
-    this.appended(position, bytes.length)
-    if (!this.#jetstream.nats.isClosed())
-      this.#jetstream.nats.publish(this.#noticeSubject, encodeNotice({ position, bytes }))
+  }
+
+  #queueNotice(position: Position, bytes: Uint8Array): void {
+    if (!this.#place.isShared) {
+      this.#deps.streams.notify(this.#noticeSubject, encodeNotice({ entries: [noticeOf(position, undefined, bytes)] }))
+      return
+    }
+    const count = this.#unannounced.push(noticeOf(position, this.#place.sequenceOf(position), bytes))
+    if (count >= MAX_UNANNOUNCED) this.#announce()
+  }
+
+  readonly #announceEntries = (): void => {
+    if (this.#unannounced.length > 0) this.#announce()
+  }
+
+  #announce(): void {
+    const notice = { first: this.#purgedBefore, entries: this.#unannounced }
+    this.#unannounced = []
+    this.#deps.streams.notify(this.#noticeSubject, encodeNotice(notice))
+  }
+
+  /** Announces the end again while the log has entries. It is trimmed to its end once all followers have them. */
+  remind(): void {
+    const position = this.end()
+    if (!this.#isAppender || !this.#place.isShared || this.start() > position || this.#appender.isBusy) return
+    if (this.#unannounced.length === 0)
+      this.#unannounced.push({ position, sequence: this.#place.sequenceOf(position), bytes: undefined })
+    this.#announce()
+  }
+
+  /** Moves the log to a shared stream. It is sent once, and `isMovable` stays true if it fails. */
+  async move(): Promise<void> {
+    await this.#place.move()
+    if (!this.#place.isShared) return
+    this.#announce()
+    // No trim follows if the log is idle.
+    if (this.start() > this.end()) await this.purge(this.end())
   }
 
   #listen(): void {
-    if (this.#subscription || this.over) return
-    this.#subscription = this.#jetstream.nats.subscribe(this.#noticeSubject, {
-      callback: (error, message) => {
-        if (!error) this.#onNotice(message.data)
-      },
-    })
+    if (this.#unlisten || this.over) return
+    this.#unlisten = this.#deps.streams.listen(this.#noticeSubject, data => this.#onNotice(data))
     // Notices are missed until the subscription has reached all servers.
     void this.poll().catch(() => {})
   }
 
-  #onNotice(message: Uint8Array): void {
-    const news = decodeNotice(message)
-    this.#received.add(news)
-    this.reaches(news.position)
+  #onNotice(data: Uint8Array): void {
+    const { first, entries } = decodeNotice(data)
+    if (first !== undefined) this.#place.lookForMove()
+    for (const entry of entries) {
+      this.#place.noticed(entry.position, entry.sequence)
+      this.#received.add(entry)
+      this.reaches(entry.position)
+    }
+    if (first !== undefined && first > this.start()) {
+      this.found(first, Math.max(this.end(), first - 1))
+      this.#place.trimmed(first)
+    }
     if (this.#received.isFull) this.#unsubscribe()
   }
 
   /** Ends the subscription. The next `wait` renews it. */
   #unsubscribe(): void {
-    this.#subscription?.unsubscribe()
-    this.#subscription = undefined
+    this.#unlisten?.()
+    this.#unlisten = undefined
     this.#received.clear()
   }
 
@@ -101,7 +150,8 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     let next = Math.max(after + 1, this.start())
     while (bytes < maxBytes && next <= this.end()) {
       for (const entry of await this.#page(next, maxBytes - bytes)) {
-        if (bytes >= maxBytes) break
+        // A trim during the read must not leave a gap in its result.
+        if (bytes >= maxBytes || (found.length > 0 && entry.position !== next)) return found
         found.push(entry)
         bytes += entry.bytes.length
         next = entry.position + 1
@@ -130,31 +180,21 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   }
 
   override async wait(after: Position, signal?: AbortSignal): Promise<void> {
+    this.#isAppender = false
     this.#received.forget(after)
     this.#listen()
     await super.wait(after, signal)
   }
 
-  /** Updates the cached extent, waiting briefly for the stream to reach `least`. Errors: LogUnavailable. */
-  async poll(least: Position = 0): Promise<void> {
-    await this.find(() => this.#extent(least))
+  /** Updates the cached extent. Errors: LogLost; LogUnavailable. */
+  async poll(): Promise<void> {
+    const { first } = await this.find(() => this.#ask(() => this.#place.extent()))
+    this.#place.trimmed(first)
   }
 
-  protected purge(upTo: Position): Promise<void> {
-    // The last entry is never purged, because it is the only durable record of the stream's end. An empty stream cannot
-    // elect a leader after all its servers lose power.
-    return this.#jetstream.purge(this.#stream, Math.min(upTo + 1, this.end()))
-  }
-
-  async #extent(least: Position): Promise<Extent> {
-    const retries = new Retries(keepAliveClock, { pauseMs: RETRY_MS, limitMs: CATCH_UP_MS })
-    for (; ; await retries.pause()) {
-      const state = await this.#jetstream.state(this.#stream)
-      if (!state) throw new LogLost(`there is no stream ${this.#stream}`)
-      const { messages, first_seq, last_seq } = state
-      if (last_seq >= least || !retries.allowAnother())
-        return { first: messages === 0 ? last_seq + 1 : first_seq, end: last_seq }
-    }
+  protected async purge(upTo: Position): Promise<void> {
+    this.#purgedBefore = await this.#ask(() => this.#place.purge(upTo, this.end()))
+    if (this.#place.isShared) this.#announce()
   }
 
   async close(reason: string): Promise<void> {
@@ -165,14 +205,18 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
 
   /** Returns at least one entry. Errors: LogUnavailable. */
   async #page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    const entries = await poll(keepAliveClock, { pauseMs: RETRY_MS, attempts: TRIES }, async () => {
-      const page = await this.#jetstream.page(this.#stream, first, maxBytes)
-      if (page.length > 0) return page
-      // The replica that answered is lagging, so ask the stream's leader.
-      const bytes = await this.#jetstream.entry(this.#stream, first)
-      return bytes && [{ position: first, bytes }]
+    const entries = await poll(this.#deps.clock, { pauseMs: RETRY_MS, attempts: TRIES }, async () => {
+      const page = await this.#ask(() => this.#place.page(first, maxBytes))
+      if (page[0]?.position === first) return page
+      // The replica that answered may be lagging or damaged, so ask the stream's leader.
+      const bytes = await this.#place.stored(first)
+      return bytes ? [{ position: first, bytes }] : page.length > 0 && page
     })
     if (entries) return entries
-    throw new LogUnavailable(`${this.#stream}: entry ${first} is not there`)
+    throw new LogUnavailable(`${this.#place.stream}: entry ${first} is not there`)
+  }
+
+  #ask<T>(ask: () => Promise<T>): Promise<T> {
+    return untilAnswered(this.#deps.streams, this.#deps.clock, ask)
   }
 }
