@@ -5,6 +5,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts'
+import { atEndOfTurn } from '../../base/end-of-turn.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
 import { oldToUndo } from '../partition/changes.ts'
@@ -272,7 +273,7 @@ export class Batches {
   #schedule(): void {
     if (this.#scheduled) return
     this.#scheduled = true
-    this.#clock.soon(() => {
+    atEndOfTurn(this.#clock, () => {
       this.#scheduled = false
       this.#flush()
     })
