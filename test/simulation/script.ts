@@ -30,6 +30,8 @@ export type Setup = {
   repairAfterMs: number
   /** Whether files are often cold, so that reads and commits wait for threads. */
   slowDisks?: boolean
+  /** The file of a replica is closed when it has been idle for this long, instead of a minute. */
+  idleMs?: number
   encryption?: EncryptionSetup
   /** Files start in the first format. This long after the clients' start, the nodes begin to read the newest one. */
   convertsAt?: number

@@ -96,7 +96,7 @@ test.serial('transactions end up whole or absent if the nodes crash when the log
     const disaster = { loses: ['logs' as const], at: 600, noticedMs: 3000, killedMs, crashes: true }
     const pace = { usual: 2, slow: 0, slowMs: 0 }
     const layout = { nodes: 3, replicas: 3, partitions: 3, globalIndex: true, stream: true, checkpointMs: 0, pace }
-    const script = { seed, setup: { ...setup, ...layout, disaster }, steps, faults: [] }
+    const script = { seed, setup: { ...setup, ...layout, idleMs: undefined, disaster }, steps, faults: [] }
     const { failures, lines } = await runSoon(script, { keeps: true })
     t.deepEqual(failures, [], `seed ${seed}`)
     const said = lines.filter(line => line.includes('recover: ')).join('\n')

@@ -49,6 +49,7 @@ export type WorldOptions = {
   /** The extra delay of some links between servers and nodes, in milliseconds. */
   uneven?: number
   slowDisks?: boolean
+  idleMs?: number
   encryption?: EncryptionSetup
   convertsAt?: number
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */

@@ -45,12 +45,14 @@ export class CheckpointScheduler extends Periodic {
     const now = this.#clock.monotonic()
     const isFullRound = now - this.#fullRoundAt >= INTERVAL_MS
     if (isFullRound) this.#fullRoundAt = now
-    const long = this.#logs.size() > MAX_LOG_BYTES
+    let long: boolean | undefined
     for (const replica of this.#replicas()) {
       if (!this.isStarted) return
       // The replica may have been closed during this round.
       if (replica.closed || replica.damage || !(isFullRound || replica.hasUncommitted)) continue
       if (replica.isAtRest) continue
+      // The size is a sum over all partitions, so it is computed only if it matters.
+      long ??= this.#logs.size() > MAX_LOG_BYTES
       await this.#maintain(replica, isFullRound, long)
       // A commit takes milliseconds, so requests are served between commits.
       await new Promise<void>(resolve => this.#clock.soon(resolve))

@@ -3,6 +3,7 @@
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import type { DiskHealth } from './disk-health.ts'
+import type { IdleFiles } from './idle-files.ts'
 import type { OpenReplicaDeps } from './open-replica.ts'
 import type { Turns } from './turns.ts'
 
@@ -15,6 +16,7 @@ export type HostedDeps = OpenReplicaDeps & {
   childNumber?: number
   disk: DiskHealth
   turns: Turns
+  idleFiles: Pick<IdleFiles, 'makeRoom'>
   /** Returns the number of partitions in this process. */
   partitionCount(): number
   /** Logs a failure of the partition. */

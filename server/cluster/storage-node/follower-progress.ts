@@ -2,6 +2,8 @@
  * Tracks the followers of the partitions led here, so that the log is kept for them (INV-R6). A follower that is down
  * for longer than the grace period no longer holds the log, and copies a file when it returns. The furthest follower
  * always holds the log, because trimmed entries would otherwise exist on the leader's disk alone.
+ *
+ * A follower that has made all of the leader's entries durable is settled. Only a few of those are asked in each round.
  */
 
 import type { Clock } from '../../base/clock.ts'
@@ -11,6 +13,8 @@ import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Position } from '../../ports/log/log.ts'
 
 const ANSWER_MS = 2000
+/** Settled followers take turns, because one may have stopped, or be ahead of a leader that was fenced. */
+const SETTLED_PER_ROUND = 32
 /** The grace period while the log exceeds `Grace.bytes`. */
 const SHORT_GRACE_MS = 60_000
 
@@ -33,13 +37,16 @@ export type FollowerProgressDeps = {
   logBytes(): number
 }
 
-type Progress = { durable: Position; at: number }
+/** `isHeard` tells whether the replica was running when its node last answered about it. */
+type Progress = { node: string; durable: Position; at: number; isHeard: boolean }
+type Led = { applied(): Position; followers: Progress[] }
 
 export class FollowerProgress extends Periodic {
   readonly #deps: FollowerProgressDeps
   readonly #grace: Grace
-  /** The last answers, by partition and node. */
-  readonly #progress = new Map<string, Map<string, Progress>>()
+  readonly #led = new Map<string, Led>()
+  /** The place in `#led` from which settled followers are asked next. */
+  #turn = 0
 
   constructor(deps: FollowerProgressDeps, grace: Grace) {
     super(deps.clock, grace.roundMs, () => this.ask())
@@ -47,43 +54,68 @@ export class FollowerProgress extends Periodic {
     this.#grace = grace
   }
 
-  /** Starts or updates the tracking of a partition that is led here. */
-  watch(partition: string, replicas: string[]): void {
+  /** Starts or updates the tracking of a partition that is led here. `applied` returns the leader's position. */
+  watch(partition: string, replicas: string[], applied: () => Position): void {
     const at = this.#deps.clock.monotonic()
-    const before = this.#progress.get(partition)
-    const others = replicas.filter(node => node !== this.#deps.node)
-    this.#progress.set(partition, new Map(others.map(node => [node, before?.get(node) ?? { durable: 0, at }])))
+    const before = this.#led.get(partition)?.followers
+    const followers = replicas
+      .filter(node => node !== this.#deps.node)
+      .map(node => before?.find(known => known.node === node) ?? { node, durable: 0, at, isHeard: false })
+    this.#led.set(partition, { applied, followers })
   }
 
   forget(partition: string): void {
-    this.#progress.delete(partition)
+    this.#led.delete(partition)
   }
 
   /** Returns the position that is durable in the files of all followers that still hold the log. */
   durable(partition: string): Position {
-    const heard = this.#progress.get(partition)
-    if (!heard || heard.size === 0) return Number.POSITIVE_INFINITY
-    const all = [...heard.values()]
+    const followers = this.#led.get(partition)?.followers
+    if (!followers?.length) return Number.POSITIVE_INFINITY
     const now = this.#deps.clock.monotonic()
-    // The size is a sum over all partitions, so it is computed only if it matters.
-    const isLong = all.some(({ at }) => at < now - SHORT_GRACE_MS) && this.#deps.logBytes() > this.#grace.bytes
-    const since = now - (isLong ? Math.min(this.#grace.ms, SHORT_GRACE_MS) : this.#grace.ms)
-    const furthest = Math.max(...all.map(({ durable }) => durable))
-    return Math.min(furthest, ...all.filter(({ at }) => at >= since).map(({ durable }) => durable))
+    let [furthest, least] = [0, Number.POSITIVE_INFINITY]
+    for (const { durable } of followers) furthest = Math.max(furthest, durable)
+    for (const { durable, at } of followers)
+      if (durable < furthest && this.#holdsLog(now - at)) least = Math.min(least, durable)
+    return Math.min(furthest, least)
   }
 
-  /** Polls each node once for all partitions that it shares with this one. */
-  async ask(): Promise<void> {
-    const { nodeClient, clock } = this.#deps
-    const byNode = new Map<string, string[]>()
-    for (const [partition, heard] of this.#progress)
-      for (const node of heard.keys()) byNode.set(node, [...(byNode.get(node) ?? []), partition])
-    const asked = [...byNode].map(async ([node, partitions]) => {
-      const standings = await withTimeout(clock, ANSWER_MS, nodeClient.standings(node, partitions))
-      for (const [partition, { durable, isStopped }] of standings)
-        if (!isStopped) this.#progress.get(partition)?.set(node, { durable, at: clock.monotonic() })
-    })
+  /** The size of the logs is a sum over all partitions, so it is computed only if it matters. */
+  #holdsLog(silentMs: number): boolean {
+    const { ms, bytes } = this.#grace
+    return silentMs <= ms && (silentMs <= SHORT_GRACE_MS || this.#deps.logBytes() <= bytes)
+  }
+
+  /** Polls each node once. The followers of `urgent` are asked even if they are settled. */
+  async ask(urgent?: string): Promise<void> {
+    const byNode = new Map<string, { asked: Map<string, Progress>; skipped: Progress[] }>()
+    const [{ size }, turn] = [this.#led, this.#turn]
+    this.#turn = size <= SETTLED_PER_ROUND ? 0 : (turn + SETTLED_PER_ROUND) % size
+    let place = 0
+    for (const [partition, { applied, followers }] of this.#led) {
+      const hasTurn = (((place++ - turn) % size) + size) % size < SETTLED_PER_ROUND || partition === urgent
+      for (const progress of followers) {
+        let lists = byNode.get(progress.node)
+        if (!lists) byNode.set(progress.node, (lists = { asked: new Map(), skipped: [] }))
+        // A node is asked about at least one partition, which shows whether it is up.
+        const isSettled = progress.isHeard && progress.durable >= applied()
+        if (isSettled && !hasTurn && lists.asked.size > 0) lists.skipped.push(progress)
+        else lists.asked.set(partition, progress)
+      }
+    }
     // A node that does not answer keeps its previous progress.
-    await Promise.allSettled(asked)
+    await Promise.allSettled([...byNode].map(([node, { asked, skipped }]) => this.#askNode(node, asked, skipped)))
+  }
+
+  async #askNode(node: string, asked: Map<string, Progress>, skipped: Progress[]): Promise<void> {
+    const { nodeClient, clock } = this.#deps
+    const standings = await withTimeout(clock, ANSWER_MS, nodeClient.standings(node, [...asked.keys()]))
+    const at = clock.monotonic()
+    for (const progress of skipped) progress.at = at
+    for (const [partition, progress] of asked) {
+      const standing = standings.get(partition)
+      progress.isHeard = standing !== undefined && !standing.isStopped
+      if (progress.isHeard) Object.assign(progress, { durable: standing!.durable, at })
+    }
   }
 }

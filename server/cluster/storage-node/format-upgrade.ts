@@ -37,12 +37,14 @@ export class FormatUpgrade extends Periodic {
   }
 
   async #upgradeAll(): Promise<void> {
-    for (const { id: partition, leader, holders } of this.#deps.hosted()) {
-      // Nodes come and go while the entries of many partitions are logged.
-      const format = leader && agreedFormat(this.#deps.formats(), holders)
-      if (!format) continue
+    const newest = Math.min(...this.#deps.formats().values())
+    for (const hosted of this.#deps.hosted()) {
+      const { id: partition, leader } = hosted
       try {
-        if (leader.format >= format) continue
+        if (!leader || leader.format >= newest) continue
+        // Nodes come and go while the entries of many partitions are logged.
+        const format = agreedFormat(this.#deps.formats(), hosted.holders)
+        if (!format || leader.format >= format) continue
         await leader.raiseFormat(format)
         this.#deps.logger.info(
           { partition, format },

@@ -21,6 +21,7 @@ import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadat
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
+import { Activity } from './activity.ts'
 import { Assignments } from './assignments.ts'
 import { Compactor } from './compactor.ts'
 import { Conversion } from './conversion/conversion.ts'
@@ -30,6 +31,7 @@ import { DiskHealth } from './disk-health.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
 import { type HostedPartition, RETRY_MS } from './hosted-partition.ts'
+import { IdleFiles, type IdleLimits } from './idle-files.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
@@ -43,10 +45,19 @@ import { Turns } from './turns.ts'
 
 const CONCURRENT_TRANSFERS = 2
 const DISK_USAGE_MS = 2000
-/** A node with many files measures them less often. */
+/** A node with many open files measures them less often. */
 const USAGE_MS_PER_FILE = 20
 
-type OwnDeps = 'files' | 'followers' | 'disk' | 'copies' | 'turns' | 'newFormat' | 'partitionCount' | 'reportFailure'
+type OwnDeps =
+  | 'files'
+  | 'followers'
+  | 'disk'
+  | 'copies'
+  | 'turns'
+  | 'idleFiles'
+  | 'newFormat'
+  | 'partitionCount'
+  | 'reportFailure'
 
 export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   /** The folder for partition files. Undefined keeps them in memory. */
@@ -54,6 +65,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   fileSystem?: FileSystem
   converter?: Converter
   grace?: Grace
+  idleLimits?: IdleLimits
   /** The limit for copying replicas to this node, and for converting files, in bytes per second. */
   copyRate?: number
   /** Without these settings, replicas are not compared. */
@@ -81,6 +93,8 @@ export class PartitionHost {
   readonly #publishLag: HostDeps['publishLag']
   readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
   readonly #hosted: Assignments
+  readonly #idleFiles: IdleFiles | undefined
+  readonly #activity: Activity
   #unwatch: (() => void)[] = []
   #started = false
   #isReady = false
@@ -90,6 +104,7 @@ export class PartitionHost {
     fileSystem,
     converter = new ThreadConverter(),
     grace = GRACE,
+    idleLimits,
     copyRate = COPY_RATE,
     scrubbing = NO_SCRUBBING,
     maxFormat = FORMAT,
@@ -117,14 +132,26 @@ export class PartitionHost {
       formats && folder !== undefined
         ? Math.min(maxFormat, agreedFormat(formats(), holders) ?? FIRST_FORMAT)
         : maxFormat
-    const own = { maxFormat, openStore: deps.openStore ?? openOwn, newFormat, files, followers, disk, copies }
+    const onClosed = (partition: string) => files.measure([partition])
+    const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), onClosed }, idleLimits)
+    this.#idleFiles = folder === undefined ? undefined : idleFiles
+    this.#activity = new Activity(clock)
+    const own = {
+      maxFormat,
+      openStore: deps.openStore ?? openOwn,
+      newFormat,
+      files,
+      followers,
+      disk,
+      copies,
+      idleFiles,
+    }
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs)
     this.followerProgress = followers
-    const usageMs = () => Math.max(DISK_USAGE_MS, this.#hosted.size * USAGE_MS_PER_FILE)
-    this.diskUsage = new Periodic(clock, usageMs, () => files.measure([...this.#hosted].map(({ id }) => id)))
+    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     const compactor = new Compactor(files, clock)
     if (deps.encryption?.isEnabled)
@@ -145,6 +172,8 @@ export class PartitionHost {
   async start(): Promise<void> {
     const { metadata, leaseKeeper } = this.#deps
     const own = this.#deps.childNumber ? [] : await removeOrphans(this.#deps)
+    // This task already runs while the partitions are being opened.
+    this.#idleFiles?.start()
     // Leader keys are watched first, because a partition reads its key once and then relies on the watch.
     this.#unwatch = [
       leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),
@@ -179,7 +208,14 @@ export class PartitionHost {
 
   /** Returns all open replicas. */
   replicas(): Replica[] {
-    return [...this.#hosted].flatMap(({ replica }) => (replica?.closed === false ? replica : []))
+    const replicas: Replica[] = []
+    for (const { replica } of this.#hosted) if (replica?.closed === false) replicas.push(replica)
+    return replicas
+  }
+
+  /** Returns the partitions that are led here and have lately had requests or entries. */
+  active(): string[] {
+    return this.#activity.recent(this.#hosted)
   }
 
   /** Returns the replicas that have stopped because their file or log is damaged. */
@@ -235,7 +271,7 @@ export class PartitionHost {
     hosted.outgoingCopies += 1
     try {
       // The leader learns here that the receiver will need the log after the copy.
-      if (replica.leader) await this.#deps.followers.ask()
+      if (replica.leader) await this.#deps.followers.ask(hosted.id)
       yield* sendSnapshot(replica, this.#deps.files)
     } finally {
       hosted.outgoingCopies -= 1
@@ -307,7 +343,16 @@ export class PartitionHost {
   async close(): Promise<void> {
     for (const unwatch of this.#unwatch) unwatch()
     this.#deps.disk.stop()
+    this.#idleFiles?.stop()
     await this.#hosted.close()
+  }
+
+  /** The file of an idle replica was measured when it was closed. */
+  async #measureFiles(): Promise<void> {
+    const open: string[] = []
+    for (const { id, replica } of this.#hosted) if (!replica?.suspension.isSuspended) open.push(id)
+    await this.#deps.files.measure(open)
+    this.diskUsage.runAfter(Math.max(DISK_USAGE_MS, open.length * USAGE_MS_PER_FILE))
   }
 
   /** Logs a failure, unless `start` is going to throw it. */

@@ -383,6 +383,8 @@ export class HostedPartition {
   async #open(): Promise<Replica> {
     // These failures stay visible to the controller during the retry, because they are likely to recur.
     if (![NoRoom, KeyUnavailable, LogLost].some(kind => this.#failure instanceof kind)) this.#failure = undefined
+    const room = this.#deps.idleFiles.makeRoom()
+    if (room) await room
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
     this.#failure = undefined
     replica.onDamage = error => void this.#tasks.add(() => Promise.reject(error))

@@ -71,7 +71,7 @@ export class Leadership {
       if (ahead) return this.#giveBack(replica, lease, ahead, nodes.length === 0)
       await this.#lead(replica, lease)
     }
-    this.#deps.followers.watch(this.#record.id, holdersOf(this.#record))
+    this.#deps.followers.watch(this.#record.id, holdersOf(this.#record), () => replica.progress.applied)
     await this.#adoption!.perform(this.#record.schema)
   }
 

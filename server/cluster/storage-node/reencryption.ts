@@ -52,7 +52,8 @@ export class Reencryption extends Periodic {
     let erasure: Promise<() => boolean> | undefined
     // The controller waits for the leader of the latest epoch (INV-E7).
     for (const { replica, isStopped } of this.#deps.hosted())
-      if (replica?.encryption.state && !isStopped && this.#mayWorkOn(replica)) replica.checkNotFenced()
+      if (replica?.leader && replica.encryption.state && !isStopped && this.#mayWorkOn(replica))
+        replica.checkNotFenced()
     await this.#forEach(awaitsLog, replica =>
       this.#awaitLog(replica, () => (erasure ??= this.#deps.logs.startNewFile?.())),
     )
@@ -62,7 +63,7 @@ export class Reencryption extends Periodic {
     isDue: (replica: Replica) => boolean,
     work: (replica: Replica, hosted: HostedPartition) => Promise<void>,
   ): Promise<void> {
-    for (const hosted of [...this.#deps.hosted()]) {
+    for (const hosted of filtered(this.#deps.hosted(), isDue)) {
       const { id: partition, replica, isStopped } = hosted
       if (!replica || isStopped || !this.#mayWorkOn(replica) || !isDue(replica)) continue
       await work(replica, hosted).catch(error => {
@@ -98,6 +99,13 @@ export class Reencryption extends Periodic {
     if (this.#mayWorkOn(replica) && replica.isTrimmed(state.position!) && this.#erasures.get(state)!())
       await replica.maintain(({ encryption }) => encryption.advance(state, 'done'))
   }
+}
+
+/** Returns a snapshot, because replicas come and go during the work. */
+function filtered(all: Iterable<HostedPartition>, isDue: (replica: Replica) => boolean): HostedPartition[] {
+  const due: HostedPartition[] = []
+  for (const hosted of all) if (hosted.replica && isDue(hosted.replica)) due.push(hosted)
+  return due
 }
 
 function hasRowsOrFileToEncrypt({ encryption: { state, hasNewKey } }: Replica): boolean {

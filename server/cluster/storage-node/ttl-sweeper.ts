@@ -9,7 +9,7 @@ export type SweptLeader = {
   partition: string
   /** The table's UUID, once the leader knows it. */
   table: string | undefined
-  expiries: { sweep(deleted: (items: number) => void): Promise<void> }
+  expiries: { mayBeDue?: boolean; sweep(deleted: (items: number) => void): Promise<void> }
 }
 
 export class TtlSweeper extends Periodic {
@@ -29,9 +29,10 @@ export class TtlSweeper extends Periodic {
   /** Sweeps run independently, because one may have millions of items or wait for an index. */
   #sweep(): void {
     const leaders = this.#leaders()
-    const tables = new Set(leaders.map(({ table }) => table))
+    const tables = new Set(this.deleted.size > 0 ? leaders.map(({ table }) => table) : [])
     for (const table of this.deleted.keys()) if (!tables.has(table)) this.deleted.delete(table)
-    for (const leader of leaders) if (!this.#swept.has(leader)) void this.#sweepOne(leader)
+    for (const leader of leaders)
+      if (leader.expiries.mayBeDue !== false && !this.#swept.has(leader)) void this.#sweepOne(leader)
   }
 
   async #sweepOne(leader: SweptLeader): Promise<void> {

@@ -70,6 +70,8 @@ export class ReplicaCheckpoint {
    * reader prevented it. The position counts as durable only after `save` has recorded it. Errors: those of the disk.
    */
   async checkpoint(commit: () => void, save?: (position: Position) => Promise<void>): Promise<boolean> {
+    // An idle file is closed only after a checkpoint.
+    if (this.#store.suspension.isSuspended) return true
     const position = await this.#copyWal(commit)
     if (position === undefined) return false
     await save?.(position)

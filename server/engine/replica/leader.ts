@@ -280,6 +280,11 @@ export class Leader {
     return this.#senders.lag(index)
   }
 
+  /** This grows with every request and every entry. */
+  get activity(): number {
+    return this.#load.requests + this.#deps.applier.state.position
+  }
+
   statistics(): PartitionStatistics {
     const statistics = statisticsOf(this.#deps.applier, this.#deps.store, this.#load, this.leads)
     return this.#senders.lags ? { ...statistics, indexesLag: true } : statistics

@@ -23,6 +23,10 @@ export class LoadSampler {
     for (let place = next; place * EVERY <= this.#requests; place++) this.#sample[place % SAMPLES] = hashOfRow(key)
   }
 
+  get requests(): number {
+    return this.#requests
+  }
+
   read(): LoadSample {
     if (this.#requests < EVERY * SAMPLES) return { requests: this.#requests }
     return { requests: this.#requests, middle: this.#sample.toSorted()[SAMPLES / 2] }

@@ -103,9 +103,13 @@ const TRANSFER_ENTRIES = 8
 const TRANSFER_BYTES = 1024 * 1024
 
 /** Returns the state and the recent entries that a former leader sends to its successor. */
-export function transferEntriesOf({ tail }: Store, { state }: Applier): Pick<TransferState, 'applied' | 'entries'> {
+export function transferEntriesOf(
+  { tail, connection }: Store,
+  { state }: Applier,
+): Pick<TransferState, 'applied' | 'entries'> {
   const { position, chain } = state
-  const last = tail?.read(position - TRANSFER_ENTRIES, TRANSFER_BYTES) ?? []
+  // The other replicas have had time to apply the entries of an idle partition.
+  const last = tail && !connection.isSuspended ? tail.read(position - TRANSFER_ENTRIES, TRANSFER_BYTES) : []
   const bytes = last.reduce((sum, entry) => sum + entry.bytes.length, 0)
   // The successor reads larger entries from the log.
   const transferred = bytes > TRANSFER_BYTES ? [] : last

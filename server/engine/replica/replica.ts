@@ -5,13 +5,15 @@ import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import type { FileEncryption } from '../store/encryption.ts'
 import type { Image, Page } from '../store/rows.ts'
-import { openStore, type Store, setupOf, unreadableFile } from '../store/store.ts'
+import { type Store, unreadableFile } from '../store/store.ts'
+import type { Suspension } from '../store/suspension.ts'
 import { Applier } from './applier.ts'
 import { ReplicaCheckpoint } from './checkpoint.ts'
 import { CompactedCopy } from './compaction.ts'
 import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
 import { type DigestAnswer, type DigestQuestion, digestAt } from './digest.ts'
 import { NotLeading } from './errors.ts'
+import { closeStore, openFile } from './file.ts'
 import { Follower } from './follower.ts'
 import { Leader, rowTableOf } from './leader.ts'
 import {
@@ -318,10 +320,28 @@ export class Replica {
 
   /** Whether there is nothing to commit, checkpoint or trim. This is cheap, because a node asks every idle replica. */
   get isAtRest(): boolean {
-    const { unsaved, hasSpareSpace, durable } = this.checkpoints
-    if (this.hasUncommitted || unsaved > 0 || hasSpareSpace || this.encryption.state?.phase === 'rows') return false
-    const start = this.#log.start()
+    if (!this.#isSaved) return false
+    const [start, { durable }] = [this.#log.start(), this.checkpoints]
     return !(this.#leader && start <= durable) && !this.#store.tail?.needsTrim(Math.min(start - 1, durable))
+  }
+
+  get #isSaved(): boolean {
+    const { unsaved, hasSpareSpace } = this.checkpoints
+    return !this.hasUncommitted && unsaved <= 0 && !hasSpareSpace && this.encryption.state?.phase !== 'rows'
+  }
+
+  get suspension(): Pick<Suspension, 'isSuspended' | 'unusedMs'> {
+    return this.#store.suspension
+  }
+
+  /** Makes the file durable and closes it until its next use, unless it is used meanwhile. Errors: as `commit`. */
+  async suspend(): Promise<void> {
+    const isBusy = () => this.#store.loader.isClosed || this.isBeingCopied || this.#heldAt !== undefined
+    if (!isBusy() && !this.#isSaved) await this.checkpoint()
+    await this.#store.suspension.begin(
+      this.#deps.checkpointer,
+      () => this.#isSaved && !this.#checkpointing && !isBusy(),
+    )
   }
 
   /** Commits the store without syncing. Errors: those of the disk, after which the leader has stepped down. */
@@ -448,7 +468,8 @@ export class Replica {
   ): Promise<void> {
     this.#heldAt = this.checkpoints.durable
     try {
-      await this.#commitWhenWritable()
+      // A thread that opened a closed file would leave a WAL behind.
+      await (this.suspension.isSuspended ? this.#store.suspension.resume() : this.#commitWhenWritable())
       await write(this.#store.path)
       const store = await openFile(this.partition, path, this.#deps, this.#options)
       const copy = new CompactedCopy(store, { ...this.#deps, log: this.#log, original: this.#applier })
@@ -475,25 +496,4 @@ export class Replica {
     await this.close('the partition is gone')
     if (log) await this.#deps.logs.drop(this.partition)
   }
-}
-
-async function openFile(
-  partition: string,
-  path: string,
-  deps: ReplicaDeps,
-  { tailBytes = 0, creates, keyring }: ReplicaOptions,
-): Promise<Store> {
-  const open = () => (deps.openStore ?? openStore)(path, partition, tailBytes, creates)
-  const store = await deps.checkpointer.whileOpen(path, open, setupOf(partition, deps.maxFormat, creates))
-  try {
-    if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
-    return store
-  } catch (error) {
-    await closeStore(store, deps)
-    throw error
-  }
-}
-
-function closeStore(store: Store, { checkpointer }: ReplicaDeps): Promise<void> {
-  return checkpointer.whileOpen(store.path, () => store.close())
 }

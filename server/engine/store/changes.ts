@@ -1,6 +1,6 @@
 /** Stores a partition's streams and their records, in the order of the changes. */
 
-import type { Connection, Statement } from './connection.ts'
+import type { Connection, Remembered, Statement } from './connection.ts'
 import type { FileEncryption } from './encryption.ts'
 import type { FileParts } from './file-parts.ts'
 import type { Layout } from './layout/layout.ts'
@@ -59,6 +59,7 @@ const UNVERIFIED = statementsOf('1', '1')
 const OLDEST = `SELECT last AS sequence, time, length(bytes) AS bytes FROM changed_entry
   UNION ALL SELECT sequence, time, ifnull(before, 0) + ifnull(after, 0) FROM change ORDER BY 1 LIMIT ?`
 
+type OldRow = { sequence: bigint; time: bigint; bytes: bigint }
 type StreamColumns = { label: string; since: bigint; until: bigint | null; ended_at: bigint | null }
 
 export class ChangeReader {
@@ -67,6 +68,9 @@ export class ChangeReader {
   readonly #loader: Loader
   readonly #rows: Statement
   readonly #sql: Record<'newest' | 'streams' | 'trimmed', string>
+  readonly #streams: Remembered<StreamRow[]>
+  readonly #trimmed: Remembered<bigint>
+  readonly #oldest: Remembered<OldRow | undefined>
 
   constructor({ connection, layout, encryption, loader }: FileParts) {
     this.#database = connection
@@ -81,10 +85,13 @@ export class ChangeReader {
     this.#rows = connection.prepare(rows)
     this.#rows.setReadBigInts(true)
     this.#rows.setReturnArrays(true)
+    this.#streams = connection.remember(() => this.#all<StreamColumns>(this.#sql.streams).map(streamOf))
+    this.#trimmed = connection.remember(() => BigInt(this.#all<{ value: string }>(this.#sql.trimmed)[0]?.value ?? 0))
+    this.#oldest = connection.remember(() => this.#all<OldRow>(OLDEST, 1)[0])
   }
 
   streams(): StreamRow[] {
-    return this.#all<StreamColumns>(this.#sql.streams).map(streamOf)
+    return this.#streams.get()
   }
 
   stream(label: string): StreamRow | undefined {
@@ -93,7 +100,7 @@ export class ChangeReader {
 
   /** Returns the highest trimmed sequence number, or 0. */
   trimmed(): bigint {
-    return BigInt(this.#all<{ value: string }>(this.#sql.trimmed)[0]?.value ?? 0)
+    return this.#trimmed.get()
   }
 
   /** Returns the number of the last record in [from, until), even if it was the last one to be trimmed. */
@@ -123,11 +130,14 @@ export class ChangeReader {
    * examines at most `limit` rows and about `maxBytes`. Errors: those of `Loader`.
    */
   async lastBefore(time: number, limit: number, maxBytes: number, until = LAST): Promise<bigint | undefined> {
+    const isKept = (row: OldRow | undefined) => !row || row.time >= time || row.sequence >= until
+    if (this.#oldest.isKnown() && isKept(this.#oldest.get())) return undefined
     if (this.streams().length > 0) await this.#loader.background({ queries: [[OLDEST, limit]] })
+    if (isKept(this.#oldest.get())) return undefined
     let last: bigint | undefined
     let bytes = 0n
-    for (const row of this.#all<{ sequence: bigint; time: bigint; bytes: bigint }>(OLDEST, limit)) {
-      if (row.time >= time || row.sequence >= until || bytes >= maxBytes) break
+    for (const row of this.#all<OldRow>(OLDEST, limit)) {
+      if (isKept(row) || bytes >= maxBytes) break
       bytes += row.bytes
       last = row.sequence
     }

@@ -23,8 +23,9 @@ export interface Checkpointer {
   /**
    * Runs `work`, which opens or closes a store, while a thread keeps the file open. SQLite leaves recovery to a file's
    * first connection, and the final checkpoint to its last. With `setup`, the thread also creates or upgrades the file.
+   * A store that may be in use afterwards passes `isOpen`, which tells whether it has the file open.
    */
-  whileOpen<T>(path: string, work: () => T, setup?: FileSetup): Promise<T>
+  whileOpen<T>(path: string, work: () => T, setup?: FileSetup, isOpen?: () => boolean): Promise<T>
   close(): Promise<void>
 }
 
@@ -58,7 +59,7 @@ export class ThreadCheckpointer implements Checkpointer {
     await this.disk.watchSync(file.datasync()).finally(() => file.close())
   }
 
-  async whileOpen<T>(path: string, work: () => T, setup?: FileSetup): Promise<T> {
+  async whileOpen<T>(path: string, work: () => T, setup?: FileSetup, isOpen?: () => boolean): Promise<T> {
     await this.disk.release(path)
     const id = ++this.#connections
     const close = () => this.#files.call('close', id)
@@ -69,7 +70,8 @@ export class ThreadCheckpointer implements Checkpointer {
       return work()
     } finally {
       await close()
-      await this.disk.closed(path)
+      if (!isOpen) await this.disk.closed(path)
+      else if (!isOpen()) this.disk.suspended(path)
     }
   }
 

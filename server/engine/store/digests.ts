@@ -77,6 +77,7 @@ export class DigestReader {
   async load(from: string | undefined, maxBytes: number): Promise<(seed: string) => DigestPage> {
     const { table, key } = placeOf(from)
     let scanned: Scanned | undefined
+    if (this.#loader.mustResume) await this.#loader.resume()
     if (this.#loader.hasColdRows) {
       const after = table === 0 && key ? Buffer.from(key[0] as Uint8Array) : undefined
       // An item's JSON is usually longer than its size, so these are all items of the page.

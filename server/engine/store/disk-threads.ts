@@ -102,6 +102,11 @@ export class DiskThreads implements Disk {
     return this.#pages.close(path)
   }
 
+  /** Works like `closed` for a file that SQLite may open again at any moment. */
+  suspended(path: string): void {
+    this.#pages.closeNow(path)
+  }
+
   async close(): Promise<void> {
     await Promise.all(Object.values(this.#priorities).map(threads => threads.close()))
     await this.#pages.closeAll()

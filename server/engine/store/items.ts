@@ -32,15 +32,17 @@ export class Items {
 
   get<T>(key: Buffer, use: (image: Image | undefined) => T): Later<T> {
     const reader = this.#reader
-    const { isCold } = this.#loader
+    const { isCold, mustResume } = this.#loader
     const hot = reader.hotItem(key)
     if (hot) return use(hot)
-    return isCold ? this.with([key], () => use(reader.getRequested(key))) : use(reader.getRequested(key))
+    if (isCold || mustResume) return this.with([key], () => use(reader.getRequested(key)))
+    return use(reader.getRequested(key))
   }
 
   /** Runs `work` when the readers can get these items, and the transaction's own rows, without waiting. */
   with<T>(keys: Uint8Array[], work: () => T, transaction?: TransactionRows): Later<T> {
     const loader = this.#loader
+    if (loader.mustResume) return after(loader.resume(), () => this.with(keys, work, transaction) as T)
     if (!loader.isCold) return work()
     const missing = keys.filter(key => !loader.isRecent(key))
     const load = this.#loadOf(missing)
@@ -56,6 +58,7 @@ export class Items {
     const { isCold } = loader
     const hot = this.#reader.hotRange(table, range)
     if (hot) return use(hot)
+    if (loader.mustResume) return after(loader.resume(), () => this.range(table, range, use) as T)
     const read = () => use(this.#reader.range(table, range))
     if (!isCold) return read()
     const load = this.#layout.isClustered
@@ -67,17 +70,20 @@ export class Items {
 
   /** Reads an ascending range of items for a background task. The result returns the page as it is when it is called. */
   async scan(range: RowRange): Promise<() => Page> {
+    if (this.#loader.mustResume) await this.#loader.resume()
     const scanned = this.#loader.hasColdRows ? await this.#scans.read(range) : undefined
     return () => scanned?.() ?? this.#reader.range(undefined, range)
   }
 
   /** Resolves when a background task can read and change these items without waiting. */
   async beforeChanging(keys: Uint8Array[]): Promise<void> {
+    if (this.#loader.mustResume) await this.#loader.resume()
     if (this.#loader.hasColdRows) await this.#loader.forBackgroundWrites(this.#loadOf(keys))
   }
 
   /** Resolves when a new leader can read the prepared transactions, their items and the ends of the tables. */
   async beforeLeading(): Promise<void> {
+    if (this.#loader.mustResume) await this.#loader.resume()
     if (!this.#loader.isCold) return
     const items = this.#layout.rows(undefined)
     const locked = `SELECT *, (SELECT size + unicode(image) ${items.from} key = lock.key) FROM lock`

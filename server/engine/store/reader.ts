@@ -3,7 +3,7 @@
  * Items and ranges may be on the disk, so callers ask `Items` for them, or read within `Items.with`.
  */
 
-import type { Connection } from './connection.ts'
+import type { Connection, Remembered } from './connection.ts'
 import { DecryptedImages, KEYED_IMAGE } from './decrypted-images.ts'
 import type { FileEncryption } from './encryption.ts'
 import { damageError } from './failure.ts'
@@ -20,6 +20,8 @@ import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.
 /** `keyBytes` is selected only in an encrypted file, and `keyChecksum` only by a lookup. */
 type ImageColumns = [stored: Stored, size: number, crc: number | null, keyBytes: number, keyChecksum: number]
 
+type Ends = { first: Buffer; last: Buffer }
+
 export class StoreReader {
   readonly #database: Connection
   readonly #layout: Layout
@@ -30,6 +32,9 @@ export class StoreReader {
   readonly #items: KeyedRows
   readonly #sql: Record<'get' | 'getEncrypted' | 'size', string>
   readonly #rangeSql = new Map<RowTable, RangeSql[]>()
+  readonly #ends: Remembered<Ends | undefined>
+  readonly #format: Remembered<number>
+  readonly #localStatistics: Remembered<(RowStatistics & { number: number })[]>
 
   constructor({ connection, layout, encryption, readTransaction, written }: FileParts) {
     this.#hot = new HotRows(written)
@@ -39,6 +44,9 @@ export class StoreReader {
     this.#readTransaction = readTransaction
     this.#images = new DecryptedImages(encryption)
     this.#items = layout.rows(undefined)
+    this.#ends = connection.remember(() => this.#readEnds())
+    this.#format = connection.remember(() => connection.prepare('PRAGMA user_version').get()!.user_version as number)
+    this.#localStatistics = connection.remember(() => this.#all('local_statistics', 'number, items, bytes'))
     const { crc, keyChecksum, from } = this.#items
     this.#sql = {
       get: `SELECT image, size, ${crc}, 0, ${keyChecksum} ${from} key = ?`,
@@ -159,8 +167,11 @@ export class StoreReader {
   }
 
   /** Returns the lowest and highest item key, or undefined if there are no items. */
-  ends(): { first: Buffer; last: Buffer } | undefined {
-    this.#readTransaction.begin()
+  ends(): Ends | undefined {
+    return this.#ends.get()
+  }
+
+  #readEnds(): Ends | undefined {
     const [first, last] = endsSql(this.#items).map(sql => {
       const row = this.#database.arrays(sql).get() as [Uint8Array, number] | undefined
       if (row) this.#items.checkKey(...row)
@@ -175,12 +186,12 @@ export class StoreReader {
 
   /** Returns the file's format number (format.ts). */
   format(): number {
-    return (this.#database.prepare('PRAGMA user_version').get() as { user_version: number }).user_version % ENCRYPTED
+    return this.#format.get() % ENCRYPTED
   }
 
   localStatistics(number: number): RowStatistics {
-    const [row] = this.#all<RowStatistics>('local_statistics', 'items, bytes', ['number', number])
-    return row ? { ...row } : { items: 0, bytes: 0 }
+    const { items = 0, bytes = 0 } = this.#localStatistics.get().find(row => row.number === number) ?? {}
+    return { items, bytes }
   }
 
   /** Returns the last position received from the partition `source`. */

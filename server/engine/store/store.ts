@@ -25,6 +25,7 @@ import { ReadTransaction } from './read-transaction.ts'
 import { StoreReader } from './reader.ts'
 import { Scans } from './scans.ts'
 import { StampReader } from './stamps.ts'
+import { Suspension } from './suspension.ts'
 import type { FileSetup } from './thread-methods.ts'
 import { TransactionReader } from './transactions.ts'
 import { StoreWriter } from './writer.ts'
@@ -42,6 +43,8 @@ const FILE_PRAGMAS = `PRAGMA page_size = ${PAGE_SIZE}; PRAGMA journal_mode = WAL
  * memory until their commit, so that a read never writes.
  */
 const MEMORY_PRAGMAS = 'PRAGMA mmap_size = 0; PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY'
+
+type WalFrames = { log: number; checkpointed: number }
 
 export class Store {
   /** File name, or `:memory:`. */
@@ -63,6 +66,7 @@ export class Store {
   readonly layout: Layout
   readonly loader: Loader
   readonly writePages: WritePages
+  readonly suspension: Suspension
   readonly #readTransaction: ReadTransaction
   readonly #unsaved: Statement
 
@@ -74,13 +78,18 @@ export class Store {
   constructor(path: string, partition: string, tailBytes = 0, maxFormat = FORMAT, creates = maxFormat) {
     this.path = path
     this.maxFormat = maxFormat
-    this.connection = open(path, partition, setupOf(partition, maxFormat, creates))
+    const setup = setupOf(partition, maxFormat, creates)
+    this.connection = open(path, partition, setup)
     try {
       const { connection } = this
       this.#readTransaction = new ReadTransaction(connection)
       this.#unsaved = connection.prepare('PRAGMA wal_checkpoint(NOOP)')
       this.layout = new Layout(connection)
-      this.loader = new Loader(path, connection, this.layout, this.#readTransaction)
+      this.suspension = new Suspension({
+        ...{ path, connection, readTransaction: this.#readTransaction },
+        ...{ setup: { ...setup, migrations: [] }, pragmas: `PRAGMA synchronous = NORMAL; ${MEMORY_PRAGMAS}` },
+      })
+      this.loader = new Loader(path, connection, this.layout, this.#readTransaction, this.suspension)
       this.encryption = new FileEncryption(connection, this.layout, partition)
       const { layout, loader, encryption } = this
       const parts = {
@@ -115,8 +124,9 @@ export class Store {
 
   /** Returns the size of the WAL and of its part that is not yet copied into the file. Call it after a commit. */
   unsaved(): { bytes: number; uncopied: number } {
+    if (this.connection.isSuspended) return { bytes: 0, uncopied: 0 }
     this.#readTransaction.end()
-    const { log, checkpointed } = this.#unsaved.get() as { log: number; checkpointed: number }
+    const { log, checkpointed } = this.connection.unnoticed(() => this.#unsaved.get() as WalFrames)
     const uncopied = (log - checkpointed) * PAGE_SIZE
     return { bytes: uncopied === 0 ? 0 : log * PAGE_SIZE, uncopied }
   }

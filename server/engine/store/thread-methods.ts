@@ -2,8 +2,9 @@
 import type { DatabaseSync } from 'node:sqlite'
 
 /**
- * `migrations[n]` upgrades a file of format n, where 0 is a new file. `maxFormat` is the newest readable format, and
- * `encrypted` is what encrypted files add to their format. A file of up to `smallPages` is read completely.
+ * `migrations[n]` upgrades a file of format n, where 0 is a new file. Without migrations, no file is created.
+ * `maxFormat` is the newest readable format, and `encrypted` is what encrypted files add to their format. A file of up to
+ * `smallPages` is read completely.
  */
 export type FileSetup = {
   pragmas: string
@@ -84,14 +85,15 @@ export function fileMethods(defineChecksum: (database: DatabaseSync) => void) {
         writeFirstFrame(database)
       }),
     open(id: number, path: string, setup: FileSetup | undefined): void {
-      const database = connect(path, SHORT_WAIT_MS, setup !== undefined)
+      const database = connect(path, SHORT_WAIT_MS, setup?.migrations[0] !== undefined)
       kept.set(id, database)
       defineChecksum(database)
       // The first read recovers the WAL after a crash.
       const format = formatOf(database)
       if (!setup || format % setup.encrypted > setup.maxFormat) return
-      database.exec(setup.pragmas)
       const migration = setup.migrations[format]
+      if (format === 0 && !migration) return
+      database.exec(setup.pragmas)
       if (migration) database.exec(migration)
       else writeFirstFrame(database)
       readBasics(database, setup.smallPages)

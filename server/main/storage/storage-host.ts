@@ -69,6 +69,7 @@ export type StorageHostOptions = VectorSettings &
     publish?: PreparePublishing
     /** The limits for keeping the log for followers that are down. */
     grace?: Grace
+    idleLimits?: HostDeps['idleLimits']
     /** The additional processes of a node are numbered from 1. */
     childNumber?: number
     watchPartitions?: HostDeps['watchPartitions']
@@ -118,13 +119,18 @@ export function createStorageHost(
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
     formats,
+    idleLimits: options.idleLimits,
     roundTripMs: options.roundTripMs,
     watchPartitions: options.watchPartitions,
     publishLag: partition => published?.publishing.lag(partition),
     // Without a lease, this node's view of the leaders may be outdated.
     isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,
   })
-  const led = () => host.replicas().flatMap(({ leader }) => leader ?? [])
+  const led = () =>
+    host
+      .replicas()
+      .map(({ leader }) => leader)
+      .filter(leader => leader !== undefined)
   const published = publish?.(partition => host.leader(partition), shutdown)
   const until = (partition: string) => published!.publishing.until(partition)
   const sweeper = new TtlSweeper(led, sweepMs, clock, logger)

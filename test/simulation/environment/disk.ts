@@ -143,7 +143,13 @@ export class NodeDisk {
       disk: this.#isSlow ? disk : undefined,
       checkpoint: path => work(() => this.#checkpoint(path, 'PASSIVE')),
       restartWal: (path, truncate) => work(() => this.#restartWal(path, truncate)),
-      whileOpen: async (_, task) => task(),
+      whileOpen: async (path, task, _, isOpen) => {
+        if (!isOpen) return task()
+        // Requests and entries arrive while an idle file is being closed or reopened.
+        await wait()
+        this.#closeBeside(path)
+        return task()
+      },
       copy,
       compact: copy,
       flush: path => work(() => this.#synced(path)),
@@ -208,6 +214,12 @@ export class NodeDisk {
     this.#checkpoint(path, truncate ? 'TRUNCATE' : 'RESTART')
     const beside = this.#open.get(path)!.beside!
     beside.exec(`PRAGMA user_version = ${beside.prepare('PRAGMA user_version').get()!.user_version}`)
+  }
+
+  #closeBeside(path: string): void {
+    const file = this.#open.get(path)
+    file?.beside?.close()
+    if (file) file.beside = undefined
   }
 
   #synced(path: string): void {

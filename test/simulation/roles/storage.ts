@@ -53,12 +53,13 @@ export function startStorage(process: Process, world: World): StorageRole {
   }
   const nodeClient = remoteNodeClient(client, node => directory.addressOf(node))
   const find = (partition: string) => directory.find(partition)
-  const { grace, sweepMs, convertsAt } = world.options
+  const { grace, sweepMs, convertsAt, idleMs } = world.options
+  const idleLimits = idleMs === undefined ? undefined : { idleMs, maxOpen: 2, crowdedMs: idleMs / 2 }
   const formats = () => new Map([...directory.formats().keys()].map(node => [node, world.format]))
   const options = { node: name, find, nodeClient, sweepMs, grace, ...(convertsAt !== undefined && { formats }) }
   const watchPartitions = guard && copy.watchPartitions.bind(copy)
   shutdown.add(() => copy.stop())
-  const storage = createStorageHost(base, backend, { ...options, watchPartitions }, shutdown)
+  const storage = createStorageHost(base, backend, { ...options, idleLimits, watchPartitions }, shutdown)
   const facts = (): NodeFacts => {
     const files = readdirSync(disk.folder).flatMap(file => (file.endsWith('.db') ? file.slice(0, -3) : []))
     return { copy: copy.copy, files, logs: [...world.logs.logs.keys()], hasCrashed: world.hasCrashed }

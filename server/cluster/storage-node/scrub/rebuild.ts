@@ -22,7 +22,7 @@ type FileState = { kind: 'known'; applied: AppliedEnd } | { kind: 'damaged' } | 
 /** Examines the closed file of a replica that stopped with `failure`. */
 async function fileStateOf(partition: string, files: PartitionFiles, failure: Error): Promise<FileState> {
   const path = files.path(partition)
-  if (!(await files.fileSystem.exists(path))) return { kind: 'unknown' }
+  if (!(await files.fileSystem.exists(path))) return { kind: isDamage(failure) ? 'damaged' : 'unknown' }
   try {
     return { kind: 'known', applied: await files.inspect(path, partition) }
   } catch (error) {

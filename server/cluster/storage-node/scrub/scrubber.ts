@@ -52,6 +52,8 @@ type Progress = {
   needsRecheck?: boolean
   /** The description of a mismatch that has no majority yet. */
   disagreement?: string
+  /** The last search that found the partition led here. */
+  foundIn?: number
 }
 
 export class Scrubber extends Periodic {
@@ -60,6 +62,7 @@ export class Scrubber extends Periodic {
   readonly #comparison: ReplicaComparison
   /** The progress of each partition led here. */
   readonly #progress = new Map<string, Progress>()
+  #searches = 0
   /** The bytes compared, counted once for all replicas. */
   bytes = 0
   /** The number of complete comparisons of a partition. */
@@ -106,13 +109,22 @@ export class Scrubber extends Periodic {
   /** Returns the partition that has been due the longest. */
   #next(): HostedPartition | undefined {
     const now = this.#deps.clock.monotonic()
-    const led = [...this.#deps.hosted()].filter(({ leader, replicas }) => leader && replicas.length > 1)
-    const known = new Set(led.map(({ id }) => id))
-    for (const id of this.#progress.keys()) if (!known.has(id)) this.#progress.delete(id)
-    for (const id of known) if (!this.#progress.has(id)) this.#progress.set(id, { due: now })
-    const due = ({ id }: HostedPartition) => this.#progress.get(id)!.due
-    const [first] = led.toSorted((a, b) => due(a) - due(b))
-    return first && due(first) <= now ? first : undefined
+    const search = ++this.#searches
+    let first: HostedPartition | undefined
+    let [earliest, led] = [Number.POSITIVE_INFINITY, 0]
+    for (const hosted of this.#deps.hosted()) {
+      if (!hosted.leader || hosted.replicas.length < 2) continue
+      let progress = this.#progress.get(hosted.id)
+      if (!progress) this.#progress.set(hosted.id, (progress = { due: now }))
+      progress.foundIn = search
+      led += 1
+      if (progress.due >= earliest) continue
+      earliest = progress.due
+      first = hosted
+    }
+    if (led < this.#progress.size)
+      for (const [id, { foundIn }] of this.#progress) if (foundIn !== search) this.#progress.delete(id)
+    return earliest <= now ? first : undefined
   }
 
   async #compare(hosted: HostedPartition, progress: Progress): Promise<number> {

@@ -49,6 +49,13 @@ export class Expiries {
     this.#deps = deps
   }
 
+  /** Whether a sweep might delete anything. This needs no access to the file. */
+  get mayBeDue(): boolean {
+    if (!this.#maySweep()) return false
+    const { from, before } = expired(this.#deps.clock.now())
+    return this.#deps.store.expiries.mayBeDue(from, before)
+  }
+
   /** Deletes all expired items and reports the size of each batch to `deleted`. @throws NotLeading */
   async sweep(deleted: (items: number) => void): Promise<void> {
     const { store, batches, clock, room } = this.#deps

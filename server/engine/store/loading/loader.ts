@@ -10,6 +10,7 @@ import type { Disk } from '../disk-threads.ts'
 import { lockedError } from '../failure.ts'
 import type { Layout } from '../layout/layout.ts'
 import type { ReadTransaction } from '../read-transaction.ts'
+import type { Suspension } from '../suspension.ts'
 import { all, FilePages } from './pages/file-pages.ts'
 import type { ReadPriority } from './pages/page-reader.ts'
 import { RowPages } from './pages/row-pages.ts'
@@ -41,6 +42,7 @@ export class Loader {
   readonly #connection: Connection
   readonly #layout: Layout
   readonly #readTransaction: ReadTransaction
+  readonly #suspension: Suspension
   readonly #pageCount: Statement
   readonly #opening = ++openings
   readonly #seed = crc32(String(this.#opening))
@@ -53,7 +55,14 @@ export class Loader {
   /** The time of the first timeout since the disk last answered. */
   #timedOutAt: number | undefined
 
-  constructor(path: string, connection: Connection, layout: Layout, readTransaction: ReadTransaction) {
+  constructor(
+    path: string,
+    connection: Connection,
+    layout: Layout,
+    readTransaction: ReadTransaction,
+    suspension: Suspension,
+  ) {
+    this.#suspension = suspension
     this.#path = path
     this.#connection = connection
     this.#readTransaction = readTransaction
@@ -70,8 +79,9 @@ export class Loader {
     if (!disk) return
     slowReads.onWaited = () => disk.recent.clear()
     const resume = () => {
-      if (!this.#isClosed) this.#readTransaction.begin()
-      return !this.#isClosed
+      const isOpen = !this.#isClosed && !this.#connection.isSuspended
+      if (isOpen) this.#readTransaction.begin()
+      return isOpen
     }
     const answered = () => (this.#timedOutAt = undefined)
     this.#pages = new FilePages({ path: this.#path, disk, slowReads, opening: this.#opening, resume, answered })
@@ -92,9 +102,25 @@ export class Loader {
     return this.#isClosed
   }
 
+  /** Whether `resume` should be awaited before the file is used. Otherwise a statement would open it on this thread. */
+  get mustResume(): boolean {
+    return this.#connection.isSuspended && this.#access.disk !== undefined
+  }
+
+  /** Opens a suspended file. Errors: the refusal; that of a damaged file. */
+  async resume(): Promise<void> {
+    this.#checkOpen()
+    this.#connection.check()
+    await this.#inTime(this.#suspension.resume())
+    this.#timedOutAt = undefined
+    this.#connection.check()
+    if (this.#connection.isSuspended) throw this.#refusal(`${this.#path} cannot be opened now`)
+    if (this.isLarge) this.#connection.slowReads.assumeCold()
+  }
+
   /** Whether the file is too large to be assumed in memory. */
   get isLarge(): boolean {
-    this.#isLarge ||= (this.#pageCount.get()!.page_count as number) > SMALL_PAGES
+    this.#isLarge ||= this.#connection.unnoticed(() => this.#pageCount.get()!.page_count as number) > SMALL_PAGES
     return this.#isLarge
   }
 
@@ -144,6 +170,7 @@ export class Loader {
 
   /** Runs the queries of a background task unless the file is small and warm. Errors: the refusal. */
   async background(queries: Queries): Promise<void> {
+    if (this.mustResume) await this.resume()
     if (!this.hasColdRows) return
     await this.#admit('background').query(this.#path, queries, 'background')
     this.#checkOpen()
@@ -196,6 +223,7 @@ export class Loader {
 
   #admit(priority: ReadPriority): Disk {
     const disk = this.#access.disk!
+    this.#connection.wasUsed = true
     if (disk.isOverloaded(priority)) throw this.#tooSlow('too many reads are waiting')
     return disk
   }

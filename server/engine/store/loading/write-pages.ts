@@ -40,6 +40,14 @@ export class WritePages {
    */
   load(touched: () => Touched[], isBulk: boolean, entryBytes: number): Promise<unknown> | undefined {
     const { loader, layout } = this.#parts
+    if (loader.mustResume) {
+      // After a failure, applying the change meets the same error and handles it.
+      const resumed = () => this.load(touched, isBulk, entryBytes)
+      return loader
+        .resume()
+        .then(resumed)
+        .catch(() => {})
+    }
     if (loader.isClosed || !(isBulk ? loader.hasColdRows : loader.isCold)) return undefined
     const load: Load = { tasks: [], queries: this.#tail?.pagesToAdd(entryBytes) ?? [] }
     const lookups: Query[] = []

@@ -2,7 +2,7 @@
  * Reads pages into the system's cache on Node's thread pool, many at a time, because a network disk is fast only then.
  * Those threads run no JavaScript, so each takes a few kilobytes and a read costs little CPU.
  */
-import { close, open, read, readSync } from 'node:fs'
+import { close, closeSync, open, read, readSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { PAGE_SIZE } from '../../layout/keyed-rows.ts'
 import { DeviceWaits } from './device-waits.ts'
@@ -76,6 +76,14 @@ export class PageReader {
     this.#files.delete(path)
     const descriptor = await file?.descriptor
     if (descriptor !== undefined) await promisify(close)(descriptor).catch(() => {})
+  }
+
+  /** Works like `close`, unless the file is being read. Closing a descriptor that has only read does not wait. */
+  closeNow(path: string): void {
+    const file = this.#files.get(path)
+    if (file?.opened === undefined || file.reads.size > 0) return
+    this.#files.delete(path)
+    closeSync(file.opened)
   }
 
   async closeAll(): Promise<void> {

@@ -1,0 +1,207 @@
+/** The file of an idle replica is closed, and is opened again without its callers noticing. */
+import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import { untraced } from '../../../server/base/tracer.ts'
+import { hashRange } from '../../../server/data/codec/range.ts'
+import type { TableSchema } from '../../../server/data/model/schema.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
+import { Replica } from '../../../server/engine/replica/replica.ts'
+import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { isDiskFailure } from '../../../server/engine/store/failure.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
+import { Store } from '../../../server/engine/store/store.ts'
+import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { tempFolder } from '../../helpers/temp.ts'
+import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
+import { alone, clock, endless, NotedIndexes, until } from '../replica/fakes.ts'
+
+const FIRST = put(item('a', 1, { date: S('today') }))
+const SECOND = put(item('b', 1))
+const FULL_FEATURED: TableSchema = {
+  ...PLAIN,
+  indexes: [BY_DATE],
+  timeToLive: 'at',
+  stream: { label: 's', viewType: 'NEW_AND_OLD_IMAGES' },
+}
+
+/** Opens a leader that has one item. `waits` counts the times that the file thread has opened a file. */
+async function given(t: ExecutionContext, table = PLAIN) {
+  const folder = await tempFolder(t)
+  const path = join(folder, 'p.db')
+  const checkpointer = new ThreadCheckpointer()
+  const seen = { waits: 0, now: 0, failures: [] as Error[] }
+  const whileOpen = checkpointer.whileOpen.bind(checkpointer)
+  checkpointer.whileOpen = (...parameters) => {
+    seen.waits += 1
+    return whileOpen(...parameters)
+  }
+  const stores: Store[] = []
+  const openStore = (path: string) => stores[stores.push(new Store(path, 'p', 1e6)) - 1]!
+  const others = { indexes: new NotedIndexes(), peers: alone, tracer: untraced, logger: silent }
+  const clocks = { ...clock, now: () => clock.now() + seen.now }
+  const deps = { ...others, clock: clocks, node: 'n', logs: new MemoryLogStore(), checkpointer, openStore }
+  const replicas: Replica[] = []
+  const open = async (at: string) =>
+    replicas[replicas.push(await Replica.open('p', at, deps, { followers: () => 0 })) - 1]!
+  t.teardown(() => Promise.all(replicas.map(each => each.close('done'))).then(() => checkpointer.close()))
+  const replica = await open(path)
+  const leader = await replica.lead(endless, error => seen.failures.push(error))
+  await leader.adopt(partitionSchema(table))
+  await leader.write(FIRST)
+  return { folder, path, replica, leader, store: stores[0]!, seen, open }
+}
+
+async function suspend(replica: Replica): Promise<void> {
+  // The end of a read transaction counts as a use, and so does a checkpoint that is slow.
+  for (let attempt = 0; attempt < 5 && !replica.suspension.isSuspended; attempt++) {
+    replica.suspension.unusedMs(0)
+    await replica.suspend()
+  }
+  if (!replica.suspension.isSuspended) throw new Error('the file is still open')
+}
+
+test('a closed file is durable and has no WAL, and its leader goes on reading and writing', async t => {
+  const { folder, replica, leader, seen } = await given(t)
+  const requests = [
+    async () => t.truthy(await leader.get(FIRST.key)),
+    async () => t.truthy(await leader.write(SECOND)),
+    async () => t.is((await leader.range({ ...hashRange(0, 2 ** 32), maxBytes: 1e6 })).rows.length, 2),
+    async () => t.is((await leader.history.rows(undefined)).rows.length, 2),
+    async () => t.is((await replica.digest({ position: replica.progress.applied, maxBytes: 1e6 })).kind, 'rows'),
+    async () => t.notThrowsAsync(leader.repeatEpoch('n')),
+  ]
+  for (const request of requests) {
+    await suspend(replica)
+    t.deepEqual(readdirSync(folder), ['p.db'])
+    t.is(replica.progress.durable, replica.progress.applied)
+    const { waits } = seen
+    await request()
+    t.is(seen.waits, waits + 1, 'the file thread opens the file first')
+    t.false(replica.suspension.isSuspended)
+  }
+  t.is(replica.leader, leader)
+  t.deepEqual(seen.failures, [])
+})
+
+test('concurrent requests share one reopening', async t => {
+  const { replica, leader, seen } = await given(t)
+  await suspend(replica)
+  const { waits } = seen
+  const [image] = await Promise.all([leader.get(FIRST.key), leader.write(SECOND), replica.get(FIRST.key)])
+  t.truthy(image)
+  t.is(seen.waits, waits + 1)
+})
+
+test('a follower with a closed file applies new entries', async t => {
+  const { folder, leader, replica, open } = await given(t)
+  const follower = await open(join(folder, 'follower.db'))
+  follower.follow('another one leads', error => t.fail(error.message))
+  await suspend(follower)
+  await leader.write(SECOND)
+  await until(() => follower.progress.applied === replica.progress.applied)
+  t.truthy(await follower.get(SECOND.key))
+})
+
+test('a statement that cannot wait opens the file itself', async t => {
+  const { replica } = await given(t)
+  const chain = replica.chainAt(1)
+  await suspend(replica)
+  t.truthy(chain)
+  t.is(replica.chainAt(1), chain)
+  t.false(replica.suspension.isSuspended)
+})
+
+test('a file that is used while it is being closed stays open', async t => {
+  const { replica, leader } = await given(t)
+  await replica.checkpoint()
+  replica.suspension.unusedMs(0)
+  const suspending = replica.suspend()
+  await Promise.all([leader.write(SECOND), suspending])
+  t.false(replica.suspension.isSuspended)
+  t.truthy(await leader.get(SECOND.key))
+})
+
+test('periodic tasks neither keep a file open nor reopen it, until something is due', async t => {
+  const { replica, leader, seen } = await given(t, FULL_FEATURED)
+  const seconds = Math.floor(clock.now() / 1000)
+  await leader.write(put(item('later', 1, { at: N(seconds + 3600) })))
+  await leader.write(put(item('too old', 1, { at: N(1) })))
+  const ask = async () => {
+    await leader.changes.trim(clock.now() - 3600_000)
+    await replica.flush()
+    return [leader.statistics(), leader.format, leader.changes.shard('s'), leader.expiries.mayBeDue]
+  }
+  await replica.checkpoint()
+  await leader.expiries.sweep(() => t.fail())
+  replica.suspension.unusedMs(1000)
+  const before = await ask()
+  t.like(before, [{ items: 3, local: { byDate: { items: 1 } } }, FORMAT, { trimmed: 0n }, false])
+  t.is(replica.suspension.unusedMs(3000), 2000)
+  await suspend(replica)
+  await replica.checkpoint()
+  t.deepEqual(replica.transferState().entries, [])
+  t.deepEqual(await ask(), before)
+  t.true(replica.suspension.isSuspended)
+
+  seen.now = 7200_000
+  t.true(leader.expiries.mayBeDue)
+  await leader.expiries.sweep(() => {})
+  t.is(leader.statistics().items, 2)
+  await suspend(replica)
+  await leader.changes.trim(clock.now() + 2 * seen.now)
+  t.true(leader.changes.shard('s')!.trimmed > 0n)
+})
+
+const MISHAPS: Record<string, (path: string) => void> = {
+  deleted: path => rmSync(path),
+  emptied: path => writeFileSync(path, ''),
+  'replaced with an older copy': path => renameSync(`${path}.old`, path),
+  "replaced with another partition's": path => {
+    new Store(`${path}.other`, 'other').close()
+    renameSync(`${path}.other`, path)
+  },
+}
+
+for (const [name, happen] of Object.entries(MISHAPS)) {
+  test(`a closed file that was ${name} is damage`, async t => {
+    const { path, replica, leader } = await given(t)
+    await suspend(replica)
+    copyFileSync(path, `${path}.old`)
+    await leader.write(SECOND)
+    await suspend(replica)
+    happen(path)
+    await t.throwsAsync(async () => leader.get(SECOND.key), { instanceOf: NotLeading })
+    t.regex(replica.damage!.message, /while it was idle/)
+    await replica.close('it is damaged')
+    t.is(existsSync(path), name !== 'deleted')
+  })
+}
+
+test('a closed file is read although no WAL can be created, and is written when that works again', async t => {
+  const { path, replica, leader, store } = await given(t)
+  await suspend(replica)
+  mkdirSync(`${path}-wal`)
+  t.truthy(await leader.get(FIRST.key))
+  t.true(isDiskFailure(t.throws(() => store.writer.begin())))
+  t.truthy(await leader.get(FIRST.key))
+  rmSync(`${path}-wal`, { recursive: true })
+  await leader.write(SECOND)
+  await replica.checkpoint()
+  t.truthy(await leader.get(SECOND.key))
+  t.is(replica.damage, undefined)
+})
+
+test('a replica can be copied and closed while its file is closed or being reopened', async t => {
+  const { folder, replica, leader } = await given(t)
+  await suspend(replica)
+  await replica.copy(join(folder, 'copy'))
+  const copy = new Store(join(folder, 'copy'), 'p')
+  t.is(copy.reader.state().position, replica.progress.applied)
+  copy.close()
+  const refused = t.throwsAsync(async () => leader.get(FIRST.key), { instanceOf: NotLeading })
+  await replica.close('done')
+  await refused
+  t.deepEqual(readdirSync(folder).sort(), ['copy', 'p.db'])
+})
