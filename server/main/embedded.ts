@@ -67,7 +67,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         placement: { pool: DEFAULT_POOL, replicas: 1, partitions: options.partitions },
         repairAfterMs: Number.MAX_SAFE_INTEGER,
       },
-      reporters: { report: async () => host.report() },
+      reporters: { report: async () => host.report(), active: async () => host.active() },
       prepare: seed && (path => seedOnce(base, path, seed)),
       mount,
       async servePartitions(pipe) {

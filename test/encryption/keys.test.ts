@@ -10,7 +10,7 @@ import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts
 import { TableKeys } from '../../server/ports/encryption/table-keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { checkKeyOwner } from '../../server/services/dynamodb/tables/encryption.ts'
-import { flushTasks } from '../helpers/manual-clock.ts'
+import { flushTasks, ManualClock } from '../helpers/manual-clock.ts'
 
 const master = new DataKey()
 
@@ -66,4 +66,29 @@ test('an account other than the default one may name only its own keys', t => {
   const account = '222222222222'
   t.notThrows(() => checkKeyOwner(`alias/orders-${account}`, { account }))
   t.throws(() => checkKeyOwner('alias/orders-333333333333', { account }), { message: /ends with -222222222222/ })
+})
+
+test('keys from a file are checked again only when the file has changed', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const file = [{ name: 'default', key: new DataKey() }]
+  const provider = new FileKeyProvider(async () => file)
+  const clock = new ManualClock()
+  const deps = { metadata, clock, logger: silent }
+  const encryption = new TableKeys(deps, { providers: [provider], bytesPerSecond: 1e9, checkMs: 5000 })
+  const backedUpTables = async () => [{ tableId: 'id', name: 'orders' }]
+  const manager = new KeyManager({ ...deps, encryption, reporters: { report: async () => [] }, backedUpTables })
+  await encryption.start()
+  await manager.start(NEVER_ABORTED)
+  await clock.advance(20_000)
+  let unwraps = 0
+  const unwrap = provider.unwrap.bind(provider)
+  provider.unwrap = (...parameters) => {
+    unwraps += 1
+    return unwrap(...parameters)
+  }
+  await clock.advance(60_000)
+  t.is(unwraps, 0)
+  file[0] = { name: 'default', key: new DataKey() }
+  await clock.advance(2000)
+  t.regex(encryption.records.get('id')!.inaccessible!.reason, /wrong key/)
 })

@@ -26,7 +26,11 @@ export class TableLifecycle {
   readonly #placement: Placement
   readonly #clock: Clock
   readonly #logger: Logger
-  readonly #tables = new WatchedMap<CachedTable>(TABLES, entry => ({ entry, record: JSON.parse(entry.value) }))
+  /** Only the tables that have steps ahead of them. */
+  readonly #tables = new WatchedMap<CachedTable>(TABLES, entry => {
+    const record = JSON.parse(entry.value) as TableRecord
+    return isSettled(record) ? undefined : { entry, record }
+  })
   readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
   readonly #resync: Periodic
   #startedAt = 0
@@ -88,4 +92,9 @@ export class TableLifecycle {
     const deletes = [...(step.record === 'gone' ? [entry.key] : []), ...step.drop.map(partitionKey)]
     await this.#metadata.commit({ guards, puts, deletes })
   }
+}
+
+function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {
+  const isActive = status === 'ACTIVE' && globalIndexes.every(index => index.status === 'ACTIVE')
+  return isActive && !resharding && retired.length === 0
 }

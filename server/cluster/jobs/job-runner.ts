@@ -26,7 +26,7 @@ export function causeOf(error: unknown): string {
 }
 
 export interface JobSource {
-  /** A metadata change under one of these prefixes starts a search for tasks. */
+  /** A metadata change under one of these prefixes starts a search for tasks. A source without any is always asked. */
   readonly watched?: string[]
   /** Returns the tasks that are due. */
   tasks(): Promise<Task[]>
@@ -34,6 +34,8 @@ export interface JobSource {
 
 /** Failed and time-based tasks are picked up at this interval. */
 const INTERVAL_MS = 2000
+/** A source that has had no task and no change for this long is asked only once in this time. */
+const QUIET_MS = 30_000
 /** A task that keeps failing is logged once in this interval. */
 const LOG_INTERVAL_MS = 60_000
 
@@ -47,6 +49,8 @@ export class JobRunner {
   readonly #jobs = new Set<Job>()
   /** The monotonic time at which a failure was last logged, by task key. */
   readonly #loggedAt = new Map<string, number>()
+  /** The monotonic times at which each source last had a task or a change, and was last asked. */
+  readonly #times = new Map<JobSource, { busyAt: number; askedAt: number }>()
   /** This belongs to the latest start. It is aborted when the runner stops or this process is no longer the controller. */
   #signal: Signal | undefined
 
@@ -67,7 +71,11 @@ export class JobRunner {
   async start(controller = NEVER_ABORTED): Promise<void> {
     const signal: Signal = abortedWhen(() => this.#signal !== signal || controller.aborted)
     this.#signal = signal
-    await this.#supervisor.start(new Set(this.#sources.flatMap(({ watched = [] }) => watched)))
+    this.#wake(this.#sources)
+    const prefixes = new Set(this.#sources.flatMap(({ watched = [] }) => watched))
+    await this.#supervisor.start(prefixes, prefix =>
+      this.#wake(this.#sources.filter(({ watched }) => watched?.includes(prefix))),
+    )
   }
 
   /** Stops the running tasks and waits for them. */
@@ -82,14 +90,24 @@ export class JobRunner {
 
   /** Searches for due tasks, and resolves when they have been started. */
   poll(): Promise<void> {
+    this.#wake(this.#sources)
     return this.#supervisor.poll()
+  }
+
+  #wake(sources: JobSource[]): void {
+    const now = this.#deps.clock.monotonic()
+    for (const source of sources) this.#times.set(source, { busyAt: now, askedAt: Number.NEGATIVE_INFINITY })
   }
 
   async #startDueTasks(): Promise<void> {
     for (const source of this.#sources) {
-      const tasks = (await source.tasks().catch(this.#cannotList)) ?? []
+      const [times, now] = [this.#times.get(source)!, this.#deps.clock.monotonic()]
+      if (source.watched && now - times.busyAt > QUIET_MS && now - times.askedAt < QUIET_MS) continue
+      times.askedAt = now
+      const tasks = await source.tasks().catch(this.#cannotList)
+      if (tasks?.length !== 0) times.busyAt = now
       const signal = this.#signal
-      if (signal) for (const task of tasks) this.#supervisor.once(task.key, () => this.#run(task, signal))
+      if (signal) for (const task of tasks ?? []) this.#supervisor.once(task.key, () => this.#run(task, signal))
     }
   }
 

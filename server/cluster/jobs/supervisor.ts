@@ -39,10 +39,16 @@ export class Supervisor<Run = never> {
     return this.#periodic.isStarted
   }
 
-  /** A change under one of the prefixes also starts a round. Errors: MetadataUnavailable. */
-  async start(watched: Iterable<string> = []): Promise<void> {
+  /** A change under one of the prefixes calls `onChange` and starts a round. Errors: MetadataUnavailable. */
+  async start(watched: Iterable<string> = [], onChange?: (prefix: string) => void): Promise<void> {
     this.#periodic.start()
-    for (const prefix of watched) this.#unwatch.push(await this.#metadata.watch(prefix, () => void this.poll()))
+    for (const prefix of watched) {
+      const changed = () => {
+        onChange?.(prefix)
+        void this.poll()
+      }
+      this.#unwatch.push(await this.#metadata.watch(prefix, changed))
+    }
   }
 
   /** Ends all runs at once, and resolves when no work is left. The supervisor can be started again. */

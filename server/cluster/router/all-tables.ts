@@ -57,7 +57,7 @@ export class AllTables implements Tables {
 
   /** Returns the cached records in no particular order. */
   records(): TableRecord[] {
-    return [...this.#catalogs.values()].flatMap(catalog => catalog.records())
+    return ([] as TableRecord[]).concat(...Array.from(this.#catalogs.values(), catalog => catalog.records()))
   }
 
   list(): string[] {

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../engine/partition/command.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
-import type { Tables } from '../state/database.ts'
+import { allRecords, type Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
 import { type StreamRecord, streamsOf } from '../state/table-streams.ts'
 import { callLeader } from './leader-client.ts'
@@ -23,7 +23,7 @@ export interface Streams {
 }
 
 export type StreamDeps = {
-  tables: Pick<Tables, 'find' | 'list'>
+  tables: Pick<Tables, 'find' | 'list' | 'records'>
   remains: { list(): TableRecord[] }
   leaders: Leaders
   clock: Clock
@@ -38,10 +38,10 @@ export class ClusterStreams implements Streams {
 
   list(table?: string): StreamRecord[] {
     const { tables, remains, clock } = this.#deps
-    const names = table === undefined ? tables.list() : [table]
-    const records = [...names.flatMap(name => tables.find(name) ?? []), ...remains.list()]
-    const streams = records
-      .filter(({ name }) => table === undefined || name === table)
+    const current = table === undefined ? allRecords(tables) : [tables.find(table) ?? []].flat()
+    const streams = current
+      .concat(remains.list())
+      .filter(({ name, stream, pastStreams }) => (stream || pastStreams) && (table === undefined || name === table))
       .flatMap(record => streamsOf(record, clock.now()))
     return streams.sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
   }

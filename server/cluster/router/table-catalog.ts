@@ -60,6 +60,8 @@ export class TableCatalog implements Tables {
   readonly #tables = new Map<string, Cached>()
   readonly #waiting = new Set<() => void>()
   readonly #refreshing = new Map<string, SingleFlight<void>>()
+  /** Background tasks ask for all records far more often than they change. */
+  #records: TableRecord[] | undefined
   /** Counts the deletions that the watch has reported. */
   #deletions = 0
 
@@ -102,8 +104,8 @@ export class TableCatalog implements Tables {
     if (entry) this.apply([{ key: entry.key, entry }])
   }
 
-  records(): TableRecord[] {
-    return [...this.#tables.values()].map(({ record }) => record)
+  records(): readonly TableRecord[] {
+    return (this.#records ??= Array.from(this.#tables.values(), ({ record }) => record))
   }
 
   list(): string[] {
@@ -267,6 +269,7 @@ export class TableCatalog implements Tables {
   /** Updates the cache with changes of this account's table keys. */
   apply(changes: MetadataChange[]): void {
     const prefix = tablesPrefix(this.#realm)
+    this.#records = undefined
     for (const { key, entry } of changes) {
       const name = key.slice(prefix.length)
       if (!entry) {

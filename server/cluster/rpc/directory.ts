@@ -41,6 +41,11 @@ export class PartitionDirectory implements Leaders {
     return this.#deps.leaderWaitMs
   }
 
+  /** The nodes with a replica, by partition. */
+  get replicas(): ReadonlyMap<string, string[]> {
+    return this.#holding
+  }
+
   async start(): Promise<void> {
     const { metadata } = this.#deps
     await this.#nodes.start(metadata)

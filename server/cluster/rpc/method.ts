@@ -34,6 +34,7 @@ export interface StorageNode {
   replica(partition: string): PartitionReader | undefined
   standings(partitions: string[]): Map<string, ReplicaProgress>
   report(): ReplicaReport[]
+  active(): string[]
   snapshot(partition: string): AsyncIterable<Uint8Array>
   /** See Replica's `chainAt`. */
   chain(partition: string, position: Position): string | undefined

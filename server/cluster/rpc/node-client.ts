@@ -6,6 +6,7 @@ import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
 import {
+  active,
   chain,
   digest,
   distrust,
@@ -36,7 +37,10 @@ export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeC
 }
 
 export function remoteReporters(client: RpcCaller): Reporters {
-  return { report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined) }
+  return {
+    report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
+    active: async ({ node, address }) => client.ask(known(node, address), active, '', undefined),
+  }
 }
 
 function known(node: string, address: string | undefined): string {

@@ -32,6 +32,8 @@ export interface Tables {
   refresh(name: string): Promise<boolean>
   /** Returns all table names in UTF-8 byte order. */
   list(): string[]
+  /** Returns the cached records in no particular order. Callers use `allRecords`. */
+  records?(): readonly TableRecord[]
   /**
    * Registers a table in status CREATING and assigns its partitions. Resolves with the registered record when the table
    * is ACTIVE, or after a short wait. Errors: ResourceInUseException.
@@ -51,6 +53,11 @@ export interface Tables {
   unitQuotas?(): UnitQuotas
   /** Checks the quotas for a table that a background task is about to create. Errors: LimitExceededException. */
   reserve?(record: TableRecord): Promise<void>
+}
+
+/** Returns the cached records of all tables in no particular order. */
+export function allRecords(tables: Pick<Tables, 'find' | 'list' | 'records'>): readonly TableRecord[] {
+  return tables.records?.() ?? tables.list().flatMap(name => tables.find(name) ?? [])
 }
 
 /**

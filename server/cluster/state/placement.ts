@@ -4,6 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
+import type { Clock } from '../../base/clock.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
@@ -28,10 +29,37 @@ export type Placement = {
   /** Returns the desired placement of the table with this qualified name. */
   desired(table: string): Promise<PlacementRecord>
   /**
-   * Chooses nodes for `count` new partitions, with the preferred leader first in each list. Errors: InternalServerError
-   * if no node is available.
+   * Chooses nodes for `count` new partitions, with the preferred leader first in each list. `ids` are those of the
+   * partitions. Errors: InternalServerError if no node is available.
    */
-  place(count: number, desired: PlacementRecord): Promise<string[][]>
+  place(count: number, desired: PlacementRecord, ids?: string[]): Promise<string[][]>
+}
+
+type Placed = Pick<PartitionRecord, 'replicas' | 'move'>
+
+/** A partition that the cache does not show after this time was never created. */
+const PENDING_MS = 5000
+
+/** The replicas of all partitions according to a cache, and of those that this process has just placed. */
+export class KnownPlaces {
+  readonly #cache: ReadonlyMap<string, string[]>
+  readonly #clock: Clock
+  readonly #pending = new Map<string, { replicas: string[]; until: number }>()
+
+  constructor(cache: ReadonlyMap<string, string[]>, clock: Clock) {
+    this.#cache = cache
+    this.#clock = clock
+  }
+
+  all(): Placed[] {
+    const now = this.#clock.monotonic()
+    for (const [id, { until }] of this.#pending) if (until < now || this.#cache.has(id)) this.#pending.delete(id)
+    return [...Array.from(this.#cache.values(), replicas => ({ replicas })), ...this.#pending.values()]
+  }
+
+  add(id: string, replicas: string[]): void {
+    this.#pending.set(id, { replicas, until: this.#clock.monotonic() + PENDING_MS })
+  }
 }
 
 /** Places all partitions on one node. */
@@ -40,8 +68,17 @@ export function onOneNode(node: string, partitionsPerTable: number): Placement {
   return { desired: async () => desired, place: async count => Array.from({ length: count }, () => [node]) }
 }
 
-/** Places partitions on the live nodes. A table's placement record overrides the given defaults. */
-export function overNodes(metadata: Metadata, replicas: number, partitionsPerTable: number, home?: string): Placement {
+/**
+ * Places partitions on the live nodes. A table's placement record overrides the given defaults. Without `known`, each
+ * call reads all partition records.
+ */
+export function overNodes(
+  metadata: Metadata,
+  replicas: number,
+  partitionsPerTable: number,
+  home?: string,
+  known?: KnownPlaces,
+): Placement {
   return {
     async desired(table) {
       const own = await metadata.get(placementKey(table))
@@ -52,13 +89,15 @@ export function overNodes(metadata: Metadata, replicas: number, partitionsPerTab
         ...(home && { home }),
       })
     },
-    async place(count, desired) {
+    async place(count, desired, ids = []) {
       const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
       const live = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
       const nodes = live.filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
-      const existing = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+      const existing = known?.all() ?? (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
-      return spread(nodes, existing, count, desired.replicas, desired.home)
+      const places = spread(nodes, existing, count, desired.replicas, desired.home)
+      for (const [i, id] of ids.entries()) known?.add(id, places[i]!)
+      return places
     },
   }
 }
@@ -94,7 +133,7 @@ export function isAllowedNode({ pool, zone }: Pick<NodeRecord, 'pool' | 'zone'>,
  */
 export function spread(
   nodes: NodeRecord[],
-  existing: PartitionRecord[],
+  existing: Placed[],
   count: number,
   replicas: number,
   home?: string,
@@ -164,8 +203,9 @@ export async function partitionChanges(
   const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
   const entries = await Promise.all(records.map(({ id }) => metadata.get(partitionKey(id))))
-  const missing = entries.filter(entry => !entry).length
-  const places = missing === 0 ? [] : await placement.place(missing, await placement.desired(qualifiedName(table)))
+  const missing = records.filter((_, i) => !entries[i]).map(({ id }) => id)
+  const place = async () => placement.place(missing.length, await placement.desired(qualifiedName(table)), missing)
+  const places = missing.length === 0 ? [] : await place()
   const guards = records.map(({ id }, i) => ({ key: partitionKey(id), version: entries[i]?.version ?? 0 }))
   const puts = records.map((record, i) => {
     const entry = entries[i]

@@ -218,7 +218,7 @@ export function formatOf({ format = 4 }: NodeRecord): number {
 }
 
 /** Returns the nodes that have the partition's file or are copying it. */
-export function holdersOf({ replicas, move }: PartitionRecord): string[] {
+export function holdersOf({ replicas, move }: Pick<PartitionRecord, 'replicas' | 'move'>): string[] {
   return move?.joining === undefined ? replicas : [...replicas, move.joining]
 }
 

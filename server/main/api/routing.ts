@@ -7,7 +7,7 @@ import type { RpcClient } from '../../cluster/rpc/client.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { WholeLeader } from '../../cluster/state/leaders.ts'
 import { type Leaders, peers } from '../../cluster/state/leaders.ts'
-import { onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
+import { KnownPlaces, onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
 import { partitionKey } from '../../cluster/state/records.ts'
 import type { Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Common } from '../../gateway/service.ts'
@@ -76,7 +76,13 @@ export async function clusterRouting(
   const routing = {
     leaders: directory,
     peers: peersOf(base, partition => directory.find(partition)),
-    placement: overNodes(base.metadata, replicas, partitions, homeZone),
+    placement: overNodes(
+      base.metadata,
+      replicas,
+      partitions,
+      homeZone,
+      new KnownPlaces(directory.replicas, base.clock),
+    ),
     indexWaitMs,
     metrics: () => rpcClientMetrics(client),
   }

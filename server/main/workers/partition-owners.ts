@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Connection } from '../../cluster/rpc/connection.ts'
 import type { Codec, Method } from '../../cluster/rpc/method.ts'
-import { report, standings } from '../../cluster/rpc/methods/replicas.ts'
+import { active, report, standings } from '../../cluster/rpc/methods/replicas.ts'
 import { type AnyMethod, METHODS } from '../../cluster/rpc/methods.ts'
 
 /** A call to the whole node is answered without a child that takes longer than this. */
@@ -32,6 +32,11 @@ export class PartitionOwners {
       () => [...this.#children.keys()],
       // A partition that moves during the call can be reported twice.
       parts => [...new Map(parts.flat().map(replica => [replica.partition, replica])).values()],
+    ),
+    this.#combined(
+      active,
+      () => [...this.#children.keys()],
+      parts => parts.flat(),
     ),
     this.#combined(
       standings,

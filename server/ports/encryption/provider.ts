@@ -13,6 +13,8 @@ export interface KeyProvider {
   describe(keyId: string | undefined): Promise<MasterKey>
   wrap(name: string, secret: Buffer, tableId: string): Promise<string>
   unwrap(name: string, wrapped: string, tableId: string): Promise<Buffer>
+  /** Returns a text that changes whenever an answer of the other methods could. A remote service has none. */
+  stamp?(): Promise<string>
 }
 
 export const PROVIDER_TIMEOUT_MS = 5000

@@ -19,6 +19,11 @@ export class KeyWrapper {
     return this.#ask(this.#providers[0]?.kind, provider => provider.describe(keyId))
   }
 
+  /** Returns the stamp of the only provider, if it has one. It never rejects. */
+  async stamp(): Promise<string | undefined> {
+    return this.#providers.length === 1 ? this.#providers[0]!.stamp?.().catch(() => undefined) : undefined
+  }
+
   /** Creates a data key and wraps it together with the `earlier` ones (INV-E2). */
   async addKey(tableId: string, master: MasterKey, earlier: DataKey[]): Promise<WrappedKeys> {
     const secrets = new Map(earlier.map(key => [key.id, key.export()]))

@@ -41,6 +41,7 @@ export function nodeWith(leader: WholeLeader | undefined): StorageNode {
     replica: () => undefined,
     standings: () => new Map(),
     report: () => [],
+    active: () => [],
     snapshot: () => {
       throw new Error('it is not here')
     },

@@ -22,6 +22,8 @@ const ROUND_MS = 2000
 const CONCURRENCY = 16
 /** With many tables, the interval of the checks grows in whole seconds, so that it stays near this rate. */
 const CHECKS_PER_SECOND = 50
+/** While a key file and a table's record stay the same, their check is postponed by up to this long. */
+const UNCHANGED_MS = 3600_000
 /** A check that failed is repeated at least this often. */
 const RETRY_MS = 10_000
 /** Tables are served with the keys in memory while their provider is unreachable for up to this long. */
@@ -29,11 +31,11 @@ export const OUTAGE_MS = 5 * 60_000
 /** Keys that nothing refers to are kept this long (INV-E2). */
 export const UNUSED_MS = 7 * 24 * 3600_000
 
-/** The outcome of the last check of a table's key. Times are monotonic. */
-type Check = { nextAt: number; failure?: string; failingSince?: number }
+/** The outcome of the last check of a table's key. Times are monotonic. `record` and `stamp` are what it has seen. */
+type Check = { nextAt: number; failure?: string; failingSince?: number; record?: KeyRecord; stamp?: string }
 
 /** What a round reads at most once, and only if a table needs it. */
-type Round = { reports?: ReturnType<typeof readReports>; nodesWithoutKey?: Promise<string[]> }
+type Round = { stamp?: string; reports?: ReturnType<typeof readReports>; nodesWithoutKey?: Promise<string[]> }
 
 export class KeyManager implements BackgroundTask {
   readonly #deps: KeyManagerDeps
@@ -77,14 +79,30 @@ export class KeyManager implements BackgroundTask {
   async reconcile(): Promise<void> {
     const users = await this.#users.list()
     const problems: ServiceProblem[] = []
-    const round: Round = {}
-    await pLimit(CONCURRENCY).map(users.values(), async user => {
+    const round: Round = { stamp: await this.#deps.encryption.wrapper.stamp() }
+    const due = this.#dueUsers(users.values(), round)
+    await pLimit(CONCURRENCY).map(due, async user => {
       const problem = this.#periodic.isStarted && (await this.#reconcileTable(user, round))
       if (problem) problems.push(problem)
     })
     if (!this.#periodic.isStarted) return
     await this.#removeUnused(users)
     await saveProblems(this.#deps.metadata, problems)
+  }
+
+  /** Leaves out the tables whose key is complete and needs no check now. */
+  #dueUsers(users: Iterable<KeyUser>, { stamp }: Round): KeyUser[] {
+    const now = this.#deps.clock.monotonic()
+    const due: KeyUser[] = []
+    for (const user of users) {
+      const record = this.#deps.encryption.records.get(user.tableId)
+      const last = this.#checks.get(user.tableId)
+      const isWell = record?.isComplete && !record.inaccessible && last && !last.failure
+      const isSame = isWell && stamp !== undefined && last.stamp === stamp && last.record === record
+      const nextAt = isWell ? last.nextAt + (isSame && !this.#isOld(record) ? UNCHANGED_MS : 0) : now
+      if (now >= nextAt || (user.table && awaitsRotation(user.table, record!))) due.push(user)
+    }
+    return due
   }
 
   async #reconcileTable(user: KeyUser, round: Round): Promise<ServiceProblem | undefined> {
@@ -94,14 +112,14 @@ export class KeyManager implements BackgroundTask {
       const nodes = await (round.nodesWithoutKey ??= nodesWithoutKey(metadata))
       if (nodes.length > 0) return waitingFor(nodes)
     }
-    const { failure } = await this.#checkIfDue(user, record)
+    const { failure } = await this.#checkIfDue(user, record, round)
     if (record?.inaccessible) return keyInaccessible(user, record.inaccessible.reason)
     const progress = record?.isComplete === false && (await this.#followProgress(user, record, round))
     if (failure) return keyFailed(user, failure)
     return progress ? inProgress(user, progress) : undefined
   }
 
-  async #checkIfDue(user: KeyUser, record: KeyRecord | undefined): Promise<Check> {
+  async #checkIfDue(user: KeyUser, record: KeyRecord | undefined, { stamp }: Round): Promise<Check> {
     const { clock, encryption } = this.#deps
     const checkMs = Math.max(
       encryption.settings.checkMs,
@@ -112,7 +130,7 @@ export class KeyManager implements BackgroundTask {
     const isRequested = user.table && record && !last?.failure && awaitsRotation(user.table, record)
     if (last && now < last.nextAt && !isRequested) return last
     const failingSince = last?.failingSince ?? now
-    let check: Check = { nextAt: now + checkMs }
+    let check: Check = { nextAt: now + checkMs, record, stamp }
     try {
       if (record) await this.#checkAccess(user, record, now - failingSince)
       if (!record || (await this.#needsRotation(user, record))) await this.#rotate(user, record)
@@ -148,11 +166,15 @@ export class KeyManager implements BackgroundTask {
     return !wasLeaderless
   }
 
-  async #needsRotation({ table }: KeyUser, record: KeyRecord): Promise<boolean> {
+  #isOld({ isComplete, rotatedAt }: KeyRecord): boolean {
     const { encryption, clock } = this.#deps
-    const { rotateMs = Number.POSITIVE_INFINITY } = encryption.settings
-    if (table && awaitsRotation(table, record)) return true
-    if (record.isComplete && clock.now() - record.rotatedAt > rotateMs) return true
+    const { rotateMs } = encryption.settings
+    return rotateMs !== undefined && isComplete && clock.now() - rotatedAt > rotateMs
+  }
+
+  async #needsRotation({ table }: KeyUser, record: KeyRecord): Promise<boolean> {
+    const { encryption } = this.#deps
+    if ((table && awaitsRotation(table, record)) || this.#isOld(record)) return true
     const { provider, name, version } = await encryption.wrapper.describe(record.requestedKey)
     const { master } = record.keys
     return provider !== master.provider || name !== master.name || version !== master.version
@@ -179,9 +201,9 @@ export class KeyManager implements BackgroundTask {
     return progress
   }
 
-  async #removeUnused(users: Map<string, KeyUser>): Promise<void> {
+  async #removeUnused(users: ReadonlyMap<string, KeyUser>): Promise<void> {
     const { encryption, clock } = this.#deps
-    for (const [tableId, record] of [...encryption.records]) {
+    for (const [tableId, record] of encryption.records) {
       const { unusedSince } = record
       if (users.has(tableId)) {
         if (unusedSince !== undefined) await this.#update(tableId, record, { unusedSince: undefined })

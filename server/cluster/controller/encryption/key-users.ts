@@ -20,6 +20,7 @@ export class KeyUsers {
   readonly #deleted = new WatchedMap<TableRecord>(DELETED_TABLES)
   readonly #clock: Clock
   readonly #listBackedUp: BackedUpTables
+  #users: Map<string, KeyUser> | undefined
   #backedUp: { users: KeyUser[]; at: number } | undefined
 
   constructor(clock: Clock, listBackedUp: BackedUpTables) {
@@ -28,7 +29,8 @@ export class KeyUsers {
   }
 
   async start(metadata: Metadata): Promise<void> {
-    await Promise.all([this.#tables.start(metadata), this.#deleted.start(metadata)])
+    const changed = () => (this.#users = undefined)
+    await Promise.all([this.#tables.start(metadata, changed), this.#deleted.start(metadata, changed)])
   }
 
   stop(): void {
@@ -37,14 +39,17 @@ export class KeyUsers {
   }
 
   /** Returns the users by table id. Backups may be a minute late. */
-  async list(): Promise<Map<string, KeyUser>> {
+  async list(): Promise<ReadonlyMap<string, KeyUser>> {
     const at = this.#clock.monotonic()
-    if (!this.#backedUp || at - this.#backedUp.at > BACKUPS_MS)
+    if (!this.#backedUp || at - this.#backedUp.at > BACKUPS_MS) {
       this.#backedUp = { users: await this.#listBackedUp(), at }
+      this.#users = undefined
+    }
+    if (this.#users) return this.#users
     const users = new Map(this.#backedUp.users.map(user => [user.tableId, user]))
     for (const table of [...this.#deleted.values(), ...this.#tables.values()])
       users.set(table.id, { tableId: table.id, name: qualifiedName(table), table })
-    return users
+    return (this.#users = users)
   }
 
   /** Makes the next `list` read the backups again. */

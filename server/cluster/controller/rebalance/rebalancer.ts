@@ -12,7 +12,7 @@ import { ClusterState } from '../../state/cluster-state.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
 import { type ControllerRecord, partitionKey } from '../../state/records.ts'
 import { askForReports, type Reporters } from '../../state/replica-reports.ts'
-import { clusterViewOf } from './cluster-view.ts'
+import { type ClusterView, clusterViewOf } from './cluster-view.ts'
 import { NodeLiveness } from './node-liveness.ts'
 import { MOVE_LIMITS, type MoveLimits, nextSteps, type RebalanceStep } from './planner.ts'
 
@@ -53,6 +53,13 @@ const INTERVALS: RebalanceIntervals = {
 const SOON_MS = 50
 /** After a round, pause up to ten times as long as it took, so that constant changes do not keep the planner busy. */
 const PAUSE_FACTOR = 10
+/** A round reads the reports of all replicas. After one that had nothing to do, the pause grows with their number. */
+const PAUSE_MS_PER_PARTITION = 1
+/** While all is well, only a change of the records can call for a step. This interval is a fallback. */
+const CALM_MS = 600_000
+
+/** `busy` expects more work soon. `waiting` depends on the time or on reports, for example while a node is down. */
+type Outlook = 'busy' | 'waiting' | 'calm'
 
 export class Rebalancer {
   readonly #deps: RebalancerDeps
@@ -67,6 +74,8 @@ export class Rebalancer {
   #isInRound = false
   /** The minimum pause before the next round. */
   #pauseMs = 0
+  /** The earliest time of the next round, by the monotonic clock. */
+  #notBefore = 0
   /** A record changed during the current round. */
   #isStale = false
 
@@ -110,7 +119,7 @@ export class Rebalancer {
 
   #wake(ms: number): void {
     const { clock } = this.#deps
-    const wait = Math.max(ms, this.#pauseMs)
+    const wait = Math.max(ms, this.#pauseMs, this.#notBefore - clock.monotonic())
     const due = clock.monotonic() + wait
     if (this.#isInRound) this.#isStale = true
     if (!this.#rounds.isStarted || due >= this.#due || this.#isInRound) return
@@ -123,31 +132,43 @@ export class Rebalancer {
     this.#isInRound = true
     this.#isStale = false
     const startedAt = this.#deps.clock.monotonic()
-    const isBusy = await this.#planAndCommit()
+    const outlook = await this.#planAndCommit()
     this.#isInRound = false
     const { busyMs, idleMs } = this.#intervals
     this.#pauseMs = Math.min(busyMs, (this.#deps.clock.monotonic() - startedAt) * PAUSE_FACTOR)
-    this.#wake(this.#isStale ? SOON_MS : isBusy ? busyMs : idleMs)
+    const restMs = outlook === 'busy' ? 0 : (this.#running?.state.partitions.size ?? 0) * PAUSE_MS_PER_PARTITION
+    this.#notBefore = this.#deps.clock.monotonic() + Math.min(idleMs, restMs)
+    this.#wake(this.#isStale ? SOON_MS : { busy: busyMs, waiting: idleMs, calm: CALM_MS }[outlook])
   }
 
-  /** Plans and commits the next steps. Returns whether more work is expected soon. */
-  async #planAndCommit(): Promise<boolean> {
+  /** Plans and commits the next steps. */
+  async #planAndCommit(): Promise<Outlook> {
     const running = this.#running
-    if (!running) return false
+    if (!running) return 'waiting'
     const { state, liveness } = running
     const { clock, reporters, logger } = this.#deps
     try {
       await liveness.note()
       const reports = await askForReports(reporters, state.nodes.values(), clock)
-      if (this.#running !== running) return false
+      if (this.#running !== running) return 'waiting'
       const view = clusterViewOf(state, reports, this.#options, clock.now(), liveness)
       const steps = nextSteps(view, this.#options.limits ?? MOVE_LIMITS, (id, node) => this.#isInBackoff(id, node))
       for (const step of steps) await this.#commit(step)
-      return steps.length > 0 || view.partitions.some(({ record }) => record.move || record.lead)
+      if (steps.length > 0 || view.partitions.some(({ record }) => record.move || record.lead)) return 'busy'
+      return this.#isCalm(view) ? 'calm' : 'waiting'
     } catch (error) {
       logger.warn({ err: error }, 'a rebalancing round failed; retrying')
-      return true
+      return 'busy'
     }
+  }
+
+  #isCalm({ nodes, partitions }: ClusterView): boolean {
+    const now = this.#deps.clock.monotonic()
+    // A backoff may have ended after the planner asked about it.
+    const hadBackoffs = this.#backoffs.size > 0
+    for (const [key, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(key)
+    if (hadBackoffs || ![...nodes.values()].every(({ live, steady }) => live && steady)) return false
+    return partitions.every(({ record, healthy }) => record.replicas.every(node => healthy.has(node)))
   }
 
   /** Commits a step. If the guard fails, the newer record's watch event starts another round. */

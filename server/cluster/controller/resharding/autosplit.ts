@@ -8,11 +8,17 @@ import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { NODES } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import type { Tables } from '../../state/database.ts'
+import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
-import { parseNode } from '../../state/records.ts'
-import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
+import { type NodeRecord, parseNode } from '../../state/records.ts'
+import {
+  askForActive,
+  askForReports,
+  hasRoom,
+  type ReplicaReport,
+  type Reporters,
+} from '../../state/replica-reports.ts'
 import { beginResharding, type Cuts } from './resharding.ts'
 import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy, weightOfVectors } from './split-policy.ts'
 
@@ -36,11 +42,16 @@ type Sample = Load & { requests: number; at: number }
 const INTERVAL_MS = 5000
 /** The request rate is a moving average over about this time. */
 const RATE_WINDOW_MS = 60_000
+/** Idle tables take turns, with about this many partitions in each round. They may be due for a merge. */
+const IDLE_PER_ROUND = 16
 
 export class AutoSplit extends Periodic {
   readonly #deps: AutoSplitDeps
   readonly #policy: SplitLimits
   readonly #samples = new Map<string, Sample>()
+  /** The place of the idle table that is checked next, and the number of idle partitions that may be sampled. */
+  #turn = 0
+  #credit = 0
 
   constructor(deps: AutoSplitDeps, policy: SplitLimits, intervalMs = INTERVAL_MS) {
     super(
@@ -58,17 +69,35 @@ export class AutoSplit extends Periodic {
     this.#samples.clear()
   }
 
-  /** Checks all tables once and starts the splits and merges that are due. */
+  /** Checks the tables that are in use and some idle ones, and starts the splits and merges that are due. */
   async check(): Promise<void> {
-    const { tables } = this.#deps
-    const all = tables.list().flatMap(name => tables.find(name) ?? [])
-    const slices = all.flatMap(({ partitions, globalIndexes }) => [
-      ...partitions,
-      ...globalIndexes.flatMap(index => index.partitions),
-    ])
-    const live = new Set(slices.map(({ id }) => id))
+    const { tables, reporters, clock } = this.#deps
+    const all = allRecords(tables)
+    const count = all.reduce((sum, table) => sum + countOf(table), 0)
+    if (this.#samples.size > count) this.#forgetAllBut(all)
+    const active = count > IDLE_PER_ROUND ? await askForActive(reporters, await this.#nodes(), clock) : undefined
+    for (const table of active ? this.#choose(all, active) : all)
+      if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
+  }
+
+  #forgetAllBut(tables: readonly TableRecord[]): void {
+    const owners = tables.flatMap(table => [table, ...table.globalIndexes])
+    const live = new Set(owners.flatMap(({ partitions }) => partitions.map(({ id }) => id)))
     for (const id of this.#samples.keys()) if (!live.has(id)) this.#samples.delete(id)
-    for (const table of all) if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
+  }
+
+  #choose(all: readonly TableRecord[], active: Set<string>): Set<TableRecord> {
+    const isActive = ({ id }: PartitionSlice) => active.has(id)
+    const hasActive = ({ partitions }: Pick<TableRecord, 'partitions'>) => partitions.some(isActive)
+    const chosen = new Set(all.filter(table => hasActive(table) || table.globalIndexes.some(hasActive)))
+    this.#credit = Math.min(this.#credit, 0) + IDLE_PER_ROUND
+    for (let left = all.length; left > 0 && this.#credit > 0; left--) {
+      this.#turn = (this.#turn + 1) % all.length
+      const table = all[this.#turn]!
+      if (!chosen.has(table)) this.#credit -= countOf(table)
+      chosen.add(table)
+    }
+    return chosen
   }
 
   /** Starts at most one split or merge for the table and its indexes. */
@@ -104,9 +133,12 @@ export class AutoSplit extends Periodic {
 
   /** Returns each node's replica reports, by partition. */
   async #report(): Promise<ReadonlyMap<string, ReplicaReport>[]> {
-    const { metadata, reporters, clock } = this.#deps
-    const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
-    return [...(await askForReports(reporters, nodes, clock)).values()]
+    const { reporters, clock } = this.#deps
+    return [...(await askForReports(reporters, await this.#nodes(), clock)).values()]
+  }
+
+  async #nodes(): Promise<NodeRecord[]> {
+    return (await this.#deps.metadata.list(NODES)).map(({ value }) => parseNode(value))
   }
 
   async #begin(table: TableRecord, cuts: Cuts): Promise<void> {
@@ -139,4 +171,8 @@ export class AutoSplit extends Periodic {
     const idleMs = isIdle(rate, this.#policy) ? before.idleMs + passed : 0
     this.#samples.set(id, { bytes, rate, middle: load.middle, hashes, busyMs, idleMs, requests: load.requests, at })
   }
+}
+
+function countOf({ partitions, globalIndexes }: TableRecord): number {
+  return globalIndexes.reduce((sum, index) => sum + index.partitions.length, partitions.length)
 }

@@ -69,6 +69,9 @@ export const succeed = nodeMethod('succeed', json<TransferState>(), nothing, ({ 
 /** Returns the state of the node's replicas, for the controller and `tavola status`. */
 export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ node }) => node.report())
 
+/** Returns the partitions that the node leads and that are in use. Earlier versions lack this method. */
+export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) => node.active())
+
 /** Begins a transfer of the partition's file and returns its number for `snapshotNext`. */
 export const snapshotOpen = nodeMethod('snapshot.open', nothing, json<number>(), ({ node, sendings }, partition) =>
   sendings.open(node.snapshot(partition)),

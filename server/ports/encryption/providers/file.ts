@@ -39,6 +39,10 @@ export class FileKeyProvider implements KeyProvider {
     return found.key.decrypt(ciphertext, tableId)
   }
 
+  async stamp(): Promise<string> {
+    return (await this.#reads.run()).map(({ name, key }) => `${name} ${key.id}`).join()
+  }
+
   async #first(name: string): Promise<DataKey> {
     const found = (await this.#reads.run()).find(key => key.name === name)
     if (!found) throw new KeyRefused(`Key '${name}' does not exist in the key file`)

@@ -9,6 +9,7 @@ import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
+import { allRecords } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVE } from '../../../engine/replica/history.ts'
@@ -82,15 +83,16 @@ export class ArchiveJob implements JobSource {
       }
       return archives.filter(({ key }) => !kept.has(key))
     }
-    const candidates = await unusedBy(cached, await metadata.list(ARCHIVES))
+    const archives = await metadata.list(ARCHIVES)
+    const candidates = archives.length > 0 ? await unusedBy(cached, archives) : []
     if (candidates.length === 0) return []
     const stored = (await metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
     return unusedBy(stored, candidates)
   }
 
+  /** Returns the tables that have an archive or are being filled, possibly from one. */
   #cachedTables(): TableRecord[] {
-    const { tables } = this.#deps
-    return tables.list().flatMap(name => tables.find(name) ?? [])
+    return allRecords(this.#deps.tables).filter(({ pointInTimeRecovery, filling }) => pointInTimeRecovery || filling)
   }
 
   #age(tableId: string): number {

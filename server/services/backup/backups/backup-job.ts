@@ -4,6 +4,7 @@ import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { causeOf } from '../../../cluster/jobs/job-runner.ts'
+import { allRecords } from '../../../cluster/state/database.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
 import { problemEntry } from '../../../cluster/state/service-problems.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
@@ -48,7 +49,7 @@ export class BackupJob implements JobSource {
       else if ((record.expiresAt ?? Number.POSITIVE_INFINITY) < clock.now())
         tasks.push({ key, run: () => this.#markDeleting(entry, record) })
     }
-    for (const table of tables.list().flatMap(name => tables.find(name) ?? [])) {
+    for (const table of allRecords(tables)) {
       if (!table.farewell) continue
       const job = { kind: 'backup' as const, table: table.name }
       tasks.push({

@@ -4,6 +4,7 @@ import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
+import { allRecords } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -30,7 +31,7 @@ export class RestoreJob implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const { tables } = this.#deps
-    const all = tables.list().flatMap(name => tables.find(name) ?? [])
+    const all = allRecords(tables).filter(({ filling }) => filling)
     return all.flatMap(table => {
       const { filling } = table
       if (table.status !== 'CREATING' || !isRestoring(filling)) return []
