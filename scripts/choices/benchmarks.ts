@@ -11,6 +11,7 @@ export const BENCHMARKS: Choices = {
   storage: ['node bench/storage.ts', 'Reads of a storage node with one process, two and auto.'],
   'storage-auto': ['node bench/storage-auto.ts', 'How a storage node adds and removes a process.'],
   replicated: ['node bench/replicated.ts', 'A cluster against PostgreSQL with two standbys, by number of partitions.'],
+  tables: ['node bench/tables.ts', 'The time to create many tables in a cluster, and what they cost while idle.'],
   cluster: ['node bench/cluster.ts', 'Latency, CPU, failover and graceful stops with real etcd and NATS.'],
   zipf: ['node bench/zipf.ts', 'Whether partitions and leaders settle when hot keys move.'],
   vectors: ['node bench/vectors.ts', 'Recall, speed and memory of vector search, against pgvector.'],

@@ -1,0 +1,187 @@
+/**
+ * `npm run bench -- tables` creates many tables in a cluster with signatures and encryption, writes and reads one item
+ * in each, and then measures the idle cluster and the first requests to tables whose files are closed. It needs Linux.
+ */
+import { randomBytes } from 'node:crypto'
+import { readdirSync, readlinkSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { freePorts } from '../scripts/cluster/ports.ts'
+import { TavolaCluster } from '../scripts/cluster/tavola.ts'
+import { Connection, encodeRequest } from './client.ts'
+import { CREDENTIALS } from './disk/tavola.ts'
+import { cpuMicroseconds, makeFolder, processTree, readProc, unpin } from './process.ts'
+import { median, percentile } from './statistics.ts'
+
+const { values } = parseArgs({
+  options: {
+    tables: { type: 'string', default: '500' },
+    /** The number of tables that are created at once. */
+    connections: { type: 'string', default: '8' },
+    /** The time for which the idle cluster is measured. */
+    seconds: { type: 'string', default: '30' },
+    /** The longest wait for the storage nodes to close their files. */
+    'rest-seconds': { type: 'string', default: '600' },
+    log: { type: 'string', default: 'jetstream' },
+    checkout: { type: 'string' },
+  },
+})
+const [count, seconds] = [Number(values.tables), Number(values.seconds)]
+
+const PORTS = 60
+const START_MS = 180_000
+/** So many tables get a first read, and as many others a first write. */
+const SAMPLES = 50
+const KEY = { pk: { S: 'only' } }
+const ITEM = { ...KEY, text: { S: randomBytes(750).toString('base64') } }
+
+unpin()
+const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
+const keyFile = join(folder, 'key')
+await writeFile(keyFile, randomBytes(32).toString('base64'))
+const cluster = await TavolaCluster.prepare(
+  {
+    ...{ port, folder, servers: 1, patienceMs: START_MS, log: values.log === 'etcd' ? 'etcd' : 'jetstream' },
+    main: values.checkout && resolve(values.checkout, 'bin/tavola.js'),
+    environment: { TAVOLA_CREDENTIALS: CREDENTIALS, TAVOLA_ENCRYPTION_KEY_FILE: keyFile },
+  },
+  console.error,
+)
+
+const nameOf = (table: number) => `table-${table}`
+const pidsOf = (role: string) => cluster.processes().flatMap(({ role: its, pid }) => (its === role ? pid! : []))
+
+async function call(connection: Connection, operation: string, table: number, body = {}): Promise<Buffer> {
+  return connection.send(encodeRequest(port, operation, { TableName: nameOf(table), ...body }))
+}
+
+function write(connection: Connection, table: number): Promise<unknown> {
+  return call(connection, 'PutItem', table, { Item: ITEM })
+}
+
+async function read(connection: Connection, table: number): Promise<void> {
+  const answer = await call(connection, 'GetItem', table, { Key: KEY, ConsistentRead: true })
+  if (!answer.includes(ITEM.text.S)) throw new Error(`${nameOf(table)} has lost its item`)
+}
+
+async function create(connection: Connection, table: number): Promise<void> {
+  await call(connection, 'CreateTable', table, {
+    AttributeDefinitions: [{ AttributeName: 'pk', AttributeType: 'S' }],
+    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+    BillingMode: 'PAY_PER_REQUEST',
+  })
+  while (!(await call(connection, 'DescribeTable', table)).includes('"TableStatus":"ACTIVE"')) await sleep(100)
+  await write(connection, table)
+  await read(connection, table)
+}
+
+async function createAll(): Promise<void> {
+  const begin = performance.now()
+  const doneAt: number[] = []
+  let [next, mostOpen] = [0, 0]
+  const work = async () => {
+    const connection = await Connection.open(port)
+    while (next < count) {
+      await create(connection, next++)
+      if (doneAt.push(performance.now()) % 100 > 0) continue
+      mostOpen = Math.max(mostOpen, ...pidsOf('storage').map(openPartitions))
+      console.error(`${doneAt.length} tables after ${secondsSince(begin)} s`)
+    }
+    connection.close()
+  }
+  await Promise.all(Array.from({ length: Number(values.connections) }, work))
+  const fifths = [1, 2, 3, 4, 5].map(fifth => doneAt[Math.ceil((fifth * count) / 5) - 1] ?? begin)
+  const durations = fifths.map((at, i) => ((at - (fifths[i - 1] ?? begin)) / 1000).toFixed(0))
+  console.log(
+    `Creating, writing and reading ${count} tables: ${secondsSince(begin)} s (by fifth: ${durations.join(', ')}).`,
+  )
+  if (mostOpen > 0) console.log(`A storage node had up to ${mostOpen} partition files open meanwhile.`)
+}
+
+async function awaitRest(): Promise<void> {
+  const begin = performance.now()
+  const isOpen = () => pidsOf('storage').some(pid => openPartitions(pid) > 0)
+  while (isOpen() && performance.now() - begin < Number(values['rest-seconds']) * 1000) await sleep(1000)
+  console.log(
+    `${isOpen() ? 'Files were still open' : 'All partition files were closed'} after ${secondsSince(begin)} s.`,
+  )
+}
+
+async function measureIdle(): Promise<void> {
+  const roles = [...new Set(cluster.processes().map(({ role }) => role))]
+  const used = () => roles.map(role => cpuMicroseconds(pidsOf(role).flatMap(processTree)))
+  const before = used()
+  await sleep(seconds * 1000)
+  const shares = used().map((microseconds, i) => (microseconds - before[i]!) / (seconds * 10_000))
+  const byRole = roles.map((role, i) => `${role} ${shares[i]!.toFixed(1)}`).join(', ')
+  console.log(`Idle: ${shares.reduce((a, b) => a + b).toFixed(1)} % of a core (${byRole}).`)
+  for (const { role, name, pid } of cluster.processes()) {
+    const files =
+      role === 'storage' ? `, ${descriptorsOf(pid!).length} descriptors, ${openPartitions(pid!)} partition files` : ''
+    console.log(`${name}: ${megabytes(pid!, 'VmRSS')} MB, peak ${megabytes(pid!, 'VmHWM')} MB${files}.`)
+  }
+}
+
+/** Each request is sent twice, to show what the open file would have cost. */
+async function measureFirstRequests(): Promise<void> {
+  const samples = Math.min(SAMPLES, Math.floor(count / 2))
+  const connection = await Connection.open(port)
+  for (const [offset, request] of [read, write].entries()) {
+    const latencies: number[][] = [[], []]
+    for (let i = 0; i < samples; i++) {
+      for (const own of latencies) {
+        const begin = performance.now()
+        await request(connection, 2 * Math.floor((i * count) / (2 * samples)) + offset)
+        own.push(performance.now() - begin)
+      }
+    }
+    const [first, second] = latencies.map(own => {
+      const sorted = own.toSorted((a, b) => a - b)
+      return `median ${median(sorted).toFixed(1)} ms, p90 ${percentile(sorted, 0.9).toFixed(1)} ms`
+    })
+    if (samples > 0) console.log(`First ${request.name} of an idle table: ${first}. Second: ${second}.`)
+  }
+  connection.close()
+}
+
+function secondsSince(begin: number): string {
+  return ((performance.now() - begin) / 1000).toFixed(0)
+}
+
+/** Returns what the descriptors of a process and its descendants refer to. */
+function descriptorsOf(pid: number): string[] {
+  return processTree(pid).flatMap(id =>
+    readdirSync(`/proc/${id}/fd`).flatMap(descriptor => {
+      try {
+        return readlinkSync(`/proc/${id}/fd/${descriptor}`)
+      } catch {
+        // It was closed after the listing.
+        return []
+      }
+    }),
+  )
+}
+
+function openPartitions(pid: number): number {
+  return new Set(descriptorsOf(pid).filter(path => /[0-9a-f-]{36}\.db$/.test(path))).size
+}
+
+function megabytes(pid: number, field: 'VmRSS' | 'VmHWM'): string {
+  const kilobytes = (id: number) => Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(readProc(`${id}/status`))?.[1])
+  return (processTree(pid).reduce((sum, id) => sum + kilobytes(id), 0) / 1024).toFixed(0)
+}
+
+try {
+  await cluster.start()
+  await createAll()
+  await awaitRest()
+  await measureIdle()
+  await measureFirstRequests()
+} finally {
+  // A graceful stop would transfer every leadership, and the data is thrown away.
+  const { servers, storage, etcd, nats } = cluster
+  await Promise.all([...servers, ...storage, ...etcd.members, ...(nats?.servers ?? [])].map(server => server.kill()))
+}
+process.exit(0)
