@@ -16,7 +16,7 @@ import { median } from './statistics.ts'
 
 const { values } = parseArgs({
   options: {
-    /** Each setup is a number of partitions, with `+tls` or `+stream`. Only the first also gets reads and light load. */
+    /** Each setup is a number of partitions, with `+tls` or `+stream`. The first also gets reads and light load. */
     setups: { type: 'string', default: '3,48,500,3+tls,3+stream' },
     checkout: { type: 'string' },
     items: { type: 'string', default: '50000' },
@@ -47,6 +47,11 @@ async function compare(setup: string, load: string, own: Competitor, traffic: Tr
   return row
 }
 
+/** Code that is not compiled yet costs several times as much. PostgreSQL gets the same time to fill its buffers. */
+async function warmUp(own: Competitor, request: Request): Promise<void> {
+  for (const competitor of [own, peer]) await turn(competitor, only(request), seconds)
+}
+
 try {
   await database.fill()
   for (const [i, setup] of values.setups.split(',').entries()) {
@@ -55,14 +60,16 @@ try {
     const has = { hasTls: setup.includes('+tls'), hasStream: setup.includes('+stream') }
     const cluster = await startCluster({ ...options, ...has }, dataset)
     try {
-      // Code that is not compiled yet costs several times as much.
-      await turn(cluster, only('PutItem'), seconds)
+      await warmUp(cluster, 'PutItem')
       const puts = await compare(setup, 'PutItem', cluster, only('PutItem'))
       if (i === 0) {
         const rate = Math.round(median(puts.own.map(({ perSecond }) => perSecond)) / 2)
         await compare(setup, 'PutItem, half load', cluster, only('PutItem', { rate }))
         await compare(setup, 'PutItem, one connection', cluster, only('PutItem', { connections: 1 }))
-        for (const read of ['consistent GetItem', 'Query'] as const) await compare(setup, read, cluster, only(read))
+        for (const read of ['consistent GetItem', 'Query'] as const) {
+          await warmUp(cluster, read)
+          await compare(setup, read, cluster, only(read))
+        }
       }
       idle.push(idleText(setup, await idleShares(cluster, 2 * seconds)))
       if (has.hasTls || has.hasStream) continue

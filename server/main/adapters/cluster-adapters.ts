@@ -43,6 +43,7 @@ export type LogOptions = {
   /** The number of replicas of each JetStream stream. */
   logReplicas: number
   dataDir: string
+  logger: Logger
 }
 
 /** Certificate files are read again at this interval. */
@@ -142,6 +143,7 @@ export async function openLogs(
       replicas,
       roundTripMs: options.roundTripMs,
       clock: systemClock,
+      logger: options.logger,
       made,
       // Between distant sites, each log needs a stream whose leader can follow that of its partition.
       mayShare: async name =>

@@ -1,5 +1,7 @@
 /** Faults that kill, empty and freeze etcd members and NATS servers. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import type { Fault } from './fault.ts'
 
 const AWAY_MS = 4000
@@ -41,13 +43,13 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
     expects: SMALL,
     log: 'jetstream',
     async play({ cluster }) {
-      const leaders = (await cluster.nats!.streams()).map(({ cluster }) => cluster.leader)
+      const leaders = await logLeaders(cluster.nats!)
       const led = ({ name }: { name: string }) => leaders.filter(leader => leader === name).length
       const server = cluster.nats!.servers.reduce((most, other) => (led(other) > led(most) ? other : most))
       await server.kill()
       await sleep(AWAY_MS)
       await server.start()
-      return `${server.name}, which led ${led(server)} of ${leaders.length} streams`
+      return `${server.name}, which led ${led(server)} of ${leaders.length} streams of logs`
     },
   },
   'nats-empty': {
@@ -62,4 +64,9 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
       return `${server.name}, which comes back empty`
     },
   },
+}
+
+/** Returns the leader of each shared stream. */
+async function logLeaders(nats: NatsCluster): Promise<(string | undefined)[]> {
+  return (await nats.streams()).filter(({ name }) => /-log-r\d/.test(name)).map(({ cluster }) => cluster.leader)
 }

@@ -22,12 +22,20 @@ export type Subject = {
 
 /** How long a server is away. */
 const AWAY_MS = 2500
+const MOVE_MS = 4000
 
 export async function jetstreamSubject(): Promise<Subject> {
   const cluster = await startNats()
+  // The first log is shared from the start. The others begin in their own streams, and move during the faults.
+  const sharedFrom = new Map<string, number>()
+  const mayShare = async (log: string) => {
+    if (!sharedFrom.has(log)) sharedFrom.set(log, performance.now() + sharedFrom.size * MOVE_MS)
+    return performance.now() >= sharedFrom.get(log)!
+  }
+  const options = { servers: cluster.urls, prefix: 'faults', replicas: 3, clock: systemClock, mayShare }
   return {
     name: 'jetstream',
-    open: () => JetStreamLogStore.open({ servers: cluster.urls, prefix: 'faults', replicas: 3, clock: systemClock }),
+    open: () => JetStreamLogStore.open(options),
     async hurt(index, fault) {
       const server = cluster.servers[index]!
       if (fault === 'freeze') return frozen(server)

@@ -35,7 +35,9 @@ const LOOKED_MS = 7000
 const RAISED = 'all nodes read the later format'
 const CONVERTED = 'a partition file was converted'
 const NOT_CONVERTED = 'a partition file was not converted'
+const MOVED = 'a log was moved to a shared stream'
 const NEWER = 'of a newer Tavola'
+const OWN_STREAM = /^tavola-[0-9a-f-]{36}$/
 
 /** Returns whether all checks passed. */
 export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
@@ -83,8 +85,9 @@ async function play(roll: Roll, { before, now, next }: UpgradeOptions): Promise<
   await roll.step('two storage nodes to this build', [first, second], now)
   await sleep(LOOKED_MS)
   await roll.step('one of them back, and again', [second], before, now)
-  for (const text of [RAISED, CONVERTED, NEWER]) roll.expectNone(text)
-  await roll.stepUntil(() => roll.converted(), 'the last one to this build, and the conversion', [third], now)
+  for (const text of [RAISED, CONVERTED, MOVED, NEWER]) roll.expectNone(text)
+  const migrated = () => roll.converted().then(() => roll.moved())
+  await roll.stepUntil(migrated, 'the last one to this build, and the migrations', [third], now)
   await roll.until(RAISED)
   for (const text of [NOT_CONVERTED, NEWER]) roll.expectNone(text)
   // This node's replicas stop, but the others have all data.
@@ -187,6 +190,17 @@ class Roll {
       if (performance.now() > end) throw new Error('not all files were converted')
     this.#options.report(`the storage nodes converted ${this.#said(CONVERTED).length} files`)
     await sleep(PEACE_MS)
+  }
+
+  /** Waits until all logs are in shared streams, and their own streams are deleted. */
+  async moved(): Promise<void> {
+    const { nats } = this.cluster
+    if (!nats) return
+    const ownStreams = async () => (await nats.streams()).filter(({ name }) => OWN_STREAM.test(name))
+    await this.until(MOVED)
+    for (const end = performance.now() + PATIENCE_MS; (await ownStreams()).length > 0; await sleep(500))
+      if (performance.now() > end) throw new Error('not all logs have left their own streams')
+    this.#options.report(`the storage nodes moved ${this.#said(MOVED).length} logs, and deleted their own streams`)
   }
 
   /** Makes later searches ignore what the nodes have logged so far. */

@@ -1,6 +1,7 @@
 /** Stores the partitions' logs in JetStream. See ../README.md for the layout and the required NATS settings. */
 
 import type { Clock } from '../../../base/clock.ts'
+import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { poll } from '../../../base/retry.ts'
 import { LogLost, type LogStore, type Position } from '../log.ts'
@@ -15,6 +16,7 @@ import { type Streams, untilAnswered } from './streams.ts'
 
 export type StoreOptions = DirectoryOptions & {
   clock: Clock
+  logger?: Logger
   /** Reports whether a log was created before. Such a log is never created again. */
   made?: (partition: string) => Promise<boolean>
   /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
@@ -105,11 +107,14 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   /** Moves the logs that this process leads from their own streams to shared ones, one at a time. */
   async move(): Promise<void> {
+    const { logger } = this.#options
     for (const [partition, log] of this.logs) {
       try {
-        if (log.isMovable && (await this.#mayShare(partition))) await log.move()
-      } catch {
-        // The next round tries again, and any process completes a move that was interrupted.
+        if (log.isMovable && (await this.#mayShare(partition)) && (await log.move()))
+          logger?.info({ partition, stream: log.group }, 'a log was moved to a shared stream')
+      } catch (err) {
+        if (!log.over)
+          logger?.warn({ err, partition }, 'a log was not moved to a shared stream; it will be tried again')
       }
     }
   }

@@ -103,13 +103,14 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#announce()
   }
 
-  /** Moves the log to a shared stream. It is sent once, and `isMovable` stays true if it fails. */
-  async move(): Promise<void> {
+  /** Moves the log to a shared stream. Returns false if another attempt is needed. */
+  async move(): Promise<boolean> {
     await this.#place.move()
-    if (!this.#place.isShared) return
+    if (!this.#place.isShared) return false
     this.#announce()
     // No trim follows if the log is idle.
     if (this.start() > this.end()) await this.purge(this.end())
+    return true
   }
 
   #listen(): void {
