@@ -7,6 +7,7 @@ import { poll } from '../../../base/retry.ts'
 import { LogLost, type LogStore, type Position } from '../log.ts'
 import type { Extent } from '../remote-log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
+import { AppendGroups } from './append-groups.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { NoticeSchedule } from './notices.ts'
 import { JetStreamLog, type LogDeps } from './partition.ts'
@@ -63,7 +64,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   private constructor(streams: Streams, directory: Directory, options: StoreOptions, partitions: string[]) {
     const { clock } = options
     super(clock, partitions)
-    this.#deps = { streams, clock, notices: new NoticeSchedule(clock) }
+    this.#deps = { streams, clock, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
     this.#directory = directory
     this.#options = options
     const remind = () => {

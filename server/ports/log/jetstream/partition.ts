@@ -4,7 +4,8 @@ import type { Clock } from '../../../base/clock.ts'
 import { poll } from '../../../base/retry.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
 import { NOWHERE, RemoteLog } from '../remote-log.ts'
-import { Appender } from './appender.ts'
+import type { AppendGroups } from './append-groups.ts'
+import { Appender, type Transport } from './appender.ts'
 import { decodeNotice, encodeNotice, type NoticedEntry, type NoticeSchedule, noticeOf } from './notices.ts'
 import type { LogPlace } from './places/place.ts'
 import { ReceivedEntries } from './received-entries.ts'
@@ -16,7 +17,7 @@ const TRIES = 40
 /** A notice is sent at once at this many entries, so that a leadership transfer can carry all that a follower lacks. */
 const MAX_UNANNOUNCED = 4
 
-export type LogDeps = { streams: Streams; notices: NoticeSchedule; clock: Clock }
+export type LogDeps = { streams: Streams; groups: AppendGroups; notices: NoticeSchedule; clock: Clock }
 
 export class JetStreamLog extends RemoteLog implements PartitionLog {
   readonly #place: LogPlace
@@ -36,7 +37,11 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#place = place
     this.#noticeSubject = noticeSubject
     this.#deps = deps
-    this.#appender = new Appender(place, deps.clock)
+    const transport: Transport = {
+      send: (position, bytes) => deps.groups.join(place.stream, () => place.send(position, bytes)),
+      stored: position => place.stored(position),
+    }
+    this.#appender = new Appender(transport, deps.clock)
   }
 
   override get group(): string {
