@@ -1,7 +1,7 @@
 /** Measures one competitor for a few seconds. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Database, now, type Traffic } from '../disk/contestant.ts'
-import { cpuMicroseconds, processTree } from '../process.ts'
+import { cpuOf } from '../disk/usage.ts'
 
 export type Competitor = Pick<Database, 'offer'> & {
   /** Returns the process ids by role. Their descendants count too. */
@@ -37,10 +37,10 @@ export async function idleShares(competitor: Competitor, seconds: number): Promi
 }
 
 async function cpuDuring(competitor: Competitor, seconds: number): Promise<ByRole> {
-  const roles = Object.entries(competitor.roles()).map(([role, own]) => ({ role, pids: own.flatMap(processTree) }))
-  const before = roles.map(({ pids }) => cpuMicroseconds(pids))
+  const roles = Object.entries(competitor.roles())
+  const before = roles.map(([, pids]) => cpuOf(pids))
   await sleep(seconds * 1000)
-  return Object.fromEntries(roles.map(({ role, pids }, i) => [role, cpuMicroseconds(pids) - before[i]!]))
+  return Object.fromEntries(roles.map(([role, pids], i) => [role, cpuOf(pids) - before[i]!]))
 }
 
 function divided(figures: ByRole, divisor: number): ByRole {
