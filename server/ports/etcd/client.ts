@@ -74,6 +74,9 @@ export class EtcdClient {
   /** The certificate that the member clients were created with. */
   #certificate: Buffer | undefined
   #memberIndex: number
+  /** Requests are numbered as they are sent. `#answered` is the highest number that the current member has answered. */
+  #sent = 0
+  #answered = 0
   #closed = false
 
   constructor(options: EtcdOptions) {
@@ -92,19 +95,26 @@ export class EtcdClient {
     return this.#members[this.#memberIndex]!
   }
 
-  /** Sends a request once. Errors: EtcdUnavailable, EtcdFull, and etcd's own refusals. */
-  async once<T>(request: (member: Etcd3) => Promise<T>): Promise<T> {
+  /**
+   * Sends a request once. `provesHealth` is false for one that a member answers even if its disk stalls.
+   * Errors: EtcdUnavailable, EtcdFull, and etcd's own refusals.
+   */
+  async once<T>(request: (member: Etcd3) => Promise<T>, { provesHealth = true } = {}): Promise<T> {
     const { member } = this
     if (this.#closed) throw new EtcdUnavailable('the client of etcd is closed', true)
+    const number = ++this.#sent
     try {
-      return await request(member)
+      const answer = await request(member)
+      if (provesHealth && member === this.member) this.#answered = Math.max(this.#answered, number)
+      return answer
     } catch (error) {
       if ((error as Error).message.includes('database space exceeded')) {
         this.#options.onFull?.()
         throw new EtcdFull()
       }
       if (isRefusal(error)) throw error
-      this.moveFrom(member)
+      // A switch makes all watches list their keys again, which would overload a process that was only too busy itself.
+      if (this.#answered < number) this.moveFrom(member)
       const { message } = error as Error
       throw new EtcdUnavailable(
         `etcd does not answer: ${message}`,

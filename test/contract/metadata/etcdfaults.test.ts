@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { EtcdCluster } from '../../../scripts/cluster/etcd.ts'
 import { systemClock } from '../../../server/base/clock.ts'
+import { EtcdClient, EtcdUnavailable } from '../../../server/ports/etcd/client.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
 import { startEtcd, type TestCluster } from '../../helpers/cluster.ts'
@@ -13,8 +14,8 @@ const LEASE_MS = 5000
 
 let cluster: TestCluster<EtcdCluster>
 
-function connect(t: ExecutionContext, prefix: string): EtcdMetadata {
-  const options = { endpoints: cluster.urls, prefix, leaseSeconds: LEASE_MS / 1000, clock: systemClock }
+function connect(t: ExecutionContext, prefix: string, clock = systemClock): EtcdMetadata {
+  const options = { endpoints: cluster.urls, prefix, leaseSeconds: LEASE_MS / 1000, clock }
   const metadata = new EtcdMetadata(options)
   t.teardown(() => metadata.close())
   return metadata
@@ -47,6 +48,26 @@ async function watched(metadata: EtcdMetadata): Promise<Map<string, string>> {
 async function until(t: ExecutionContext, holds: () => boolean, ms = 60_000): Promise<void> {
   for (const end = performance.now() + ms; !holds() && performance.now() < end; ) await sleep(10)
   t.true(holds())
+}
+
+/** A clock whose timers can be held back, as by a blocked event loop. */
+function pausableClock() {
+  let held: (() => void)[] | undefined
+  return {
+    ...systemClock,
+    after(ms: number, task: () => void) {
+      let isCancelled = false
+      const run = () => isCancelled || task()
+      systemClock.after(ms, () => (held ? held.push(run) : run()))
+      return () => (isCancelled = true)
+    },
+    pause: () => (held = []),
+    resume() {
+      const due = held!
+      held = undefined
+      for (const run of due) run()
+    },
+  }
 }
 
 /** Makes etcd forget all revisions up to now. */
@@ -93,6 +114,50 @@ onClusters(() => {
       await member.serves()
     }
     t.false(lease.lost.aborted)
+  })
+
+  test.serial('a lease outlives a late event loop, but not one that hangs', async t => {
+    const prefix = `/${randomUUID()}/`
+    const clock = pausableClock()
+    const holder = connect(t, prefix, clock)
+    const [state, lease] = [await watched(connect(t, prefix)), await holder.lease()]
+    await holder.commit({ guards: [], puts: [{ key: 'leased', value: 'x', lease }] })
+    await until(t, () => state.has('leased'))
+    // The first pause starts the standby. It is running once the validity grows during a pause.
+    for (let isCovered = false; !isCovered; await sleep(500)) {
+      clock.pause()
+      await sleep(500)
+      const before = lease.validUntil()
+      await sleep(2000)
+      isCovered = lease.validUntil() > before
+      clock.resume()
+      t.false(lease.lost.aborted)
+      if (lease.lost.aborted) return
+    }
+    const pausedAt = performance.now()
+    clock.pause()
+    await until(t, () => !state.has('leased'))
+    t.true(lease.validUntil() > pausedAt + LEASE_MS + 1000)
+    t.true(lease.validUntil() < performance.now(), 'the holder sees the lease end before etcd does')
+    clock.resume()
+    await until(t, () => lease.lost.aborted)
+  })
+
+  test.serial('a client leaves a member after a failure, unless the member has answered a later request', async t => {
+    const client = new EtcdClient({ endpoints: cluster.urls })
+    t.teardown(() => client.close())
+    const staysAfter = async (later: () => Promise<unknown>) => {
+      const { member } = client
+      const late = Promise.withResolvers()
+      const failing = client.once(() => late.promise)
+      await later()
+      late.reject(new Error('deadline exceeded'))
+      await t.throwsAsync(failing, { instanceOf: EtcdUnavailable })
+      return client.member === member
+    }
+    t.true(await staysAfter(() => client.once(async () => {})))
+    t.false(await staysAfter(async () => {}))
+    t.false(await staysAfter(() => client.once(async () => {}, { provesHealth: false })))
   })
 
   test.serial('without etcd, a lease is lost in time, and nothing hangs', async t => {

@@ -27,6 +27,7 @@ import {
   MetadataUnavailable,
 } from '../metadata.ts'
 import { EtcdLease } from './lease.ts'
+import { Standby } from './standby.ts'
 
 export type EtcdMetadataOptions = EtcdOptions & {
   /** The key prefix, which ends with a slash. It lets several clusters share one etcd. */
@@ -42,6 +43,7 @@ const RETRY_MS = 50
 export class EtcdMetadata implements Metadata {
   readonly #options: EtcdMetadataOptions
   readonly #client: EtcdClient
+  readonly #standby: Standby
   readonly #prefix: string
   readonly #clock: Clock
   readonly #fence: Fence | undefined
@@ -52,9 +54,10 @@ export class EtcdMetadata implements Metadata {
   readonly #fenceChecks = new SingleFlight(() => this.#verifyFence())
 
   /** Only `fenced` passes `view`. */
-  constructor(options: EtcdMetadataOptions, view?: { client: EtcdClient; fence: Fence }) {
+  constructor(options: EtcdMetadataOptions, view?: { client: EtcdClient; standby: Standby; fence: Fence }) {
     this.#options = options
     this.#client = view?.client ?? new EtcdClient(options)
+    this.#standby = view?.standby ?? new Standby(options, options.clock)
     this.#prefix = options.prefix
     this.#clock = options.clock
     this.#fence = view?.fence
@@ -62,7 +65,7 @@ export class EtcdMetadata implements Metadata {
   }
 
   fenced(fence: Fence): Metadata {
-    return new EtcdMetadata(this.#options, { client: this.#client, fence })
+    return new EtcdMetadata(this.#options, { client: this.#client, standby: this.#standby, fence })
   }
 
   async get(key: string): Promise<MetadataEntry | undefined> {
@@ -110,7 +113,8 @@ export class EtcdMetadata implements Metadata {
 
   async lease(): Promise<EtcdLease> {
     await this.#verifyFence()
-    const lease = await available(EtcdLease.grant(this.#client, this.#clock, this.#options.leaseSeconds))
+    const deps = { client: this.#client, clock: this.#clock, standby: this.#standby }
+    const lease = await available(EtcdLease.grant(deps, this.#options.leaseSeconds))
     this.#leases.add(lease)
     lease.lost.addEventListener('abort', () => this.#leases.delete(lease))
     return lease
@@ -124,7 +128,9 @@ export class EtcdMetadata implements Metadata {
   async close(): Promise<void> {
     for (const watch of this.#watches) watch.stop()
     await Promise.allSettled([...this.#leases].map(lease => lease.revoke()))
-    if (!this.#fence) this.#client.close()
+    if (this.#fence) return
+    this.#standby.close()
+    this.#client.close()
   }
 
   async #verifyFence(): Promise<void> {

@@ -3,46 +3,52 @@
  * expire before etcd does.
  */
 
-import type { Etcd3 } from 'etcd3'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { Lease } from '../metadata.ts'
+import { LeaseTimes } from './lease-times.ts'
+import { RENEWALS_PER_LIFE, Renewals } from './renewals.ts'
+import type { Standby } from './standby.ts'
 
-/** Frequent renewals leave nine tenths of the lease for retries when etcd loses its leader. */
-const RENEWALS_PER_LIFE = 10
 const RETRY_MS = 50
+/** The standby starts when a lease is this old, so that it neither slows a start nor burdens a short command. */
+const STANDBY_AFTER_MS = 60_000
+/** It starts earlier if the event loop has been late by this share of a lease's life. */
+const LATE_SHARE = 0.25
+
+export type LeaseDeps = { client: EtcdClient; clock: Clock; standby: Standby }
 
 export class EtcdLease implements Lease {
   readonly id: string
-  readonly #client: EtcdClient
-  readonly #clock: Clock
+  readonly #deps: LeaseDeps
   readonly #lost = new AbortController()
-  #validUntil: number
-  #stream: RenewalStream | undefined
+  readonly #times = new LeaseTimes()
+  readonly #renewals: Renewals
+  readonly #lifeMs: number
 
   /**
    * `seconds` must exceed twice etcd's election timeout, or an etcd election can end the lease. Errors:
    * EtcdUnavailable.
    */
-  static async grant(client: EtcdClient, clock: Clock, seconds: number): Promise<EtcdLease> {
-    const { id, validUntil } = await client.repeat(async member => {
-      const before = clock.monotonic()
+  static async grant(deps: LeaseDeps, seconds: number): Promise<EtcdLease> {
+    const lease = await deps.client.repeat(async member => {
+      const before = deps.clock.monotonic()
       const { ID, TTL } = await member.leaseClient.leaseGrant({ TTL: seconds })
-      return { id: ID, validUntil: before + Number(TTL) * 1000 }
+      return new EtcdLease(ID, deps, before, Number(TTL) * 1000)
     })
-    const lease = new EtcdLease(id, client, clock, validUntil)
-    void lease.#keepAlive(((validUntil - clock.monotonic()) / RENEWALS_PER_LIFE) | 0)
-    lease.#watchTime()
+    void lease.#keepAlive()
+    void lease.#watchTime()
     return lease
   }
 
-  private constructor(id: string, client: EtcdClient, clock: Clock, validUntil: number) {
+  private constructor(id: string, deps: LeaseDeps, requestedAt: number, lifeMs: number) {
     this.id = id
-    this.#client = client
-    this.#clock = clock
-    this.#validUntil = validUntil
+    this.#deps = deps
+    this.#lifeMs = lifeMs
+    this.#renewals = new Renewals(id, deps.client, deps.clock)
+    this.#times.extend(requestedAt + lifeMs)
+    this.#lost.signal.addEventListener('abort', () => this.#times.end())
   }
 
   get lost(): AbortSignal {
@@ -50,12 +56,12 @@ export class EtcdLease implements Lease {
   }
 
   validUntil(): number {
-    return this.#lost.signal.aborted ? 0 : this.#validUntil
+    return this.#lost.signal.aborted ? 0 : this.#times.validUntil
   }
 
   async revoke(): Promise<void> {
     this.#lost.abort()
-    await this.#client.repeat(member =>
+    await this.#deps.client.repeat(member =>
       // An unknown lease has already expired.
       member.leaseClient.leaseRevoke({ ID: this.id }).catch(error => {
         if (error.name !== 'EtcdLeaseInvalidError' && !/lease not found/.test(error.message)) throw error
@@ -63,78 +69,35 @@ export class EtcdLease implements Lease {
     )
   }
 
-  async #keepAlive(everyMs: number): Promise<void> {
-    while (!this.#lost.signal.aborted) {
-      await sleep(this.#clock, everyMs)
-      await retryUntilAborted(this.#clock, { pauseMs: RETRY_MS, signal: this.#lost.signal }, () => this.#renew())
+  async #keepAlive(): Promise<void> {
+    const { clock } = this.#deps
+    const { signal } = this.#lost
+    while (!signal.aborted) {
+      await sleep(clock, this.#lifeMs / RENEWALS_PER_LIFE)
+      await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal }, () => this.#renew())
     }
-    this.#stream?.close()
+    this.#renewals.close()
   }
 
   async #renew(): Promise<void> {
-    const before = this.#clock.monotonic()
-    const seconds = await this.#client.once(() => this.#requestRenewal())
-    if (seconds <= 0) this.#lost.abort()
-    else this.#validUntil = Math.max(this.#validUntil, before + seconds * 1000)
+    const validUntil = await this.#renewals.renew()
+    if (validUntil === undefined) this.#lost.abort()
+    else this.#times.extend(validUntil)
   }
 
-  /** Renews the lease, and returns its remaining seconds. */
-  async #requestRenewal(): Promise<number> {
-    const { member, timeouts } = this.#client
-    if (this.#stream?.member !== member || this.#stream.isClosed) {
-      this.#stream?.close()
-      this.#stream = new RenewalStream(member)
+  /** Aborts `lost` on time, even if etcd is unreachable, and tells the standby that the event loop runs. */
+  async #watchTime(): Promise<void> {
+    const { clock, standby } = this.#deps
+    const task = { id: this.id, lifeMs: this.#lifeMs, times: this.#times.buffer }
+    const grantedAt = clock.monotonic()
+    for (let due = grantedAt; !this.#lost.signal.aborted; ) {
+      const now = clock.monotonic()
+      if (now - grantedAt > STANDBY_AFTER_MS || now - due > this.#lifeMs * LATE_SHARE) standby.start()
+      if (now >= this.#times.validUntil) return this.#lost.abort()
+      this.#times.noteHolder(now)
+      standby.cover(task)
+      due = Math.min(this.#times.validUntil, now + this.#lifeMs / RENEWALS_PER_LIFE)
+      await sleep(clock, due - now)
     }
-    try {
-      return await withTimeout(this.#clock, timeouts.leaseRenewalMs, this.#stream.renew(this.id))
-    } catch (error) {
-      // A late answer must not be taken for the answer to the next request, which is counted from a later time.
-      this.#stream.close()
-      throw error
-    }
-  }
-
-  /** Aborts `lost` on time, even if etcd is unreachable. */
-  #watchTime(): void {
-    const rest = this.#validUntil - this.#clock.monotonic()
-    if (this.#lost.signal.aborted) return
-    if (rest <= 0) this.#lost.abort()
-    else this.#clock.after(rest, () => this.#watchTime())
-  }
-}
-
-/** A stream that carries one renewal at a time. It is reused, because opening one costs more than a renewal. */
-class RenewalStream {
-  readonly member: Etcd3
-  isClosed = false
-  readonly #opened: ReturnType<Etcd3['leaseClient']['leaseKeepAlive']>
-  #answer: PromiseWithResolvers<number> | undefined
-
-  constructor(member: Etcd3) {
-    this.member = member
-    this.#opened = member.leaseClient.leaseKeepAlive().then(stream => {
-      stream.on('data', ({ TTL }) => this.#answer?.resolve(Number(TTL)))
-      stream.on('error', error => this.#ended(error))
-      stream.on('end', () => this.#ended(new Error('the stream ended')))
-      return stream
-    })
-  }
-
-  async renew(id: string): Promise<number> {
-    const stream = await this.#opened
-    if (this.isClosed) throw new Error('the stream ended')
-    this.#answer = Promise.withResolvers()
-    stream.write({ ID: id })
-    return this.#answer.promise
-  }
-
-  close(): void {
-    this.isClosed = true
-    this.#opened.then(stream => stream.cancel()).catch(() => {})
-  }
-
-  #ended(error: Error): void {
-    this.isClosed = true
-    this.#answer?.reject(error)
   }
 }

@@ -1,0 +1,37 @@
+/** The thread of `Standby`. It has a connection of its own to etcd. */
+
+import { parentPort, workerData } from 'node:worker_threads'
+import { type Clock, sleep, systemClock } from '../../../base/clock.ts'
+import { EtcdClient } from '../../etcd/client.ts'
+import { LeaseTimes } from './lease-times.ts'
+import { RENEWALS_PER_LIFE, Renewals } from './renewals.ts'
+import { processMs, type StandbySetup, type StandbyTask } from './standby.ts'
+
+/** An event loop that has not run for this long is taken to hang. Its lease expires, so that other processes lead. */
+const MAX_PAUSE_MS = 4000
+/** The holder is late if less than this share of the lease is left. */
+const LOW_SHARE = 0.75
+
+const { options, originMs } = workerData as StandbySetup
+const clock: Clock = { ...systemClock, monotonic: () => processMs() - originMs }
+const client = new EtcdClient({ ...options, tls: options.tls && withBuffers(options.tls) })
+
+parentPort!.on('message', cover)
+
+async function cover({ id, lifeMs, times: buffer }: StandbyTask): Promise<void> {
+  const times = new LeaseTimes(buffer)
+  const renewals = new Renewals(id, client, clock)
+  // The first renewal opens the connection before it is needed.
+  for (let isFirst = true; !times.hasEnded; isFirst = false) {
+    const now = clock.monotonic()
+    const isDue = isFirst || times.validUntil - now < lifeMs * LOW_SHARE
+    if (isDue && now - times.holderSeenAt < MAX_PAUSE_MS) times.extend((await renewals.renew().catch(() => 0)) ?? 0)
+    await sleep(clock, lifeMs / RENEWALS_PER_LIFE)
+  }
+  renewals.close()
+}
+
+/** Buffers arrive in a thread as plain byte arrays. */
+function withBuffers<T extends Record<string, Buffer | undefined>>(fields: T): T {
+  return Object.fromEntries(Object.entries(fields).map(([name, bytes]) => [name, bytes && Buffer.from(bytes)])) as T
+}
