@@ -14,6 +14,8 @@ import { Abandoned, type Compactor } from './compactor.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 
 const INTERVAL_MS = 500
+/** A round looks at every replica, so a node with many waits longer. */
+const INTERVAL_MS_PER_REPLICA = 1
 /** The delay after a failure. It is long because an attempt may copy a whole file. */
 const RETRY_MS = 15_000
 
@@ -33,7 +35,8 @@ export class Reencryption extends Periodic {
   readonly #erasures = new WeakMap<EncryptionState, () => boolean>()
 
   constructor(deps: ReencryptionDeps) {
-    super(deps.clock, INTERVAL_MS, () => this.#round())
+    const intervalMs = () => Math.max(INTERVAL_MS, [...deps.hosted()].length * INTERVAL_MS_PER_REPLICA)
+    super(deps.clock, intervalMs, () => this.#round())
     this.#deps = deps
   }
 

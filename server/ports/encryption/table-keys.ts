@@ -43,6 +43,8 @@ export class TableKeys {
   readonly records = new WatchedMap<KeyRecord>(TABLE_KEYS)
   readonly #deps: TableKeysDeps
   readonly #keyrings = new Map<string, { keyring: Keyring; loading: SingleFlight<void> }>()
+  /** The tables whose keyring may lack the newest key. */
+  readonly #unchecked = new Set<string>()
   readonly #refresh: Periodic
 
   constructor(deps: TableKeysDeps, settings: EncryptionSettings) {
@@ -59,7 +61,10 @@ export class TableKeys {
   async start(): Promise<void> {
     if (this.isEnabled) this.#refresh.start()
     await this.records.start(this.#deps.metadata, changes => {
-      for (const { name, value } of changes) if (!value) this.#keyrings.delete(name)
+      for (const { name, value } of changes) {
+        if (!value) this.#keyrings.delete(name)
+        else if (this.#keyrings.has(name)) this.#unchecked.add(name)
+      }
       this.#refresh.runAfter(0)
     })
   }
@@ -115,7 +120,10 @@ export class TableKeys {
       const keys = (await this.read(tableId))?.record.keys
       if (keys && keys.keyId !== keyring.wrapped?.keyId) keyring.update(keys, await this.wrapper.unwrap(tableId, keys))
     })
-    if (this.isEnabled) this.#keyrings.set(tableId, { keyring, loading })
+    if (this.isEnabled) {
+      this.#keyrings.set(tableId, { keyring, loading })
+      this.#unchecked.add(tableId)
+    }
     return { keyring, loading }
   }
 
@@ -129,10 +137,13 @@ export class TableKeys {
   }
 
   async #loadRotated(): Promise<void> {
-    for (const [tableId, { keyring, loading }] of this.#keyrings) {
-      const record = this.records.get(tableId)
-      if (!record || record.inaccessible || record.keys.keyId === keyring.wrapped?.keyId) continue
-      await loading
+    for (const tableId of this.#unchecked) {
+      const [own, record] = [this.#keyrings.get(tableId), this.records.get(tableId)]
+      if (!own || !record || record.inaccessible || record.keys.keyId === own.keyring.wrapped?.keyId) {
+        this.#unchecked.delete(tableId)
+        continue
+      }
+      await own.loading
         .run()
         .catch(error => this.#deps.logger.warn({ err: error, tableId }, "a table's key is unavailable; retrying"))
     }
