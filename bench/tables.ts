@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- tables` creates many tables in a cluster with signatures and encryption, writes and reads one item
- * in each, and then measures the idle cluster and the first requests to tables whose files are closed. It needs Linux.
+ * in each, and then measures the idle cluster, the first requests to tables whose files are closed, and the loss of a
+ * storage node. It needs Linux.
  */
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readlinkSync } from 'node:fs'
@@ -10,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../scripts/cluster/tavola.ts'
-import { Connection, encodeRequest } from './client.ts'
+import { Connection, encodeRequest, type Refusal } from './client.ts'
 import { CREDENTIALS } from './disk/tavola.ts'
 import { cpuMicroseconds, makeFolder, processTree, readProc, unpin } from './process.ts'
 import { median, percentile } from './statistics.ts'
@@ -34,6 +35,7 @@ const PORTS = 60
 const START_MS = 180_000
 /** So many tables get a first read, and as many others a first write. */
 const SAMPLES = 50
+const RETRY_LIMIT_MS = 600_000
 const KEY = { pk: { S: 'only' } }
 const ITEM = { ...KEY, text: { S: randomBytes(750).toString('base64') } }
 
@@ -53,8 +55,30 @@ const cluster = await TavolaCluster.prepare(
 const nameOf = (table: number) => `table-${table}`
 const pidsOf = (role: string) => cluster.processes().flatMap(({ role: its, pid }) => (its === role ? pid! : []))
 
+let retries = 0
+
+/** Like an SDK, it repeats a request after an error of the server. */
 async function call(connection: Connection, operation: string, table: number, body = {}): Promise<Buffer> {
-  return connection.send(encodeRequest(port, operation, { TableName: nameOf(table), ...body }))
+  for (const end = performance.now() + RETRY_LIMIT_MS; ; retries++) {
+    try {
+      return await connection.send(encodeRequest(port, operation, { TableName: nameOf(table), ...body }))
+    } catch (error) {
+      if (!((error as Refusal).status >= 500) || performance.now() > end) throw error
+      await sleep(100)
+    }
+  }
+}
+
+/** Visits all tables on `--connections` connections. */
+async function forEachTable(visit: (connection: Connection, table: number) => Promise<void>): Promise<void> {
+  let next = 0
+  const work = async () => {
+    const connection = await Connection.open(port)
+    while (next < count) await visit(connection, next++)
+    connection.close()
+  }
+  retries = 0
+  await Promise.all(Array.from({ length: Number(values.connections) }, work))
 }
 
 function write(connection: Connection, table: number): Promise<unknown> {
@@ -80,23 +104,19 @@ async function create(connection: Connection, table: number): Promise<void> {
 async function createAll(): Promise<void> {
   const begin = performance.now()
   const doneAt: number[] = []
-  let [next, mostOpen] = [0, 0]
-  const work = async () => {
-    const connection = await Connection.open(port)
-    while (next < count) {
-      await create(connection, next++)
-      if (doneAt.push(performance.now()) % 100 > 0) continue
-      mostOpen = Math.max(mostOpen, ...pidsOf('storage').map(openPartitions))
-      console.error(`${doneAt.length} tables after ${secondsSince(begin)} s`)
-    }
-    connection.close()
-  }
-  await Promise.all(Array.from({ length: Number(values.connections) }, work))
+  let mostOpen = 0
+  await forEachTable(async (connection, table) => {
+    await create(connection, table)
+    if (doneAt.push(performance.now()) % 100 > 0) return
+    mostOpen = Math.max(mostOpen, ...pidsOf('storage').map(openPartitions))
+    console.error(`${doneAt.length} tables after ${secondsSince(begin)} s`)
+  })
   const fifths = [1, 2, 3, 4, 5].map(fifth => doneAt[Math.ceil((fifth * count) / 5) - 1] ?? begin)
   const durations = fifths.map((at, i) => ((at - (fifths[i - 1] ?? begin)) / 1000).toFixed(0))
   console.log(
     `Creating, writing and reading ${count} tables: ${secondsSince(begin)} s (by fifth: ${durations.join(', ')}).`,
   )
+  console.log(`${retries} requests were repeated.`)
   if (mostOpen > 0) console.log(`A storage node had up to ${mostOpen} partition files open meanwhile.`)
 }
 
@@ -146,6 +166,13 @@ async function measureFirstRequests(): Promise<void> {
   connection.close()
 }
 
+async function measureFailover(): Promise<void> {
+  await cluster.storage.at(-1)!.kill()
+  const begin = performance.now()
+  await forEachTable(read)
+  console.log(`Reading all tables after the loss of a node: ${secondsSince(begin)} s, ${retries} requests repeated.`)
+}
+
 function secondsSince(begin: number): string {
   return ((performance.now() - begin) / 1000).toFixed(0)
 }
@@ -179,6 +206,7 @@ try {
   await awaitRest()
   await measureIdle()
   await measureFirstRequests()
+  await measureFailover()
 } finally {
   // A graceful stop would transfer every leadership, and the data is thrown away.
   const { servers, storage, etcd, nats } = cluster
