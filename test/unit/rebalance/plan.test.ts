@@ -256,3 +256,18 @@ test('leaders are balanced within the home zone without leaving it, and are ther
   settle(model)
   t.deepEqual(leaders(), Array(6).fill('n3'))
 })
+
+test('the number of concurrent transfers grows with the partitions', t => {
+  const transfersWith = (partitions: number) => {
+    const model = new Model(3)
+    const nodes = ['n0', 'n1', 'n2']
+    for (const node of nodes) model.add(node, node)
+    for (let i = 0; i < partitions; i++) {
+      const replicas = nodes.map((_, rank) => nodes[(i + rank) % 3]!)
+      model.place(`p${i}`, 't', replicas)
+      model.leaders.set(`p${i}`, replicas[1]!)
+    }
+    return model.round().filter(({ next }) => next.lead).length
+  }
+  t.deepEqual([6, 399, 900].map(transfersWith), [1, 1, 4])
+})

@@ -12,13 +12,16 @@ export type MoveLimits = {
   moves: number
   /** The maximum number of concurrent moves to one node. */
   movesPerNode: number
-  /** The maximum number of concurrent leadership transfers. */
+  /** The maximum number of concurrent leadership transfers in a small cluster. */
   transfers: number
 }
 
 export const MOVE_LIMITS: MoveLimits = { moves: 4, movesPerNode: 2, transfers: 1 }
 /** Between distant sites, a transfer takes seconds, nearly all of which it waits for the network. */
 export const DISTANT_MOVE_LIMITS: MoveLimits = { ...MOVE_LIMITS, transfers: 8 }
+
+/** A large cluster runs one transfer for this many partitions, so that its leaders return within minutes too. */
+const PARTITIONS_PER_TRANSFER = 200
 
 const SPREADING: MoveReason[] = ['zones', 'spread']
 
@@ -107,9 +110,10 @@ class Planner {
   }
 
   #transferLeadership(successor: (partition: PartitionState) => string | undefined): void {
+    const limit = Math.max(this.#limits.transfers, Math.floor(this.#partitions.size / PARTITIONS_PER_TRANSFER))
     for (const partition of this.#partitions.values()) {
       const { record } = partition
-      if (this.#transfers >= this.#limits.transfers) return
+      if (this.#transfers >= limit) return
       const node = record.lead || this.#steps.has(record.id) ? undefined : successor(partition)
       if (node === undefined || this.#places.isInBackoff(record.id, node)) continue
       this.#take(partition, {
