@@ -16,6 +16,9 @@ import type { AppliedEnd, TransferredEntry, TransferState } from './replica-prog
 
 const REPLAY_BYTES = 4 * 1024 * 1024
 
+const RESTORE_FOLDER = 'Restore the data folder from a backup'
+const REPLACE_LOG = 'If no replica can repair the log, follow docs/operate/disaster-recovery.md'
+
 /** The log no longer has this replica's next entry, so the replica needs a copy of another one's file. */
 export class Behind extends FatalError {}
 
@@ -48,7 +51,7 @@ async function checkBeginning({ path, tail }: Store, log: PartitionLog): Promise
   const last = await entryAt(log, end)
   const [own] = last ? tail!.read(end - 1, 1) : []
   if (last && own?.position !== end)
-    throw disagreement(path, `the log ends at ${end}, long before what the file has applied`)
+    throw disagreement(path, `the log ends at ${end}, long before what the file has applied`, REPLACE_LOG)
   if (last && own && !Buffer.from(own.bytes).equals(last.bytes))
     throw disagreement(path, `the log ends at ${end}, and that entry is not the one that was applied`)
 }
@@ -65,7 +68,11 @@ export async function repairLog({ path, tail }: Store, log: PartitionLog, { stat
   while (log.end() < state.position) {
     const entries = tail.read(log.end(), REPLAY_BYTES)
     if (entries[0]?.position !== log.end() + 1)
-      throw disagreement(path, `the log has lost entry ${log.end() + 1}, and the file does not keep it any more`)
+      throw disagreement(
+        path,
+        `the log has lost entry ${log.end() + 1}, and the file does not keep it any more`,
+        REPLACE_LOG,
+      )
     for (const { position, bytes } of entries) await log.append(bytes, position - 1)
   }
   return lost
@@ -160,8 +167,6 @@ async function entryAt(log: PartitionLog, position: Position): Promise<LoggedEnt
   return entry?.position === position ? entry : undefined
 }
 
-function disagreement(path: string, what: string): FatalError {
-  return new FatalError(
-    `The partition file ${path} and its log disagree: ${what}. Restore the data folder from a backup; nothing was changed.`,
-  )
+function disagreement(path: string, what: string, remedy = RESTORE_FOLDER): FatalError {
+  return new FatalError(`The partition file ${path} and its log disagree: ${what}. ${remedy}; nothing was changed.`)
 }

@@ -12,6 +12,7 @@ import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import type { LogStore, PartitionLog } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, clock, endless, epoch, NotedIndexes, until } from './fakes.ts'
@@ -151,6 +152,26 @@ test('a partly trimmed log that lost its end is repaired', async t => {
   t.is(log.end(), entries.length)
   t.is(replica.progress.applied, entries.length)
   await replica.close('done')
+})
+
+test('entries that were trimmed in the last half minute can still be restored', async t => {
+  const isRepairedAfter = async (ms: number) => {
+    const { path, entries, begun } = await given(t)
+    const time = new ManualClock()
+    const { logs } = await begun(entries.length, entries.length)
+    const replica = await open(path, logs, 1e9, { clock: { ...clock, monotonic: () => time.monotonic() } })
+    await replica.checkpoint()
+    await replica.trim()
+    await time.advance(ms)
+    await replica.trim()
+    await replica.close('its log loses entries')
+    const reopened = await open(path, (await begun(2, 2)).logs, 1e9)
+    const error = await reopened.prepare().catch(error => error)
+    await reopened.close('done')
+    return error === undefined
+  }
+  t.true(await isRepairedAfter(29_000))
+  t.false(await isRepairedAfter(30_000))
 })
 
 test('trimming during the check is not taken for a mismatch', async t => {
