@@ -4,6 +4,7 @@ import type { Position } from '../../ports/log/log.ts'
 import type { Checkpointer } from '../store/checkpointer.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
+import { TailRetention } from './tail-retention.ts'
 
 /** A checkpoint frees the space of a WAL up to this size. */
 const SMALL_BYTES = 8 * 1024 * 1024
@@ -20,6 +21,7 @@ export class ReplicaCheckpoint {
   readonly #applier: Applier
   readonly #checkpointer: Checkpointer
   readonly #clock: Clock
+  readonly #tailRetention: TailRetention
   #durable: Position
   #savedAt: number
   #hasSpareSpace = false
@@ -31,6 +33,7 @@ export class ReplicaCheckpoint {
     this.#applier = applier
     this.#checkpointer = checkpointer
     this.#clock = clock
+    this.#tailRetention = new TailRetention(clock)
     this.#durable = durable
     this.#savedAt = clock.monotonic()
   }
@@ -58,6 +61,11 @@ export class ReplicaCheckpoint {
   /** Milliseconds since the last checkpoint. */
   get age(): number {
     return this.#clock.monotonic() - this.#savedAt
+  }
+
+  /** Returns how far the log tail may be trimmed, if the log now begins at `logStart`. */
+  releaseTail(logStart: Position): Position {
+    return this.#tailRetention.release(Math.min(logStart - 1, this.#durable))
   }
 
   /** Stops applying entries until the returned function is called. */

@@ -28,7 +28,6 @@ import {
 import { MissingLog, Salvager } from './lost-log.ts'
 import { checkServing } from './read-guard.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
-import { TailRetention } from './tail-retention.ts'
 import { ReplicaVectors } from './vectors/replica-vectors.ts'
 
 export class Replica {
@@ -42,7 +41,6 @@ export class Replica {
   readonly #deps: ReplicaDeps
   readonly #options: ReplicaOptions
   readonly #vectors: ReplicaVectors
-  readonly #tailRetention: TailRetention
   #leader: Leader | undefined
   #follower: Follower | undefined
   /** Whether `prepare` has applied the log to its end. */
@@ -101,7 +99,6 @@ export class Replica {
     this.#applier = applier
     this.#deps = deps
     this.#options = options
-    this.#tailRetention = new TailRetention(deps.clock)
     store.loader.onStall = error => this.#leader?.break(error)
     // A failed commit is reported through the leader or the follower.
     applier.onFull = () => void this.#commitWhenWritable().catch(() => {})
@@ -405,7 +402,7 @@ export class Replica {
   async trim(): Promise<void> {
     const { followers = () => Number.POSITIVE_INFINITY } = this.#options
     if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
-    const upTo = this.#tailRetention.release(Math.min(this.#log.start() - 1, this.checkpoints.durable))
+    const upTo = this.checkpoints.releaseTail(this.#log.start())
     if (this.#store.tail?.needsTrim(upTo)) await this.#store.tail.load(0, upTo)
     if (!this.closed) this.#changing(() => this.#applier.forget(upTo))
   }
