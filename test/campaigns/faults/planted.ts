@@ -47,13 +47,13 @@ export const BUGS: Record<string, Bug> = {
     changes: [
       {
         file: 'server/ports/metadata/etcd/lease.ts',
-        from: 'aborted ? 0 : this.#validUntil',
+        from: 'aborted ? 0 : this.#times.validUntil',
         to: 'aborted ? 0 : Number.POSITIVE_INFINITY',
       },
       {
         file: 'server/ports/metadata/etcd/lease.ts',
-        from: 'if (rest <= 0) this.#lost.abort()',
-        to: 'if (rest <= 0) return',
+        from: 'this.#times.validUntil) return this.#lost.abort()',
+        to: 'this.#times.validUntil) return',
       },
     ],
     faults: ['zone-cut', 'standstill'],
