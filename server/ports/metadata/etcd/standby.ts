@@ -39,7 +39,7 @@ export class Standby {
     this.#running = { worker, certificate: tls?.certificate, tasks: new WeakSet() }
   }
 
-  /** Gives a lease to the thread if that runs. The holder calls this before each renewal. */
+  /** Gives a lease to a running thread. The holder calls this regularly, which also picks up renewed certificates. */
   cover(task: StandbyTask): void {
     if (this.#running && this.#running.certificate !== this.#options.tls?.certificate) {
       this.#stop()
