@@ -13,6 +13,7 @@ import type { Items } from '../cluster/state/database.ts'
 import type { Leaders } from '../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
 import type { Regions } from '../cluster/state/regions.ts'
+import type { Reporters } from '../cluster/state/replica-reports.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { TableKeys } from '../ports/encryption/table-keys.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
@@ -62,6 +63,8 @@ export type BulkWriter = {
 export type Server = Common & {
   tables: AllTables
   leaders: Leaders
+  /** Asks storage nodes about their replicas. A request process has none, because it runs no controller tasks. */
+  reporters: Reporters | undefined
   regions: Regions
   /** Returns the view of one account. Errors: MetadataLost. */
   callOf(context: RequestContext): Call

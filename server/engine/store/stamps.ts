@@ -2,7 +2,7 @@
  * The rows that only a global table has: the stamp of each item and deletion, and the outbox, which lists the keys that
  * this region has written. Both tables are created with the first stamp.
  */
-import type { Connection } from './connection.ts'
+import type { Connection, Remembered } from './connection.ts'
 import type { FileParts } from './file-parts.ts'
 import type { Layout } from './layout/layout.ts'
 import type { Loader } from './loading/loader.ts'
@@ -30,6 +30,13 @@ const OLD_TOMBSTONES = `SELECT key FROM stamp WHERE deleted_at < ? ORDER BY dele
 const OLD_OUTBOX = `SELECT max(last) FROM (SELECT last, time FROM outbox ORDER BY last LIMIT ${COLLECT_ROWS})
   WHERE time < ? AND last < (SELECT max(last) FROM outbox)`
 
+const OLDEST_TIMES = `SELECT (SELECT min(deleted_at) FROM stamp WHERE deleted_at IS NOT NULL),
+  (SELECT min(time) FROM (SELECT last, time FROM outbox ORDER BY last LIMIT ${COLLECT_ROWS})
+    WHERE last < (SELECT max(last) FROM outbox))`
+
+/** The times of the oldest rows that may be removed. */
+type OldestTimes = [tombstone: number | null, outbox: number | null]
+
 /** Returns the queries that read the pages which `StampWriter.collect` changes. */
 export function obsoleteRows({ tombstonesBefore, outboxBefore }: Obsolete): Query[] {
   return [
@@ -44,6 +51,8 @@ export class StampReader {
   readonly #loader: Loader
   readonly #readTransaction: ReadTransaction
   readonly #get: string
+  readonly #head: Remembered<number>
+  readonly #oldest: Remembered<OldestTimes>
 
   constructor({ connection, layout, loader, readTransaction }: FileParts) {
     this.#database = connection
@@ -51,6 +60,12 @@ export class StampReader {
     this.#loader = loader
     this.#readTransaction = readTransaction
     this.#get = `SELECT time, origin, deleted_at FROM stamp WHERE key = ? AND ${layout.intact('stamp')}`
+    this.#head = connection.remember(() =>
+      layout.hasStamps ? this.#all<[number]>('SELECT ifnull(max(last), 0) FROM outbox')[0]![0] : 0,
+    )
+    this.#oldest = connection.remember(() =>
+      layout.hasStamps ? this.#all<OldestTimes>(OLDEST_TIMES)[0]! : [null, null],
+    )
   }
 
   /** Call this within `Items.with`. */
@@ -91,9 +106,7 @@ export class StampReader {
 
   /** Returns the number of the last key in the outbox, or 0. */
   head(): number {
-    if (!this.#layout.hasStamps) return 0
-    this.#readTransaction.begin()
-    return this.#all<[number]>('SELECT ifnull(max(last), 0) FROM outbox')[0]![0]
+    return this.#head.get()
   }
 
   /** Returns the rows with about `limit` keys after the number `after`. Errors: those of `Loader`. */
@@ -112,11 +125,11 @@ export class StampReader {
   }
 
   /** Whether `StampWriter.collect` would remove anything. Errors: those of `Loader`. */
-  async has(obsolete: Obsolete): Promise<boolean> {
+  async has({ tombstonesBefore, outboxBefore }: Obsolete): Promise<boolean> {
     if (!this.#layout.hasStamps) return false
-    const queries = obsoleteRows(obsolete)
-    await this.#loader.background({ queries })
-    return queries.some(([sql, time]) => (this.#all<unknown[]>(sql, time as number)[0]?.[0] ?? null) !== null)
+    if (!this.#oldest.isKnown()) await this.#loader.background({ queries: [[OLDEST_TIMES]] })
+    const [tombstone, outbox] = this.#oldest.get()
+    return (tombstone !== null && tombstone < tombstonesBefore) || (outbox !== null && outbox < outboxBefore)
   }
 
   #all<Row>(sql: string, ...parameters: (number | Uint8Array)[]): Row[] {

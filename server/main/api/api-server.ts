@@ -74,7 +74,7 @@ export async function serveApi(
   }
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
-  const apiDeps = { routing, group, connections, isReady: () => !isClosing }
+  const apiDeps = { routing, reporters, group, connections, isReady: () => !isClosing }
   const api = await assembleApi({ ...base, metadata }, options, apiDeps, shutdown)
   const problems = new ProblemMonitor({ ...base, reporters })
   const tasks = await controllerTasks(base, options, { ...deps, api, problems })

@@ -14,6 +14,7 @@ import type { Database } from '../../cluster/state/database.ts'
 import { failureExplainer } from '../../cluster/state/full-etcd.ts'
 import { withKeyFailures } from '../../cluster/state/key-failures.ts'
 import { NO_REGIONS, type Regions } from '../../cluster/state/regions.ts'
+import type { Reporters } from '../../cluster/state/replica-reports.ts'
 import { accountOf, type TableName } from '../../data/model/account.ts'
 import { tableArn } from '../../data/model/arn.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
@@ -74,6 +75,7 @@ export type ProcessGroup = MainProcessCalls & {
 
 export type ApiDeps = {
   routing: Routing
+  reporters?: Reporters
   group: ProcessGroup
   isReady(): boolean
   connections(): Promise<number>
@@ -92,7 +94,7 @@ export type AssembledApi = Pick<Server, 'tables' | 'telemetry' | 'stores'> & {
 export async function assembleApi(
   base: Common,
   options: ApiOptions,
-  { routing, group, isReady, connections, ...given }: ApiDeps,
+  { routing, reporters, group, isReady, connections, ...given }: ApiDeps,
   shutdown: Shutdown,
 ): Promise<AssembledApi> {
   const { metadata, realm, clock, random, logger, encryption } = base
@@ -158,6 +160,7 @@ export async function assembleApi(
     ...base,
     tables,
     leaders,
+    reporters,
     regions,
     callOf,
     streamsOf,

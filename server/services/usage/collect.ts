@@ -5,8 +5,9 @@ import { qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { bookReports, pruneLedger, type UsageLedger } from './ledger.ts'
 import { chunksOf, reportEntries, type UsageLine, usageKeys } from './records.ts'
+import type { SizeOf, TableSizes } from './table-sizes.ts'
 
-type Catalog = Pick<AllTables, 'records' | 'statistics'>
+type Sources = { tables: Pick<AllTables, 'records'>; sizes: Pick<TableSizes, 'sample'> }
 
 const HOUR_MS = 3_600_000
 const SAMPLE_MS = 300_000
@@ -15,7 +16,7 @@ const MAX_GAP_MS = 3 * SAMPLE_MS
 const CONCURRENT_TABLES = 16
 
 /** Errors: MetadataUnavailable. */
-export async function collectUsage(ledger: UsageLedger, tables: Catalog, now: number): Promise<void> {
+export async function collectUsage(ledger: UsageLedger, { tables, sizes }: Sources, now: number): Promise<void> {
   const { metadata, region } = ledger
   const key = usageKeys(region).sampled
   const entry = await metadata.get(key)
@@ -24,9 +25,10 @@ export async function collectUsage(ledger: UsageLedger, tables: Catalog, now: nu
     const from = to - last > MAX_GAP_MS ? to - SAMPLE_MS : last
     const lines: UsageLine[] = []
     const existing = ledger.months === 0 ? [] : tables.records().filter(({ createdAt }) => createdAt < to)
+    const sizeOf = await sizes.sample()
     for (const chunk of chunksOf(existing, CONCURRENT_TABLES))
       lines.push(
-        ...(await Promise.all(chunk.map(table => sample(table, tables, to - Math.max(from, table.createdAt))))),
+        ...(await Promise.all(chunk.map(table => sample(table, sizeOf, to - Math.max(from, table.createdAt))))),
       )
     await metadata.commit({
       guards: [{ key, version: entry?.version ?? 0 }],
@@ -37,9 +39,8 @@ export async function collectUsage(ledger: UsageLedger, tables: Catalog, now: nu
   await bookReports(ledger)
 }
 
-async function sample(table: TableRecord, tables: Catalog, ms: number): Promise<UsageLine> {
-  const statistics = await tables.statistics(table)
-  const bytes = [statistics.table, ...Object.values(statistics.indexes)].reduce((sum, rows) => sum + rows.bytes, 0)
+async function sample(table: TableRecord, sizeOf: SizeOf, ms: number): Promise<UsageLine> {
+  const bytes = await sizeOf(table)
   const units = (access: 'read' | 'write') =>
     [table, ...table.globalIndexes].reduce((sum, { throughput }) => sum + throughput[access], 0)
   const hours = ms / HOUR_MS

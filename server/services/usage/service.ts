@@ -4,6 +4,7 @@ import { adminPage } from '../../gateway/permissions/declare.ts'
 import { ADMIN_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'
 import { UsageMeter } from './meter.ts'
+import { TableSizes } from './table-sizes.ts'
 
 export type UsageOptions = {
   /** The length of the periods in which consumed units are measured. */
@@ -28,7 +29,8 @@ export async function usage(server: Server, options: UsageOptions): Promise<Star
     await meter.flush()
     return { ...query, rows: await queryUsage(deps, query) }
   })
-  const collect = async () => (await import('./collect.ts')).collectUsage(deps, tables, clock.now())
+  const sources = { tables, sizes: new TableSizes(server) }
+  const collect = async () => (await import('./collect.ts')).collectUsage(deps, sources, clock.now())
   return {
     apis: [api({ protocol: ADMIN_PAGES, operations: [report], callOf: context => context })],
     controllerTasks: [

@@ -95,8 +95,10 @@ export function startServer(process: Process, world: World): ServerRole {
     await leaders.start()
     // Without keys, the catalog creates tables in clear text. The controller encrypts them later.
     const own = world.options.encryption?.isLate ? { ...base, encryption: undefined } : base
+    const reporters = remoteReporters(client)
     const deps = {
       routing,
+      reporters,
       group,
       isReady: () => true,
       connections: async () => 0,
@@ -104,7 +106,6 @@ export function startServer(process: Process, world: World): ServerRole {
     }
     api = await assembleApi(own, options, deps, new Shutdown())
     keepCauses(api.telemetry, causes)
-    const reporters = remoteReporters(client)
     const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals: PACES }
     const problems = new ProblemMonitor({ ...base, reporters })
     const tasks = await controllerTasks(base, options, { routing, reporters, controller, api, problems })

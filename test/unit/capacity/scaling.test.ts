@@ -161,17 +161,15 @@ test('storage and provisioned capacity are added up by day, month and namespace,
   const ledger = newLedger()
   const throughput = { read: 12, write: 24 }
   const many = Array.from({ length: 600 }, (_, i) => recordOf(`t${i}`, { throughput, account: '222222222222' }))
-  const tables = {
-    records: () => [recordOf('orders', { throughput }), ...many],
-    statistics: async () => ({ table: { items: 1, bytes: 6 * 2 ** 30 }, indexes: {} }),
-  }
+  const tables = { records: () => [recordOf('orders', { throughput }), ...many] }
+  const sizes = { sample: async () => async () => 6 * 2 ** 30 }
   const puts = [
     { key: 'claims/orders', value: '{"namespace":"shop"}' },
     { key: 'access/namespaces/bank', value: '{"account":"222222222222"}' },
   ]
   await ledger.metadata.commit({ guards: [], puts })
   for (const at of ['01-30T12:00', '01-31T23:55', '01-31T23:56', '02-01T00:00', '02-01T00:05'])
-    await collectUsage(ledger, tables, time(`2027-${at}`))
+    await collectUsage(ledger, { tables, sizes }, time(`2027-${at}`))
   const days = async () =>
     (await rowsOf(ledger, 'from=2027-01-31&to=2027-02&namespace=shop')).map(
       row => `${row.period} ${row.table} ${row.provisionedReadUnitHours}`,

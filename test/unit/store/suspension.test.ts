@@ -154,6 +154,28 @@ test('periodic tasks neither keep a file open nor reopen it, until something is 
   t.true(leader.changes.shard('s')!.trimmed > 0n)
 })
 
+test('the publisher, triggers, the archive and other regions do not open the file of an idle table', async t => {
+  const own = { id: 'here', departures: 0 }
+  const { replica, leader, store } = await given(t, { ...FULL_FEATURED, replica: own })
+  await leader.write(SECOND)
+  const page = { label: 's', limit: 10, maxBytes: 1e6 }
+  const from = (await leader.changes.read({ ...page, from: 0n }))!.resume!
+  const [past, future] = [-60_000, 60_000].map(ms => clock.now() + ms) as [number, number]
+  const ask = async () => {
+    t.deepEqual((await leader.changes.read({ ...page, from }))!.rows, [])
+    t.deepEqual(await leader.history.entries(await leader.history.settled(0), 1), [])
+    t.like(await leader.replication.pull({ replica: own, after: 2, waitMs: 0 }), { head: 2, isLost: false })
+    t.true(await leader.replication.collect(own, { tombstonesBefore: past, outboxBefore: past }))
+  }
+  await ask()
+  await suspend(replica)
+  await ask()
+  t.true(replica.suspension.isSuspended)
+
+  await leader.replication.collect(own, { tombstonesBefore: past, outboxBefore: future })
+  t.like(await store.stamps.outbox(0, 10), [{ first: 2 }])
+})
+
 const MISHAPS: Record<string, (path: string) => void> = {
   deleted: path => rmSync(path),
   emptied: path => writeFileSync(path, ''),

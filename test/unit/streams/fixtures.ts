@@ -59,7 +59,7 @@ export class Leader {
   leads = true
   readonly #clock: Clock
   readonly rows: ChangeRow[] = []
-  #wake = () => {}
+  #next = Promise.withResolvers<void>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -72,14 +72,7 @@ export class Leader {
       const resume = rows.length > 0 ? rows.at(-1)!.sequence + 1n : from > next ? from : next
       return { since: 1n, until: undefined, trimmed: 0n, next, rows, resume }
     },
-    grown: (ms: number) =>
-      new Promise<void>(resolve => {
-        const cancel = this.#clock.after(ms, resolve)
-        this.#wake = () => {
-          cancel()
-          resolve()
-        }
-      }),
+    nextEntry: () => this.#next.promise,
   }
 
   write(more: Partial<ChangeRow> = {}): void {
@@ -87,6 +80,7 @@ export class Leader {
     const { key, item: image } = { key: put(item('a', n)).key, item: JSON.stringify(item('a', n)) }
     const sizes = { before: undefined, after: 10, oldImage: undefined, newImage: image }
     this.rows.push({ sequence: BigInt(n), time: this.#clock.now(), byService: false, key, ...sizes, ...more })
-    this.#wake()
+    this.#next.resolve()
+    this.#next = Promise.withResolvers()
   }
 }

@@ -36,6 +36,20 @@ test('a change carries the trace of the request that made it, if that had one', 
   publisher.stop()
 })
 
+test('a change that is applied during an empty read is published without a later one', async t => {
+  const { bus, publisher } = start((_, leader) => {
+    const { read } = leader.changes
+    leader.changes.read = request => {
+      const page = read(request)
+      if (leader.rows.length === 0) leader.write()
+      return page
+    }
+  })
+  await until(() => bus.messages.length === 1)
+  t.deepEqual(numbers(bus), [1])
+  publisher.stop()
+})
+
 test('changes are published again when the bus has lost them', async t => {
   const { bus, leader, publisher } = start()
   for (let n = 1; n <= 3; n++) leader.write()

@@ -31,6 +31,7 @@ export class Changes {
   readonly #traceParents: TraceParents
   readonly #waiting = new Set<() => void>()
   readonly #recent = new RecentChanges()
+  #next: PromiseWithResolvers<void> | undefined
 
   constructor(
     store: Store,
@@ -93,14 +94,22 @@ export class Changes {
     return untilWoken(this.#clock, ms, this.#waiting)
   }
 
+  /** Resolves when the next entry is applied or the leader stops. Call it before reading, so that no entry is missed. */
+  nextEntry(): Promise<void> {
+    this.#next ??= Promise.withResolvers()
+    return this.#next.promise
+  }
+
   /** Caches the changes of an applied entry and wakes waiting readers. */
   applied(position: Position, entry: Entry): void {
     if (this.#recent.isFollowed) this.#recent.add(toldBy(entry, position, this.#applier.schema))
     this.wake()
   }
 
-  /** Ends all calls of `grown`. */
+  /** Ends all calls of `grown` and `nextEntry`. */
   wake(): void {
+    this.#next?.resolve()
+    this.#next = undefined
     if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done()
   }
 

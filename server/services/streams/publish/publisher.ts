@@ -24,7 +24,7 @@ export type PublishedLeader = {
   readonly leads: boolean
   changes: {
     read(request: ChangesRequest): ChangesPage | undefined | Promise<ChangesPage | undefined>
-    grown(ms: number): Promise<void>
+    nextEntry(): Promise<void>
   }
 }
 
@@ -46,8 +46,6 @@ export type PublisherDeps = {
 
 const PAGE = { limit: 500, maxBytes: 512 * 1024 }
 const FIRST = { limit: 1, maxBytes: 1 }
-/** New entries wake the publisher. This timeout covers a missed wake-up. */
-const IDLE_MS = 1000
 /** Appends of few changes start at least this far apart, because each costs the bus a disk sync. */
 const PACE_MS = 10
 const UNPACED_ROWS = 100
@@ -147,6 +145,7 @@ export class Publisher {
   async #publish(): Promise<void> {
     const { clock } = this.#deps
     const begin = clock.now()
+    const nextEntry = this.leader.changes.nextEntry()
     const page = await this.leader.changes.read({ label: this.#label, from: this.from, ...PAGE })
     if (this.#signal.aborted) return
     const rows = page?.rows ?? []
@@ -162,7 +161,7 @@ export class Publisher {
     this.from = next
     this.isFinished = isLast
     if (isLast) return
-    if (rows.length === 0) await this.leader.changes.grown(IDLE_MS)
+    if (rows.length === 0) await nextEntry
     else if (rows.length < UNPACED_ROWS) await sleep(clock, Math.max(0, begin + PACE_MS - clock.now()))
   }
 
