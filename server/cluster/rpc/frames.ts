@@ -22,10 +22,8 @@ export const BYE = 6
 const LENGTH_SIZE = 4
 /** The header holds the call number and the kind. */
 const HEADER_SIZE = 5
-const INITIAL = 64 * 1024
-/** Longer texts are measured before they are written. Shorter ones get room for the worst case. */
-const MEASURED = 4096
-const MAX_KEPT = 1024 * 1024
+/** The size of a writer's buffer, unless its frames need more. */
+const BUFFER_BYTES = 256 * 1024
 
 /** The received bytes are not a valid frame. */
 export class BrokenFrame extends Error {
@@ -40,7 +38,9 @@ export class FrameTooLarge extends Error {
 /** Gathers frames, each between `begin` and `finish`. */
 export class FrameWriter {
   readonly #limit: number
-  #buffer = Buffer.allocUnsafeSlow(INITIAL)
+  #buffer = Buffer.alloc(0)
+  /** The bytes before this offset have been taken, and may still be in use. */
+  #taken = 0
   #start = 0
   #end = 0
 
@@ -50,7 +50,7 @@ export class FrameWriter {
 
   /** The number of bytes that wait to be sent. */
   get length(): number {
-    return this.#end
+    return this.#end - this.#taken
   }
 
   begin(call: number, kind: number): void {
@@ -76,13 +76,17 @@ export class FrameWriter {
     this.#end = this.#start
   }
 
-  /** Removes and returns all frames. */
+  /** Removes and returns all frames. They stay intact until `reuse` is called. */
   take(): Buffer {
-    const frames = this.#buffer.subarray(0, this.#end)
-    this.#end = 0
-    if (frames.length <= INITIAL) return Buffer.from(frames)
-    this.#buffer = Buffer.allocUnsafeSlow(INITIAL)
-    return frames.length * 2 > frames.buffer.byteLength || frames.length > MAX_KEPT ? frames : Buffer.from(frames)
+    const frames = this.#buffer.subarray(this.#taken, this.#end)
+    this.#taken = this.#start = this.#end
+    if (this.#buffer.length > BUFFER_BYTES) this.#moveTo(BUFFER_BYTES)
+    return frames
+  }
+
+  /** Lets new frames overwrite all that were taken. Call it right after `take`, if nothing refers to them any more. */
+  reuse(): void {
+    this.#taken = this.#start = this.#end = 0
   }
 
   u8(value: number): void {
@@ -120,7 +124,8 @@ export class FrameWriter {
   }
 
   text(value: string): void {
-    this.#room(4 + (value.length > MEASURED ? Buffer.byteLength(value) : value.length * 3))
+    // A text is measured only if its worst case does not fit.
+    if (this.#end + 4 + value.length * 3 > this.#buffer.length) this.#room(4 + Buffer.byteLength(value))
     const size = this.#buffer.write(value, this.#end + 4)
     this.#buffer.writeUInt32LE(size, this.#end)
     this.#end += 4 + size
@@ -132,11 +137,18 @@ export class FrameWriter {
   }
 
   #room(size: number): void {
-    const needed = this.#end + size
-    if (needed <= this.#buffer.length) return
-    const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#buffer.length * 2))
-    this.#buffer.copy(larger, 0, 0, this.#end)
-    this.#buffer = larger
+    if (this.#end + size > this.#buffer.length)
+      this.#moveTo(Math.max(BUFFER_BYTES, this.length + size, 2 * this.length))
+  }
+
+  /** Continues in a new buffer with the frames that have not been taken. */
+  #moveTo(bytes: number): void {
+    const next = Buffer.allocUnsafeSlow(bytes)
+    this.#buffer.copy(next, 0, this.#taken, this.#end)
+    this.#buffer = next
+    this.#start -= this.#taken
+    this.#end -= this.#taken
+    this.#taken = 0
   }
 }
 

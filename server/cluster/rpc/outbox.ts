@@ -1,7 +1,10 @@
-/** The outgoing frames of a socket. Those of one turn of the event loop are written together. */
+/** The outgoing frames of a socket. Those of one turn of the event loop are written together, unless they are many. */
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/clock.ts'
 import { FrameWriter } from './frames.ts'
+
+/** This much is sent at once, so that the buffer need not grow and the peer can begin its work. */
+const FLUSH_BYTES = 64 * 1024
 
 export class Outbox {
   readonly frames: FrameWriter
@@ -27,6 +30,7 @@ export class Outbox {
 
   /** Call this after adding a frame. */
   schedule(): void {
+    if (this.frames.length >= FLUSH_BYTES) this.#flush()
     if (this.#scheduled) return
     this.#scheduled = true
     this.#clock.soon(() => {
@@ -36,6 +40,9 @@ export class Outbox {
   }
 
   #flush(): void {
-    if (this.#socket && this.frames.length > 0) this.#socket.write(this.frames.take())
+    if (!this.#socket || this.frames.length === 0) return
+    this.#socket.write(this.frames.take())
+    // Usually the kernel has copied everything. New buffers would make the garbage collector run much more often.
+    if (this.#socket.writableLength === 0) this.frames.reuse()
   }
 }
