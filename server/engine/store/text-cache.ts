@@ -1,9 +1,12 @@
 /** A bounded cache of verified or decrypted text, which the files of a process share. */
 
+import { getHeapStatistics } from 'node:v8'
 import { BoundedCache } from '../../base/bounded-cache.ts'
 
+/** The cache grows with the heap's limit, which Node derives from the memory of the container or the machine. */
+const SCALE = [4, 2].find(scale => getHeapStatistics().heap_size_limit >= scale * 2 ** 29) ?? 1
 /** It has two generations of this many characters. The older one is dropped as a whole. */
-const GENERATION_SIZE = 16 * 1024 * 1024
+const GENERATION_SIZE = SCALE * 16 * 1024 * 1024
 const ENTRY_OVERHEAD = 150
 
 const entries = new BoundedCache<{ owner: symbol }>(GENERATION_SIZE)
@@ -20,14 +23,14 @@ export const textCache = {
   },
 }
 
-/** Remembers the hashes of about `size` recent reads. Caching what is read once would only load the garbage collector. */
+/** Remembers the hashes of recent reads. Caching what is read once would only load the garbage collector. */
 export class RepeatedReads {
   readonly #size: number
   #seen: Int32Array | undefined
 
-  /** `size` is a power of two. */
+  /** `size` is their number for the smallest cache. It is a power of two. */
   constructor(size: number) {
-    this.#size = size
+    this.#size = SCALE * size
   }
 
   /** Notes a read, and returns whether it was seen lately. */
