@@ -146,3 +146,20 @@ test('changes that come one by one are published together', async t => {
   t.true(bus.appends < 40, `${bus.appends} appends`)
   publisher.stop()
 })
+
+test('a slow bus gets fewer appends', async t => {
+  const starts: number[] = []
+  const { leader, publisher } = start((bus, leader) => {
+    const { append } = bus
+    bus.append = async (...parameters) => {
+      starts.push(clock.monotonic())
+      await new Promise(resolve => setTimeout(resolve, 20))
+      leader.write()
+      return append(...parameters)
+    }
+  })
+  leader.write()
+  await until(() => starts.length >= 2)
+  t.true(starts[1]! - starts[0]! > 60)
+  publisher.stop()
+})

@@ -48,6 +48,9 @@ const PAGE = { limit: 500, maxBytes: 512 * 1024 }
 const FIRST = { limit: 1, maxBytes: 1 }
 /** Appends of few changes start at least this far apart, because each costs the bus a disk sync. */
 const PACE_MS = 10
+/** A slow append shows that the bus is busy. The next one then waits longer, and has more changes. */
+const PACE_FACTOR = 4
+const MAX_PACE_MS = 100
 const UNPACED_ROWS = 100
 const RETRY_MS = 250
 const MAX_RETRY_MS = 5000
@@ -144,7 +147,7 @@ export class Publisher {
 
   async #publish(): Promise<void> {
     const { clock } = this.#deps
-    const begin = clock.now()
+    const begin = clock.monotonic()
     const nextEntry = this.leader.changes.nextEntry()
     const page = await this.leader.changes.read({ label: this.#label, from: this.from, ...PAGE })
     if (this.#signal.aborted) return
@@ -162,7 +165,7 @@ export class Publisher {
     this.isFinished = isLast
     if (isLast) return
     if (rows.length === 0) await nextEntry
-    else if (rows.length < UNPACED_ROWS) await sleep(clock, Math.max(0, begin + PACE_MS - clock.now()))
+    else if (rows.length < UNPACED_ROWS) await sleep(clock, pauseAfter(clock.monotonic() - begin))
   }
 
   #messageOf(row: ChangeRow): BusMessage {
@@ -188,4 +191,8 @@ export class Publisher {
   async #first(from: bigint): Promise<ChangeRow | undefined> {
     return (await this.leader.changes.read({ label: this.#label, from, ...FIRST }))?.rows[0]
   }
+}
+
+function pauseAfter(appendMs: number): number {
+  return Math.max(0, Math.min(MAX_PACE_MS, Math.max(PACE_MS, PACE_FACTOR * appendMs)) - appendMs)
 }
