@@ -16,8 +16,8 @@ import { median } from './statistics.ts'
 
 const { values } = parseArgs({
   options: {
-    /** Each setup is a number of partitions, with `+tls` or `+stream`. The first also gets reads and light load. */
-    setups: { type: 'string', default: '3,48,500,3+tls,3+stream' },
+    /** Each setup is a number of partitions, with `+tls`, `+stream` or `+stream+unpublished`. The first also gets reads. */
+    setups: { type: 'string', default: '3,48,500,3+tls,3+stream+unpublished,3+stream' },
     checkout: { type: 'string' },
     items: { type: 'string', default: '50000' },
     rounds: { type: 'string', default: '3' },
@@ -58,7 +58,7 @@ try {
     console.error(`measuring ${setup}`)
     const options = { partitions: Number.parseInt(setup, 10), checkout: values.checkout }
     const has = { hasTls: setup.includes('+tls'), hasStream: setup.includes('+stream') }
-    const cluster = await startCluster({ ...options, ...has }, dataset)
+    const cluster = await startCluster({ ...options, ...has, isUnpublished: setup.includes('+unpublished') }, dataset)
     try {
       await warmUp(cluster, 'PutItem')
       const puts = await compare(setup, 'PutItem', cluster, only('PutItem'))

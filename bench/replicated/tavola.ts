@@ -12,7 +12,14 @@ import { CREDENTIALS, fill } from '../disk/tavola.ts'
 import { drop, makeFolder } from '../process.ts'
 import type { Competitor } from './turn.ts'
 
-export type Setup = { partitions: number; hasTls: boolean; hasStream: boolean; checkout?: string }
+/** With `isUnpublished`, the NATS for changes is down, so the stream's records are only stored. */
+export type Setup = {
+  partitions: number
+  hasTls: boolean
+  hasStream: boolean
+  isUnpublished?: boolean
+  checkout?: string
+}
 
 export type RunningCluster = Competitor & { nats: string[]; stop(): Promise<void> }
 
@@ -20,13 +27,14 @@ const PORTS = 60
 const START_MS = 180_000
 
 export async function startCluster(setup: Setup, dataset: Dataset): Promise<RunningCluster> {
-  const { partitions, hasTls, hasStream, checkout } = setup
+  const { partitions, hasTls, hasStream, isUnpublished, checkout } = setup
   const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
   const key = join(folder, 'key')
   await writeFile(key, randomBytes(32).toString('base64'))
   const tls = hasTls ? await issue(folder, 'bench') : undefined
   const environment = {
     ...{ TAVOLA_CREDENTIALS: CREDENTIALS, TAVOLA_ENCRYPTION_KEY_FILE: key },
+    ...(isUnpublished && { TAVOLA_CHANGES_NATS: `nats://127.0.0.1:${port + PORTS - 1}` }),
     ...(tls && { TAVOLA_HTTPS_CERT: tls.certificate, TAVOLA_HTTPS_KEY: tls.key, TAVOLA_HTTPS_PORT: String(port + 1) }),
   }
   const main = checkout && resolve(checkout, 'bin/tavola.js')
