@@ -1,7 +1,7 @@
 /** Keeps one connection to each storage node. It is opened on first use and again after it was lost. */
 
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
-import type { Socket } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
@@ -9,7 +9,7 @@ import { Connection, type ConnectionDeps } from './connection.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
 import type { Method } from './method.ts'
-import { connectToProcess } from './process-preface.ts'
+import { connectToNode, connectToProcess } from './process-preface.ts'
 import { checkIdentity, type Tls, tlsOptions } from './tls.ts'
 
 const KEEP_ALIVE_MS = 10_000
@@ -101,7 +101,8 @@ export class RpcClient {
       this.#unreachable.set(address, clock.monotonic())
       connection.close(error.message)
     }
-    const request = upgrade(new URL(address), this.#deps.tls, limits.connectMs)
+    let tcp: Socket
+    const request = upgrade(new URL(address), this.#deps.tls, limits.connectMs, socket => (tcp = socket))
     const cancel = clock.after(limits.connectMs, () => request.destroy(new Error('it does not answer')))
     request.once('upgrade', (_response: IncomingMessage, socket: Socket, head: Buffer) => {
       cancel()
@@ -109,7 +110,7 @@ export class RpcClient {
       this.#distrusted.delete(address)
       socket.setNoDelay(true)
       socket.setKeepAlive(true, KEEP_ALIVE_MS)
-      connection.open(socket, head)
+      connection.open(socket, head, () => tcp.resetAndDestroy())
     })
     request.once('response', response => {
       cancel()
@@ -129,22 +130,23 @@ function isTrustFailure({ code = '', message }: NodeJS.ErrnoException): boolean 
   return /CERT|TLS|SSL|SIGNATURE|ISSUER|EPROTO/.test(code) || /alert|certificate/i.test(message)
 }
 
-function upgrade(url: URL, tls: Tls | undefined, connectMs: number): ClientRequest {
+/** `onSocket` gets the TCP socket, which lies below that of TLS. */
+function upgrade(url: URL, tls: Tls | undefined, connectMs: number, onSocket: (tcp: Socket) => void): ClientRequest {
   const isSecure = url.protocol === 'https:'
   const secured = tls && {
     ...tlsOptions(tls),
     checkServerIdentity: (host: string, peer: PeerCertificate) => checkIdentity(tls, host, peer),
   }
-  const secure = (socket: Socket, host: string) =>
-    process.getBuiltinModule('node:tls').connect({ ...secured, socket, host })
-  const createConnection: RequestOptions['createConnection'] = ({ host }, done) =>
-    void connectToProcess(url, connectMs, (error, socket) =>
-      done(error, isSecure && !error ? secure(socket, host!) : socket),
-    )
-  const options = {
-    headers: { Connection: 'Upgrade', Upgrade: PROTOCOL },
-    ...(url.pathname === '/' ? { agent: false, ...secured } : { createConnection }),
+  const wrap = (socket: Socket, host: string) => {
+    onSocket(socket)
+    const servername = isIP(host) ? undefined : host
+    return isSecure ? process.getBuiltinModule('node:tls').connect({ ...secured, socket, host, servername }) : socket
   }
+  const createConnection: RequestOptions['createConnection'] = ({ host }, done) =>
+    url.pathname === '/'
+      ? wrap(connectToNode(url), host!)
+      : void connectToProcess(url, connectMs, (error, socket) => done(error, error ? socket : wrap(socket, host!)))
+  const options = { headers: { Connection: 'Upgrade', Upgrade: PROTOCOL }, createConnection }
   return (isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')).request(
     url,
     options,

@@ -31,6 +31,7 @@ export class Connection {
   /** The pending calls, oldest first. */
   readonly #calls = new Map<number, Call>()
   #socket: Socket | undefined
+  #reset: (() => void) | undefined
   #next = 1
   /** The time at which data last arrived, or at which the current wait began. */
   #lastReceived = 0
@@ -64,10 +65,11 @@ export class Connection {
     return this.#calls.size === 0 ? 0 : this.#deps.clock.monotonic() - this.#lastReceived
   }
 
-  /** `head` holds the bytes that were read with the handshake. */
-  open(socket: Socket, head: Buffer): void {
+  /** `head` holds the bytes that were read with the handshake. `reset` aborts a TCP connection. */
+  open(socket: Socket, head: Buffer, reset?: () => void): void {
     if (this.#closed) return void socket.destroy()
     this.#socket = socket
+    this.#reset = reset
     this.#lastReceived = this.#deps.clock.monotonic()
     socket.on('data', chunk => this.#receive(chunk))
     socket.once('error', error => this.close(error.message))
@@ -105,6 +107,8 @@ export class Connection {
   close(reason: string): void {
     if (this.#closed) return
     this.#closed = true
+    // After a normal close, the kernel would go on sending. Failed writes could then take effect minutes later.
+    if (this.#calls.size > 0 && this.#socket?.writable) this.#reset?.()
     this.#socket?.destroy()
     const calls = [...this.#calls.values()]
     this.#calls.clear()

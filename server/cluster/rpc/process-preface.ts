@@ -16,14 +16,19 @@ export function processAddress(address: string, process: number): string {
   return `${address}/${process}`
 }
 
+/** Begins a TCP connection to a node's port. Without a preface, its main process answers. */
+export function connectToNode(url: URL): Socket {
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+  return connect({ host: url.hostname.replaceAll(/[[\]]/g, ''), port })
+}
+
 /** Connects to a `processAddress`. `ready` is called once, when the handshake can begin or has become impossible. */
 export function connectToProcess(
   url: URL,
   timeoutMs: number,
   ready: (error: Error | null, socket: Socket) => void,
 ): void {
-  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
-  const socket = connect({ host: url.hostname.replaceAll(/[[\]]/g, ''), port, timeout: timeoutMs })
+  const socket = connectToNode(url).setTimeout(timeoutMs)
   let failure = new Error('the process does not answer')
   const closed = () => ready(failure, socket)
   socket.on('error', error => (failure = error)).once('close', closed)
