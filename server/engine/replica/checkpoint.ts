@@ -4,7 +4,7 @@ import type { Position } from '../../ports/log/log.ts'
 import type { Checkpointer } from '../store/checkpointer.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
-import { TailRetention } from './tail-retention.ts'
+import { type RetainedLog, TailRetention } from './tail-retention.ts'
 
 /** A checkpoint frees the space of a WAL up to this size. */
 const SMALL_BYTES = 8 * 1024 * 1024
@@ -63,9 +63,9 @@ export class ReplicaCheckpoint {
     return this.#clock.monotonic() - this.#savedAt
   }
 
-  /** Returns how far the log tail may be trimmed, if the log now begins at `logStart`. */
-  releaseTail(logStart: Position): Position {
-    return this.#tailRetention.release(Math.min(logStart - 1, this.#durable))
+  /** Returns how far the log tail may be trimmed. */
+  releaseTail(log: RetainedLog): Position {
+    return this.#tailRetention.release(Math.min(log.start() - 1, this.#durable), log)
   }
 
   /** Stops applying entries until the returned function is called. */

@@ -27,6 +27,11 @@ export interface PartitionLog {
    * process has appended (INV-L1), which is why a new leader writes an epoch entry.
    */
   end(): Position
+  /**
+   * Asks the service for the last position, and changes neither `end()` nor pending appends. Only the JetStream adapter
+   * has this method. Errors: LogUnavailable.
+   */
+  storedEnd?(): Promise<Position>
   /** Position of the oldest entry still readable; `end() + 1` when there is none. */
   start(): Position
   /**

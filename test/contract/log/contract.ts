@@ -289,6 +289,7 @@ export function logContract(
     await rival.append(bytes('rival'), 3)
     const deposed = ['a', 'b', 'c'].map((body, i) => log.append(bytes(body), 3 + i))
     for (const append of deposed) await isConflict(t, append)
+    if (log.storedEnd) t.is(await log.storedEnd(), 4)
     await log.refresh()
     t.is(log.end(), 4)
     await log.append(bytes('back'), 4)

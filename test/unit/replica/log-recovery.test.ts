@@ -8,6 +8,7 @@ import { chainHash, encodeEntry } from '../../../server/engine/partition/entry.t
 import type { ReplicaDeps } from '../../../server/engine/replica/deps.ts'
 import { Behind } from '../../../server/engine/replica/log-recovery.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
+import { TailRetention } from '../../../server/engine/replica/tail-retention.ts'
 import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import type { LogStore, PartitionLog } from '../../../server/ports/log/log.ts'
@@ -172,6 +173,22 @@ test('entries that were trimmed in the last half minute can still be restored', 
   }
   t.true(await isRepairedAfter(29_000))
   t.false(await isRepairedAfter(30_000))
+})
+
+test('the tail is kept while the log is shorter than it was, or does not answer', async t => {
+  const time = new ManualClock()
+  const retention = new TailRetention(time)
+  const answers = [async () => 7, () => Promise.reject(new Error('no answer')), async () => 10]
+  const log = { start: () => 11, storedEnd: () => answers.shift()!() }
+  const released: number[] = []
+  for (let round = 0; round < 4; round++) {
+    retention.release(10, log)
+    await time.advance(30_000)
+    retention.release(10, log)
+    await time.advance(1)
+    released.push(retention.release(10, log))
+  }
+  t.deepEqual(released, [0, 0, 10, 10])
 })
 
 test('trimming during the check is not taken for a mismatch', async t => {

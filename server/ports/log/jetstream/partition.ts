@@ -198,6 +198,10 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#place.trimmed(first)
   }
 
+  async storedEnd(): Promise<Position> {
+    return (await this.#ask(() => this.#place.extent())).end
+  }
+
   protected async purge(upTo: Position): Promise<void> {
     this.#purgedBefore = await this.#ask(() => this.#place.purge(upTo, this.end()))
     if (this.#place.isShared) this.#announce()
