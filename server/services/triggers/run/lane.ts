@@ -23,6 +23,8 @@ export type LaneDeps = {
   source: { shard: string; streamArn: string }
   isRetired: boolean
   read(from: bigint): Promise<ChangesPage | undefined>
+  /** Resolves when the shard may have new changes. Errors: Aborted. */
+  changed(): Promise<void>
   /** Returns undefined for changes that are filtered out. */
   recordOf(row: ChangeRow): Delivered | undefined
   invoker: Invoker
@@ -79,7 +81,9 @@ export class ShardLane {
       for (const window of this.#over) await this.#endWindow(window, true)
       for (let pollMs = MIN_POLL_MS; !this.#ended; ) {
         const isDrained = await this.#step()
-        if (isDrained && !this.#ended) await this.#pause(pollMs)
+        // An open window must end on time, even without changes.
+        const isIdle = pollMs === MAX_POLL_MS && !this.#window?.open
+        if (isDrained && !this.#ended) await (isIdle ? this.#deps.changed() : this.#pause(pollMs))
         pollMs = isDrained ? Math.min(pollMs * 1.5, MAX_POLL_MS) : MIN_POLL_MS
       }
     } catch (error) {

@@ -3,8 +3,9 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortedWhen, pause } from '../../../base/signal.ts'
+import { abortable, abortedWhen, pause } from '../../../base/signal.ts'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
+import type { IdlePartitions } from '../../../cluster/consumers/idle-partitions.ts'
 import { isRetired } from '../../../cluster/consumers/lineage.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
@@ -30,6 +31,7 @@ import type { Limiter } from './limiter.ts'
 export type ShardDeps = {
   metadata: Metadata
   checkpoints: Checkpoints
+  idlePartitions: Pick<IdlePartitions, 'changed'>
   streams: Streams
   caller: TargetClient
   limiter: Limiter
@@ -155,10 +157,16 @@ export class ShardRun {
       source: { shard: shard.id, streamArn },
       isRetired: isRetired(stream.table, shard.partition),
       read: (from: bigint) => this.#read(from),
+      changed: () => this.#untilChanged(),
       invoker: new Invoker(called, { ...this.#deps, stopping, calls: this.#calls.signal, logger, result }),
       moved: () => this.#changed(),
     }
     return new ShardLane(deps, checkpoint)
+  }
+
+  async #untilChanged(): Promise<void> {
+    await abortable(this.#waits.signal, this.#deps.idlePartitions.changed(this.task.shard.partition)).catch(() => {})
+    this.#stopping.throwIfAborted()
   }
 
   /** Reads a page, and reports changes that expired before the trigger reached them. */
