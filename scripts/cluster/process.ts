@@ -88,8 +88,7 @@ export class Server {
   }
 
   /** Waits until the server is ready. It throws if the process exits or the start times out. */
-  async serves(): Promise<void> {
-    const { patienceMs = START_TIMEOUT_MS } = this.#program
+  async serves(patienceMs = this.#program.patienceMs ?? START_TIMEOUT_MS): Promise<void> {
     for (const end = performance.now() + patienceMs; performance.now() < end; await sleep(POLL_MS)) {
       if (!this.#child) throw new Error(`${this.name} exited; see ${this.#program.log}`)
       if (await this.isServing()) return

@@ -5,6 +5,8 @@ import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import type { Fault } from './fault.ts'
 
 const AWAY_MS = 4000
+/** An empty NATS server has to catch up while the load continues. */
+const CATCH_UP_MS = 180_000
 /** The length of the etcd outage, which `--etcd-away` sets. */
 export const etcdAway = { ms: 20_000 }
 
@@ -60,8 +62,10 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
       await server.kill()
       await cluster.nats!.wipe(server)
       await sleep(AWAY_MS)
-      await server.start()
-      return `${server.name}, which comes back empty`
+      const begin = performance.now()
+      server.launch()
+      await server.serves(CATCH_UP_MS)
+      return `${server.name}, which came back empty and was healthy after ${Math.round((performance.now() - begin) / 1000)} s`
     },
   },
 }

@@ -40,7 +40,8 @@ const METADATA_TRIES = 3
 const EMPTY_MS = 300_000
 const LOOK_MS = 200
 /** The sizes of the shared disk and of the last storage node's own disk. */
-const DISK_MB = { all: 4096, small: 192 }
+/** The small disk must hold the partitions that splits and merges leave behind, or it is full before its fault. */
+const DISK_MB = { all: 4096, small: 512 }
 
 export class Site {
   readonly cluster: TavolaCluster
