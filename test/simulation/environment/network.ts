@@ -193,8 +193,9 @@ class End extends EventEmitter {
     this.process = process
   }
 
+  /** Like the kernel, it copies the bytes. The caller reuses its buffer. */
   write(bytes: Buffer): void {
-    if (!this.isClosed && !this.#link.isBroken) this.#link.send(this, bytes)
+    if (!this.isClosed && !this.#link.isBroken) this.#link.send(this, Buffer.from(bytes))
   }
 
   end(): void {

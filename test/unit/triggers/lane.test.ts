@@ -49,6 +49,7 @@ async function run(keys: number[], { number, of, batchSize, left }: Options) {
   const lane = new ShardLane(
     {
       ...{ ...shared, number, of, settings, source: SOURCE, isRetired: false, invoker, moved: () => {} },
+      changed: async () => {},
       async read(from) {
         const next = BigInt(rows.length)
         const page = rows.slice(Number(from), Number(from) + 2)
