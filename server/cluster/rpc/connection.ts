@@ -107,7 +107,7 @@ export class Connection {
   close(reason: string): void {
     if (this.#closed) return
     this.#closed = true
-    // After a normal close, the kernel would go on sending. Failed writes could then take effect minutes later.
+    // After a normal close, the kernel would go on sending. Failed writes could then take effect much later.
     if (this.#calls.size > 0 && this.#socket?.writable) this.#reset?.()
     this.#socket?.destroy()
     const calls = [...this.#calls.values()]
