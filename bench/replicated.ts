@@ -10,7 +10,7 @@ import { postgres } from './disk/postgres.ts'
 import { makeFolder, unpin } from './process.ts'
 import { jetStreamAlone } from './replicated/jetstream.ts'
 import { idleText, type Row, rowsText } from './replicated/report.ts'
-import { startCluster } from './replicated/tavola.ts'
+import { type RunningCluster, startCluster } from './replicated/tavola.ts'
 import { type Competitor, idleShares, turn } from './replicated/turn.ts'
 import { median } from './statistics.ts'
 
@@ -18,6 +18,8 @@ const { values } = parseArgs({
   options: {
     /** Each setup is a number of partitions, with `+tls`, `+stream` or `+stream+unpublished`. The first also gets reads. */
     setups: { type: 'string', default: '3,48,500,3+tls,3+stream+unpublished,3+stream' },
+    /** A second cluster with this setup takes the place of PostgreSQL, and only PutItem is measured. */
+    against: { type: 'string' },
     checkout: { type: 'string' },
     items: { type: 'string', default: '50000' },
     rounds: { type: 'string', default: '3' },
@@ -30,12 +32,23 @@ const [rounds, seconds, connections] = [Number(values.rounds), Number(values.sec
 const only = (request: Request, more?: Partial<Traffic>): Traffic => ({ mix: { [request]: 100 }, connections, ...more })
 
 unpin()
-const folder = await makeFolder()
-await chmod(folder, 0o755)
-const database = await postgres(2).start(folder, dataset)
-const peer: Competitor = { offer: database.offer, roles: () => ({ postgres: database.pids() }) }
+const peer = await (values.against ? startSetup(values.against) : startPostgres())
 const rows: Row[] = []
 const idle: string[] = []
+
+async function startPostgres(): Promise<Competitor & { stop(): Promise<void> }> {
+  const folder = await makeFolder()
+  await chmod(folder, 0o755)
+  const { offer, pids, fill, stop } = await postgres(2).start(folder, dataset)
+  await fill().catch(error => stop().then(() => Promise.reject(error)))
+  return { offer, roles: () => ({ postgres: pids() }), stop }
+}
+
+function startSetup(setup: string, checkout?: string): Promise<RunningCluster> {
+  const has = { hasTls: setup.includes('+tls'), hasStream: setup.includes('+stream') }
+  const isUnpublished = setup.includes('+unpublished')
+  return startCluster({ partitions: Number.parseInt(setup, 10), checkout, ...has, isUnpublished }, dataset)
+}
 
 async function compare(setup: string, load: string, own: Competitor, traffic: Traffic): Promise<Row> {
   const row: Row = { setup, load, own: [], peer: [] }
@@ -53,15 +66,13 @@ async function warmUp(own: Competitor, request: Request): Promise<void> {
 }
 
 try {
-  await database.fill()
   for (const [i, setup] of values.setups.split(',').entries()) {
     console.error(`measuring ${setup}`)
-    const options = { partitions: Number.parseInt(setup, 10), checkout: values.checkout }
-    const has = { hasTls: setup.includes('+tls'), hasStream: setup.includes('+stream') }
-    const cluster = await startCluster({ ...options, ...has, isUnpublished: setup.includes('+unpublished') }, dataset)
+    const cluster = await startSetup(setup, values.checkout)
     try {
       await warmUp(cluster, 'PutItem')
       const puts = await compare(setup, 'PutItem', cluster, only('PutItem'))
+      if (values.against) continue
       if (i === 0) {
         const rate = Math.round(median(puts.own.map(({ perSecond }) => perSecond)) / 2)
         await compare(setup, 'PutItem, half load', cluster, only('PutItem', { rate }))
@@ -72,15 +83,15 @@ try {
         }
       }
       idle.push(idleText(setup, await idleShares(cluster, 2 * seconds)))
-      if (has.hasTls || has.hasStream) continue
-      const bare = await jetStreamAlone(cluster, options.partitions, dataset.bytes)
+      if (setup.includes('+')) continue
+      const bare = await jetStreamAlone(cluster, Number(setup), dataset.bytes)
       await compare(setup, 'JetStream alone', bare, only('PutItem')).finally(bare.close)
     } finally {
       await cluster.stop()
     }
   }
 } finally {
-  console.log(`${rowsText(rows)}\n\n${idle.join('\n')}`)
-  await database.stop()
+  console.log(`${rowsText(rows, values.against ?? 'PostgreSQL')}\n\n${idle.join('\n')}`)
+  await peer.stop()
 }
 process.exit(0)

@@ -7,15 +7,15 @@ import type { ByRole, Turn } from './turn.ts'
 export type Row = { setup: string; load: string; own: Turn[]; peer: Turn[] }
 
 const HEAD = ['partitions', 'load', 'requests/s', 'p50 / p99, ms', 'CPU per request, µs', 'errors']
-const PEER_HEAD = ['PostgreSQL, requests/s', 'p50 / p99, ms', 'CPU, µs', 'ratio']
+const PEER_HEAD = ['p50 / p99, ms', 'CPU, µs', 'ratio']
 
-export function rowsText(rows: Row[]): string {
+export function rowsText(rows: Row[], peerName: string): string {
   const lines = rows.map(({ setup, load, own, peer }) => {
     const errors = own.reduce((sum, turn) => sum + turn.errors, 0)
     const ratio = median(own.map(({ perSecond }, round) => perSecond / peer[round]!.perSecond))
     return [setup, load, ...columnsOf(own), String(errors), ...columnsOf(peer), ratio.toFixed(2)]
   })
-  return table([...HEAD, ...PEER_HEAD], lines)
+  return table([...HEAD, `${peerName}, requests/s`, ...PEER_HEAD], lines)
 }
 
 export function idleText(setup: string, shares: ByRole): string {
