@@ -60,7 +60,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     await storage.start({ node: LOCAL_NODE, zone: LOCAL_NODE, pool: DEFAULT_POOL, role: 'storage' })
     const deps: ApiServerDeps = {
       routing: {
-        ...embeddedRouting(base, find, options),
+        ...embeddedRouting(base, find, host, options),
         metrics: tables => partitionMetrics({ ...sources, tables }),
       },
       controller: {

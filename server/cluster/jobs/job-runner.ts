@@ -28,6 +28,8 @@ export function causeOf(error: unknown): string {
 export interface JobSource {
   /** A metadata change under one of these prefixes starts a search for tasks. A source without any is always asked. */
   readonly watched?: string[]
+  /** Whether `tasks` must be called on time, although it has lately returned none. */
+  readonly isAwake?: boolean
   /** Returns the tasks that are due. */
   tasks(): Promise<Task[]>
 }
@@ -105,7 +107,7 @@ export class JobRunner {
       if (source.watched && now - times.busyAt > QUIET_MS && now - times.askedAt < QUIET_MS) continue
       times.askedAt = now
       const tasks = await source.tasks().catch(this.#cannotList)
-      if (tasks?.length !== 0) times.busyAt = now
+      if (tasks?.length !== 0 || source.isAwake) times.busyAt = now
       const signal = this.#signal
       if (signal) for (const task of tasks ?? []) this.#supervisor.once(task.key, () => this.#run(task, signal))
     }

@@ -18,7 +18,7 @@ const PASSING = [
 
 /** These change often, and an older value only repeats work. */
 const PROGRESS = [
-  ...[keys.CHECKPOINTS, keys.PUBLISHING, keys.ARCHIVES, keys.USAGE],
+  ...[keys.CHECKPOINTS, keys.PUBLISHING, keys.ARCHIVES, keys.ARCHIVE_TIMES, keys.USAGE],
   ...[keys.SCALING_ACTIVITIES, keys.SCALING_REPORTED, keys.COPY_MARKS],
 ]
 

@@ -3,10 +3,10 @@
 import { LEADERS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import type { Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { LeaderHost, Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
-import { remoteLeader, remoteReader } from './leader.ts'
+import { remoteHost, remoteLeader, remoteReader } from './leader.ts'
 import { processAddress } from './process-preface.ts'
 
 export type PartitionDirectoryDeps = {
@@ -32,6 +32,8 @@ export class PartitionDirectory implements Leaders {
   readonly #holding = new WatchedMap(PARTITIONS, ({ value }) => parsePartition(value).replicas)
   readonly #leaders = new Map<string, Remote<WholeLeader>>()
   readonly #readers = new Map<string, Remote<PartitionReader>>()
+  /** The processes that lead partitions, by address. */
+  readonly #hosts = new Map<string, LeaderHost>()
 
   constructor(deps: PartitionDirectoryDeps) {
     this.#deps = deps
@@ -48,7 +50,7 @@ export class PartitionDirectory implements Leaders {
 
   async start(): Promise<void> {
     const { metadata } = this.#deps
-    await this.#nodes.start(metadata)
+    await this.#nodes.start(metadata, () => this.#hosts.clear())
     await this.#leading.start(metadata, changes => {
       for (const { name, value } of changes) if (!value || isReady(value)) this.#hints.delete(name)
     })
@@ -78,6 +80,13 @@ export class PartitionDirectory implements Leaders {
     return address === undefined
       ? undefined
       : remote(this.#leaders, partition, address, this.#deps.client, remoteLeader)
+  }
+
+  hostOf(partition: string): LeaderHost | undefined {
+    const address = this.#leaderAddress(partition)
+    if (address === undefined) return undefined
+    if (!this.#hosts.has(address)) this.#hosts.set(address, remoteHost(this.#deps.client, address))
+    return this.#hosts.get(address)
   }
 
   /** Returns a replica in this process or zone if the leader is in another zone, and any replica if there is no leader. */

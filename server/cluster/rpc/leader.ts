@@ -1,6 +1,6 @@
 /** Proxies for the leader or a replica of a partition in another process. */
 
-import type { PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { LeaderHost, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
 import * as changes from './methods/changes.ts'
@@ -56,6 +56,10 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
       holds: prepares => ask(transactions.holds, prepares),
     },
   }
+}
+
+export function remoteHost(client: RpcCaller, address: string): LeaderHost {
+  return { ends: since => client.ask(address, replicas.ends, '', since) }
 }
 
 /** Its methods fail with NotLeading if the replica is missing or unreachable. */

@@ -4,7 +4,7 @@ import type { DigestAnswer, DigestQuestion, Finding } from '../../engine/replica
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
-import type { PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { EndsAnswer, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import type { ChunkedResponses } from './chunked-responses.ts'
@@ -35,6 +35,7 @@ export interface StorageNode {
   standings(partitions: string[]): Map<string, ReplicaProgress>
   report(): ReplicaReport[]
   active(): string[]
+  ends(since: number): EndsAnswer
   snapshot(partition: string): AsyncIterable<Uint8Array>
   /** See Replica's `chainAt`. */
   chain(partition: string, position: Position): string | undefined

@@ -84,10 +84,23 @@ export interface TransactionLeader {
   changed(watch: string, keys: Buffer[]): number[] | Promise<number[]>
 }
 
+/**
+ * The ends of the logs at `time`; see `Leader.settledEnd`. An end is null while the partition is busy. Unless the answer
+ * `isComplete`, it has only the ends that have changed since the version in the question.
+ */
+export type EndsAnswer = { version: number; time: number; isComplete: boolean; ends: [string, Position | null][] }
+
+/** A process that leads partitions. */
+export interface LeaderHost {
+  ends(since: number): EndsAnswer | Promise<EndsAnswer>
+}
+
 export interface Leaders {
   /** How long a request waits for a leader, if that is longer than on a local network. */
   readonly waitMs?: number
   find(partition: string): PartitionLeader | undefined
+  /** Returns the same object for all partitions that one process leads. */
+  hostOf?(partition: string): LeaderHost | undefined
   /** Returns the nearest replica, or undefined if that is the leader or unknown. */
   reader?(partition: string): PartitionReader | undefined
   /** Returns the replicas on running nodes, except the leader. */

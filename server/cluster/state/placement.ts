@@ -9,15 +9,15 @@ import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
-import { DRAINS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
+import { DRAINS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import {
   DEFAULT_POOL,
   holdersOf,
+  listNodes,
   type NodeRecord,
   type PartitionRecord,
   type PlacementRecord,
-  parseNode,
   parsePartition,
   partitionKey,
   placementKey,
@@ -91,7 +91,7 @@ export function overNodes(
     },
     async place(count, desired, ids = []) {
       const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
-      const live = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+      const live = await listNodes(metadata)
       const nodes = live.filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
       const existing = known?.all() ?? (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))

@@ -18,6 +18,7 @@ const REVISIONS = {
   'renewed logs': 3,
   'global tables': 4,
   'shared streams': 5,
+  'idle archives': 6,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

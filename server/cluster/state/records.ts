@@ -16,6 +16,7 @@ import {
   SYSTEM_TABLES,
   TABLES,
 } from '../../ports/metadata/keys.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 /** A realm is the namespace of table names: one account in one region. */
 export type Realm = { account: string; region: string }
@@ -210,6 +211,11 @@ export function parsePartition(value: string): PartitionRecord {
 /** Parses a node record. Older records have no pool. */
 export function parseNode(value: string): NodeRecord {
   return { pool: DEFAULT_POOL, ...(JSON.parse(value) as Omit<NodeRecord, 'pool'>) }
+}
+
+/** Returns the live storage nodes. Errors: MetadataUnavailable. */
+export async function listNodes(metadata: Pick<Metadata, 'list'>): Promise<NodeRecord[]> {
+  return (await metadata.list(NODES)).map(({ value }) => parseNode(value))
 }
 
 /** Returns the newest format that a node reads. Nodes that do not state one read format 4. */

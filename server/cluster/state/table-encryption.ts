@@ -5,9 +5,8 @@ import type { TableRecord } from '../../data/model/table.ts'
 import { KeyRefused } from '../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
-import { NODES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { parseNode } from './records.ts'
+import { listNodes } from './records.ts'
 
 /** Returns the key that a table asks for. */
 export function keyRequestOf({ sse, sseChanges }: TableRecord): Pick<KeyRecord, 'requestedKey' | 'requestedAt'> {
@@ -22,7 +21,7 @@ export function awaitsRotation(table: TableRecord, { requestedKey, requestedAt =
 
 /** Returns the live storage nodes that have no key. No table becomes encrypted while there are any (INV-E5). */
 export async function nodesWithoutKey(metadata: Metadata): Promise<string[]> {
-  const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+  const nodes = await listNodes(metadata)
   return nodes.filter(({ encrypts }) => !encrypts).map(({ node }) => node)
 }
 

@@ -18,6 +18,7 @@ import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.t
 import { LogLost, type Position } from '../../ports/log/log.ts'
 import { LEADERS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import type { EndsAnswer } from '../state/leaders.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
@@ -28,6 +29,7 @@ import { Conversion } from './conversion/conversion.ts'
 import { CopyQueue } from './copy-queue.ts'
 import type { FailedPartition, HostedDeps } from './deps.ts'
 import { DiskHealth } from './disk-health.ts'
+import { EndJournal } from './end-journal.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
 import { type HostedPartition, RETRY_MS } from './hosted-partition.ts'
@@ -95,6 +97,7 @@ export class PartitionHost {
   readonly #hosted: Assignments
   readonly #idleFiles: IdleFiles | undefined
   readonly #activity: Activity
+  readonly #ends: EndJournal
   #unwatch: (() => void)[] = []
   #started = false
   #isReady = false
@@ -136,6 +139,7 @@ export class PartitionHost {
     const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), onClosed }, idleLimits)
     this.#idleFiles = folder === undefined ? undefined : idleFiles
     this.#activity = new Activity(clock)
+    this.#ends = new EndJournal(clock)
     const own = {
       maxFormat,
       openStore: deps.openStore ?? openOwn,
@@ -216,6 +220,11 @@ export class PartitionHost {
   /** Returns the partitions that are led here and have lately had requests or entries. */
   active(): string[] {
     return this.#activity.recent(this.#hosted)
+  }
+
+  /** Answers `LeaderHost.ends`. */
+  ends(since: number): EndsAnswer {
+    return this.#ends.answer(this.#hosted, since)
   }
 
   /** Returns the replicas that have stopped because their file or log is damaged. */

@@ -60,6 +60,8 @@ export type PullPage = {
   /** How long the call waited, and the age of the oldest write in the page. */
   waitedMs: number
   ageMs: number
+  /** If nothing was new, this is the position of the partition's log. Nothing is new for as long as it stays. */
+  end?: number
 }
 
 /** `from` is inclusive and `to` exclusive. */

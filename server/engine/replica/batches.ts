@@ -112,6 +112,11 @@ export class Batches {
     return this.#waitingBytes
   }
 
+  /** Whether all evaluated writes are applied. */
+  get isEmpty(): boolean {
+    return this.#batches.size === 0
+  }
+
   /** Whether writes must be throttled because the log cannot keep up. */
   get isFull(): boolean {
     return this.#waitingBytes > MAX_WAITING_BYTES

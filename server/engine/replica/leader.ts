@@ -285,6 +285,12 @@ export class Leader {
     return this.#load.requests + this.#deps.applier.state.position
   }
 
+  /** The applied position, if no write or transaction is in progress and no other node can lead (INV-R7). */
+  get settledEnd(): Position | undefined {
+    const isSettled = this.#batches.isEmpty && this.#pipeline.inFlight === 0 && this.#locks.size === 0
+    return isSettled && this.#lease.holds() ? this.#deps.applier.state.position : undefined
+  }
+
   statistics(): PartitionStatistics {
     const statistics = statisticsOf(this.#deps.applier, this.#deps.store, this.#load, this.leads)
     return this.#senders.lags ? { ...statistics, indexesLag: true } : statistics

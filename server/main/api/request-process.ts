@@ -5,7 +5,7 @@ import { Periodic } from '../../base/periodic.ts'
 import { InsightsBuffer } from '../../cluster/router/contributor-insights.ts'
 import type { RpcCaller } from '../../cluster/rpc/client.ts'
 import { Connection } from '../../cluster/rpc/connection.ts'
-import { remoteLeader } from '../../cluster/rpc/leader.ts'
+import { remoteHost, remoteLeader } from '../../cluster/rpc/leader.ts'
 import type { Common } from '../../gateway/service.ts'
 import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
@@ -83,7 +83,7 @@ async function routingToMain(base: Common, pipe: Socket, options: EmbeddedRoutin
   }
   const leaders = new WatchedMap(PARTITIONS, ({ key }) => remoteLeader(client, address, key.slice(PARTITIONS.length)))
   await leaders.start(base.metadata)
-  return embeddedRouting(base, partition => leaders.get(partition), options)
+  return embeddedRouting(base, partition => leaders.get(partition), remoteHost(client, address), options)
 }
 
 /** Requests only read backups. The jobs that write them run in the main process. */

@@ -5,7 +5,7 @@ import type { Shutdown } from '../../base/shutdown.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import type { RpcClient } from '../../cluster/rpc/client.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
-import type { WholeLeader } from '../../cluster/state/leaders.ts'
+import type { LeaderHost, WholeLeader } from '../../cluster/state/leaders.ts'
 import { type Leaders, peers } from '../../cluster/state/leaders.ts'
 import { KnownPlaces, onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
 import { partitionKey } from '../../cluster/state/records.ts'
@@ -53,10 +53,11 @@ export type EmbeddedRoutingOptions = {
 export function embeddedRouting(
   base: Common,
   find: FindLeader,
+  host: LeaderHost,
   { partitions, indexLagMs }: EmbeddedRoutingOptions,
 ): Routing {
   return {
-    leaders: { find },
+    leaders: { find, hostOf: () => host },
     peers: peersOf(base, find),
     placement: onOneNode(LOCAL_NODE, partitions),
     indexWaitMs: indexLagMs === undefined ? EMBEDDED_INDEX_WAIT_MS : 0,

@@ -59,6 +59,7 @@ export const CAPACITY_REPORTS = key('capacity-reports/<member>', 'Leased. The ca
 // Backups and jobs
 export const BACKUPS = key('backups/<account>/<region>/<table>/<id>', 'A backup.')
 export const ARCHIVES = key('archives/<table ID>/<id>', 'An archive for point-in-time recovery.')
+export const ARCHIVE_TIMES = key('archive-times/<name>', 'The latest restorable time of the idle archives.')
 export const EXPORTS = key('exports/<account>/<region>/<table>/<id>', 'An export without a filter.')
 export const FILTERED_EXPORTS = key('filtered-exports/<account>/<region>/<table>/<id>', 'An export with a filter.')
 export const IMPORTS = key('imports/<account>/<region>/<table>/<id>', 'An import.')

@@ -38,6 +38,8 @@ export type ArchiveRecord = {
   since: number
   /** The latest restorable time, in epoch milliseconds. */
   latest: number
+  /** While the table takes no writes, the shared time with this name continues `latest`. */
+  idleIn?: string
 }
 
 export type Base = { time: number; manifest: ObjectRef; bytes: number }

@@ -47,8 +47,14 @@ const settings = map(
 const sharedState = structure({ members: required(members), settings: required(settings) })
 
 const regions = { fromRegion: required(region), toRegion: required(region) }
-const table = { ...regions, account: required(string({ pattern: '\\d{12}' })), table: required(bareTableName) }
-const replicas = { ...table, from: required(replica), to: required(replica) }
+const name = { account: required(string({ pattern: '\\d{12}' })), table: required(bareTableName) }
+const table = { ...regions, ...name }
+const shared = { ...name, from: required(replica), to: required(replica) }
+const replicas = { ...regions, ...shared }
+const waitMs = required(long({ min: 0, max: 5000 }))
+
+/** One Watch call names at most this many partitions. */
+export const MAX_WATCHED = 1000
 
 /** A deletion has a key, and any other version has an item. */
 const versions = list(
@@ -108,7 +114,7 @@ export const MESSAGES = {
       ...replicas,
       partition: required(partition),
       after: count,
-      waitMs: required(long({ min: 0, max: 5000 })),
+      waitMs,
     }),
     answer: structure({
       versions: required(versions),
@@ -118,7 +124,22 @@ export const MESSAGES = {
       isFinal: required(boolean()),
       waitedMs: required(milliseconds),
       ageMs: required(milliseconds),
+      end: count,
     }),
+  },
+  /**
+   * Waits until the log of one of these partitions may have left the `end` of its last pull, and returns the indexes of
+   * all such partitions. The others had no new entry `waitedMs` after the call arrived.
+   */
+  Watch: {
+    request: structure({
+      ...regions,
+      partitions: required(
+        list(structure({ ...shared, partition: required(partition), end: required(count) }), { max: MAX_WATCHED }),
+      ),
+      waitMs,
+    }),
+    answer: structure({ changed: required(list(count, { max: MAX_WATCHED })), waitedMs: required(milliseconds) }),
   },
   /** Returns the versions from `start` up to `until`, at most up to `end`, whose digests the caller does not know. */
   Compare: {

@@ -1,5 +1,6 @@
 /** Replicates tables between installations. Most of its code is loaded only when it is needed. See README.md. */
 import type { BackgroundTask } from '../../base/background-task.ts'
+import { PartitionEnds } from '../../cluster/consumers/partition-ends.ts'
 import { PEER_TARGET, REPLICA_ADMIN_TARGET } from '../../cluster/state/regions.ts'
 import type { ReplicaChecks } from '../../gateway/operation.ts'
 import { awsJson10 } from '../../gateway/protocols/aws-json.ts'
@@ -32,11 +33,12 @@ export function globalTables(server: Server, options: GlobalTableOptions): Start
       return input!
     },
   }
+  const ends = new PartitionEnds(server)
   let replicator: Replicator | undefined
   const load = async () => (replicator ??= new (await import('./run/replicator.ts')).Replicator(server, timing))
   return {
     apis: [
-      api({ protocol: peerProtocol, operations: peerOperations, callOf: context => ({ server, context }) }),
+      api({ protocol: peerProtocol, operations: peerOperations, callOf: context => ({ server, ends, context }) }),
       api({
         protocol: awsJson10(REPLICA_ADMIN_TARGET, 'dynamodb'),
         operations: async () => [(await import('./RemoveLostReplica.ts')).removeLostReplica],

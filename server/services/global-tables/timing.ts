@@ -11,6 +11,11 @@ export const TIMING = {
   waitMs: 2 * SECOND,
   /** Pulls of one partition begin at least this far apart, so that they share their cost among many writes. */
   pullMs: 50,
+  /** A partition is idle after this many pulls without an entry. It is then watched together with the other idle ones. */
+  idlePulls: 5,
+  /** While all partitions of a table are idle, its exchanges and its removal of tombstones are this far apart. */
+  idleExchangeMs: 60 * SECOND,
+  idleCollectMs: HOUR,
   timeoutMs: 15 * SECOND,
   /** Versions must be merged within this time of being read. The clocks within a region must differ by less. */
   windowMs: HOUR / 6,

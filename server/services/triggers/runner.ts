@@ -7,12 +7,12 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import { Checkpoints } from '../../cluster/consumers/checkpoints.ts'
-import { IdlePartitions } from '../../cluster/consumers/idle-partitions.ts'
+import { PartitionEnds } from '../../cluster/consumers/partition-ends.ts'
 import { Supervisor } from '../../cluster/jobs/supervisor.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
+import type { Leaders } from '../../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import { PROTOCOL } from '../../cluster/state/protocol.ts'
-import type { Reporters } from '../../cluster/state/replica-reports.ts'
 import { hashKey } from '../../data/codec/hash.ts'
 import { accountOf, qualifiedName } from '../../data/model/account.ts'
 import { RUNNERS, RUNNING_SHARDS } from '../../ports/metadata/keys.ts'
@@ -31,7 +31,7 @@ import type { CachedTrigger, TriggerCache } from './trigger-cache.ts'
 export type RunnerDeps = {
   metadata: Metadata
   leaseKeeper: LeaseKeeper
-  reporters?: Reporters
+  leaders: Pick<Leaders, 'hostOf'>
   triggers: TriggerCache
   streamsOf(account: string): Streams
   callerOf(account: string): TargetClient
@@ -54,7 +54,7 @@ type Assignment = Omit<ShardTask, 'held' | 'lease'>
 export class Runner {
   readonly #deps: RunnerDeps
   readonly #checkpoints: Checkpoints
-  readonly #idlePartitions: IdlePartitions
+  readonly #ends: PartitionEnds
   /** Runs are known by their owner key, and state transitions by the trigger's id. */
   readonly #supervisor: Supervisor<ShardRun>
   readonly #shared = new Map<string, Shared>()
@@ -67,7 +67,7 @@ export class Runner {
   constructor(deps: RunnerDeps) {
     this.#deps = deps
     this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
-    this.#idlePartitions = new IdlePartitions(deps)
+    this.#ends = new PartitionEnds(deps)
     this.#supervisor = new Supervisor(deps, {
       intervalMs: INTERVAL_MS,
       round: () => this.#reconcile(),
@@ -89,7 +89,7 @@ export class Runner {
     this.#keys.stop()
     this.#unwatchLease()
     await this.#supervisor.stop()
-    this.#idlePartitions.stop()
+    this.#ends.stop()
     if (this.#lease)
       await this.#deps.metadata.commit({ guards: [], deletes: [runnerKey(this.#lease.id)] }).catch(() => {})
   }
@@ -170,7 +170,7 @@ export class Runner {
     if (entry?.value !== put.value || this.#lease !== lease || !this.#supervisor.isStarted) return
     const account = accountOf(task.stream.table)
     const ofAccount = { streams: streamsOf(account), caller: callerOf(account) }
-    const ofProcess = { checkpoints: this.#checkpoints, idlePartitions: this.#idlePartitions }
+    const ofProcess = { checkpoints: this.#checkpoints, ends: this.#ends }
     const deps = { ...this.#deps, ...ofProcess, ...ofAccount, ...this.#share(task) }
     const run = new ShardRun({ ...task, held: entry.version, lease }, { ...deps, uuid: () => random.uuid() })
     this.#supervisor.runs.set(key, run)

@@ -2,11 +2,10 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
-import { parseNode } from '../../cluster/state/records.ts'
+import { listNodes } from '../../cluster/state/records.ts'
 import { askForReports, type Reporters } from '../../cluster/state/replica-reports.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Position } from '../../ports/log/log.ts'
-import { NODES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 export type TableSizesDeps = {
@@ -43,7 +42,7 @@ export class TableSizes {
     const { metadata, reporters, clock } = this.#deps
     const positions = new Map<string, Position>()
     if (!reporters) return positions
-    const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+    const nodes = await listNodes(metadata)
     for (const replicas of (await askForReports(reporters, nodes, clock)).values())
       for (const { partition, state, applied } of replicas.values())
         if (state === 'leading') positions.set(partition, Math.max(applied, positions.get(partition) ?? 0))

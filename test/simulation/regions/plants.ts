@@ -1,5 +1,7 @@
 /** Deliberate bugs in the replication between regions, which the simulation must find. */
 
+import type { EndsAnswer } from '../../../server/cluster/state/leaders.ts'
+import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
 import type { Effect } from '../../../server/engine/partition/entry.ts'
 import type { PullPage } from '../../../server/engine/partition/versions.ts'
 import { Batches } from '../../../server/engine/replica/batches.ts'
@@ -122,6 +124,18 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
         if (inbox.departures !== before) inbox.ranges.pop()
         advance(mayCompare ?? true)
       }),
+  },
+  'sleep-through-a-write': {
+    does: 'the ends of logs stand still, so an idle partition is not pulled again (INV-W5)',
+    often: 'plain',
+    plant() {
+      const first = new Map<string, number | null>()
+      return around(EndJournal.prototype, 'answer', (_, answer, ...question) => {
+        const { ends, ...rest }: EndsAnswer = answer(...question)
+        for (const [partition, end] of ends) first.set(partition, first.get(partition) ?? end)
+        return { ...rest, ends: ends.map(([partition]) => [partition, first.get(partition)]) }
+      })
+    },
   },
   'never-repair': {
     does: 'the periodic comparison merges nothing',

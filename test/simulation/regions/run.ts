@@ -23,7 +23,7 @@ import { possibleValues } from './model.ts'
 import { WideNetwork } from './network.ts'
 import { KEYS, REGIONS, type RegionsScript, type Theme } from './script.ts'
 
-const TIMING = { exchangeMs: 1000, busyMs: 100, waitMs: 1000, pullMs: 20, timeoutMs: 2000 }
+const TIMING = { exchangeMs: 1000, busyMs: 100, waitMs: 1000, pullMs: 20, idlePulls: 1, timeoutMs: 2000 }
 const THEME_TIMING: Partial<Record<Theme, Partial<Timing>>> = {
   collect: { exchangeMs: 500, waitMs: 500, windowMs: 1000, collectMs: 500, outboxMs: 1500 },
   repair: { repairMs: 2000 },

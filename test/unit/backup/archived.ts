@@ -4,6 +4,7 @@ import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { abortedWhen } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
+import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -18,21 +19,27 @@ import { all, given, tableRecord } from './fixtures.ts'
 export const DAYS = 2
 export const realm = { account: '123456789012', region: 'r' }
 
-export async function archived() {
+export async function archived({ tellsEnds = false } = {}) {
   const world = await given(true)
+  const journal = new EndJournal(world.clock)
+  const host = {
+    ends: (since: number) => journal.answer([{ id: table.partitions[0]!.id, leader: world.leader }], since),
+  }
+  if (tellsEnds) world.leaders.hostOf = () => host
   const table = tableRecord({ pointInTimeRecovery: { id: 'archive-1', since: 0, days: DAYS } })
   const tables = new Map<string, TableRecord>([[table.name, table]])
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const objects = new MemoryObjectStore()
   const deps = {
-    ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, realm },
+    ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, random: systemRandom, realm },
     tables: {
       list: () => [...tables.keys()],
       find: (name: string) => tables.get(name),
       latest: async (name: string) => tables.get(name),
     } as Tables,
   }
-  const job = new ArchiveJob(deps, 1)
+  let job = new ArchiveJob(deps, 1)
+  const restart = () => (job = new ArchiveJob(deps, 1))
   let elapsed = 0
   /** Advances the clock and runs the due tasks. */
   const round = async (stopped = () => false) => {
@@ -51,7 +58,7 @@ export async function archived() {
       )
     ).sort()
   const names = async () => (await all(objects.list(''))).map(({ name }) => name)
-  return { ...world, tables, metadata, objects, round, record, at, names }
+  return { ...world, tables, metadata, objects, round, restart, record, at, names }
 }
 
 /** Runs rounds with writes between them, and returns the table's rows at each time. */

@@ -42,6 +42,7 @@ export function nodeWith(leader: WholeLeader | undefined): StorageNode {
     standings: () => new Map(),
     report: () => [],
     active: () => [],
+    ends: () => ({ version: 1, time: 0, isComplete: true, ends: [] }),
     snapshot: () => {
       throw new Error('it is not here')
     },

@@ -87,7 +87,7 @@ export class World {
     await triggers.start()
     const caller = new TargetClient({ hosts: [], region: PLACE.region }, this.#functionsOf(process), clock)
     const ports = { metadata, leaseKeeper, triggers, streamsOf: () => this.#streams, callerOf: () => caller, ...PLACE }
-    const runner = new Runner({ ...ports, clock, random: systemRandom, logger: silent })
+    const runner = new Runner({ ...ports, leaders: {}, clock, random: systemRandom, logger: silent })
     await runner.start()
     process.stop = () => runner.stop()
     return process

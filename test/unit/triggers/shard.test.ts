@@ -3,7 +3,7 @@ import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { Checkpoints } from '../../../server/cluster/consumers/checkpoints.ts'
-import { IdlePartitions } from '../../../server/cluster/consumers/idle-partitions.ts'
+import { PartitionEnds } from '../../../server/cluster/consumers/partition-ends.ts'
 import type { ChangesRequest } from '../../../server/engine/partition/command.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { TargetClient } from '../../../server/services/triggers/call/caller.ts'
@@ -61,7 +61,7 @@ for (const [from, gaps] of [
         caller: new TargetClient({ hosts: [], region: 'r' }, undefined, clock),
         limiter: new Limiter(() => ({}), clock),
         checkpoints: new Checkpoints(metadata, clock),
-        idlePartitions: new IdlePartitions({ metadata, clock }),
+        ends: new PartitionEnds({ leaders: {}, clock }),
       },
     )
     await clock.advance(2000)

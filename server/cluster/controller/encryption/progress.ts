@@ -5,9 +5,9 @@ import type { Logger } from '../../../base/logger.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { EncryptedObjects } from '../../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import { NODES, PARTITIONS } from '../../../ports/metadata/keys.ts'
+import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { holdersOf, parseNode, parsePartition } from '../../state/records.ts'
+import { holdersOf, listNodes, parsePartition } from '../../state/records.ts'
 import { askForReports, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
 
 export type ProgressDeps = {
@@ -28,7 +28,7 @@ const RETRY_MS = 30_000
 export async function readReports(deps: ProgressDeps): Promise<(tableId: string) => TableReports> {
   const { metadata, reporters, clock } = deps
   const partitions = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
-  const nodes = (await metadata.list(NODES)).map(({ value }) => parseNode(value))
+  const nodes = await listNodes(metadata)
   const reports = await askForReports(reporters, nodes, clock)
   const byTable = Map.groupBy(partitions, ({ tableId }) => tableId)
   return tableId =>

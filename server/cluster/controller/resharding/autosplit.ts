@@ -6,12 +6,11 @@ import { Periodic } from '../../../base/periodic.ts'
 import type { Random } from '../../../base/random.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
-import { NODES } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
-import { type NodeRecord, parseNode } from '../../state/records.ts'
+import { listNodes } from '../../state/records.ts'
 import {
   askForActive,
   askForReports,
@@ -75,7 +74,8 @@ export class AutoSplit extends Periodic {
     const all = allRecords(tables)
     const count = all.reduce((sum, table) => sum + countOf(table), 0)
     if (this.#samples.size > count) this.#forgetAllBut(all)
-    const active = count > IDLE_PER_ROUND ? await askForActive(reporters, await this.#nodes(), clock) : undefined
+    const active =
+      count > IDLE_PER_ROUND ? await askForActive(reporters, await listNodes(this.#deps.metadata), clock) : undefined
     for (const table of active ? this.#choose(all, active) : all)
       if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
   }
@@ -134,11 +134,7 @@ export class AutoSplit extends Periodic {
   /** Returns each node's replica reports, by partition. */
   async #report(): Promise<ReadonlyMap<string, ReplicaReport>[]> {
     const { reporters, clock } = this.#deps
-    return [...(await askForReports(reporters, await this.#nodes(), clock)).values()]
-  }
-
-  async #nodes(): Promise<NodeRecord[]> {
-    return (await this.#deps.metadata.list(NODES)).map(({ value }) => parseNode(value))
+    return [...(await askForReports(reporters, await listNodes(this.#deps.metadata), clock)).values()]
   }
 
   async #begin(table: TableRecord, cuts: Cuts): Promise<void> {

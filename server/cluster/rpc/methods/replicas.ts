@@ -4,7 +4,7 @@ import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/repl
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../../engine/replica/replica-progress.ts'
 import type { Position } from '../../../ports/log/log.ts'
-import type { PartitionReader } from '../../state/leaders.ts'
+import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
 import type { ReplicaReport } from '../../state/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
 import {
@@ -71,6 +71,9 @@ export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ 
 
 /** Returns the partitions that the node leads and that are in use. Earlier versions lack this method. */
 export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) => node.active())
+
+/** Each process answers for the partitions that it leads. Earlier versions lack this method. */
+export const ends = nodeMethod('ends', json<number>(), json<EndsAnswer>(), ({ node }, _, since) => node.ends(since))
 
 /** Begins a transfer of the partition's file and returns its number for `snapshotNext`. */
 export const snapshotOpen = nodeMethod('snapshot.open', nothing, json<number>(), ({ node, sendings }, partition) =>

@@ -60,7 +60,7 @@ export class Replication {
   }
 
   async pull({ replica, after, waitMs }: PullRequest): Promise<PullPage> {
-    const { store, clock, grown } = this.#deps
+    const { store, applier, clock, grown } = this.#deps
     const start = clock.monotonic()
     const waited = () => clock.monotonic() - start
     this.#check(replica)
@@ -70,7 +70,7 @@ export class Replication {
     }
     const [head, hasEnded] = [store.stamps.head(), this.#hasEnded()]
     const page = { versions: [], next: head, head, isLost: false, isFinal: hasEnded, waitedMs: waited(), ageMs: 0 }
-    if (after === head) return page
+    if (after === head) return { ...page, end: applier.state.position }
     const rows = after === undefined || after > head ? [] : await store.stamps.outbox(after, PAGE_KEYS)
     const [oldest] = rows
     if (!oldest || oldest.first > after! + 1) return { ...page, isLost: true }

@@ -24,13 +24,17 @@ import { packEntries } from '../snapshots/segment.ts'
 import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snapshots/snapshot.ts'
 import { putVerified } from '../snapshots/verified-objects.ts'
 import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
+import { IdleArchives } from './idle-archives.ts'
+import { readArchive } from './latest-time.ts'
 
-type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'logger'>
+type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'random' | 'logger'>
 
 /** This interval bounds the writes that the archive lacks when a disk is lost. */
 const INTERVAL_MS = 10_000
 /** Requested rounds are at least this far apart. */
 const MIN_INTERVAL_MS = 200
+/** While no archive is begun or ended, the records are searched for unused ones only this often. */
+const TIDY_MS = 60_000
 /** A new base is taken only after this many bytes of entries. */
 const MIN_BASE_BYTES = 64 * 1024 * 1024
 const READ_BYTES = 4 * 1024 * 1024
@@ -43,12 +47,23 @@ export class ArchiveJob implements JobSource {
   readonly #requested = new Set<string>()
   readonly #baseBytes: number
   readonly #checkpoints: Checkpoints
+  readonly #idle: IdleArchives
+  /** The tables whose rounds are running. */
+  readonly #running = new Set<string>()
+  #advancedAt = Number.NEGATIVE_INFINITY
+  /** The keys of the archives when they were last found to be exactly those of the tables, and the monotonic time. */
+  #tidy: { keys: string; at: number } | undefined
 
   /** A new base is taken when the entries since the last base exceed both its size and `baseBytes`. */
   constructor(deps: ArchiveJobDeps, baseBytes = MIN_BASE_BYTES) {
     this.#deps = deps
     this.#baseBytes = baseBytes
     this.#checkpoints = new Checkpoints(deps.metadata, deps.clock)
+    this.#idle = new IdleArchives(deps, this.#checkpoints)
+  }
+
+  get isAwake(): boolean {
+    return !this.#idle.isEmpty
   }
 
   /** Requests an early round for the table, and returns the milliseconds until it is due. */
@@ -60,19 +75,34 @@ export class ArchiveJob implements JobSource {
   async tasks(): Promise<Task[]> {
     const all = this.#cachedTables()
     const live = all.filter(isArchived)
+    await this.#advanceIdle(live)
+    const unused = await this.#unusedArchives(all)
     const tasks: Task[] = []
     for (const table of live) {
-      if (this.#age(table.id) < (this.#requested.has(table.id) ? MIN_INTERVAL_MS : INTERVAL_MS)) continue
+      const isRequested = this.#requested.has(table.id)
+      if (this.#running.has(table.id) || (!isRequested && this.#idle.has(table.id))) continue
+      if (this.#age(table.id) < (isRequested ? MIN_INTERVAL_MS : INTERVAL_MS)) continue
+      await this.#idle.wake(table.id)
       tasks.push({ key: `archive/${table.id}`, run: signal => this.#archive(table, signal) })
     }
-    for (const entry of await this.#unusedArchives(all))
-      tasks.push({ key: entry.key, run: signal => this.#remove(entry, signal) })
+    for (const entry of unused) tasks.push({ key: entry.key, run: signal => this.#remove(entry, signal) })
     return tasks
+  }
+
+  async #advanceIdle(live: TableRecord[]): Promise<void> {
+    const now = this.#deps.clock.monotonic()
+    if (now - this.#advancedAt < INTERVAL_MS) return
+    this.#advancedAt = now
+    const tables = new Map(live.map(table => [table.id, table]))
+    await this.#idle.advance(id => tables.get(id))
   }
 
   /** The cache can lag, and it lacks the tables of other regions, so the metadata must confirm every removal. */
   async #unusedArchives(cached: TableRecord[]): Promise<MetadataEntry[]> {
-    const { metadata } = this.#deps
+    const { metadata, clock } = this.#deps
+    const current = cached.flatMap(({ id, pointInTimeRecovery: own }) => (own ? archiveKey(id, own.id) : []))
+    const keys = current.sort().join()
+    if (this.#tidy?.keys === keys && clock.monotonic() - this.#tidy.at < TIDY_MS) return []
     const unusedBy = async (tables: TableRecord[], archives: MetadataEntry[]) => {
       const kept = await this.#archivesInUse(tables)
       for (const { id, pointInTimeRecovery } of tables) {
@@ -84,6 +114,8 @@ export class ArchiveJob implements JobSource {
       return archives.filter(({ key }) => !kept.has(key))
     }
     const archives = await metadata.list(ARCHIVES)
+    await this.#idle.tidy(archives.map(({ value }) => JSON.parse(value)))
+    this.#tidy = archives.map(({ key }) => key).join() === keys ? { keys, at: clock.monotonic() } : undefined
     const candidates = archives.length > 0 ? await unusedBy(cached, archives) : []
     if (candidates.length === 0) return []
     const stored = (await metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
@@ -101,10 +133,13 @@ export class ArchiveJob implements JobSource {
 
   /** Deleting a table, or disabling its recovery, removes logs that a round may be reading. That is not a failure. */
   async #archive(table: TableRecord, signal: Signal): Promise<void> {
+    this.#running.add(table.id)
     try {
       await this.#round(table, signal)
     } catch (error) {
       if (signal.aborted || (await this.#isStillArchived(table))) throw error
+    } finally {
+      this.#running.delete(table.id)
     }
   }
 
@@ -117,10 +152,9 @@ export class ArchiveJob implements JobSource {
     this.#requested.delete(table.id)
     const { id } = table.pointInTimeRecovery!
     const key = archiveKey(table.id, id)
-    const entry = await metadata.get(key)
-    const record: ArchiveRecord = entry
-      ? JSON.parse(entry.value)
-      : { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
+    const entry = await readArchive(metadata, key)
+    const record = entry?.record ?? { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
+    const archivedBefore = JSON.stringify(record.archived)
     const isComplete = await this.#retainLogs(table, record)
     if (!isComplete || record.since > Math.max(this.#baseBytes, record.bases.at(-1)?.bytes ?? 0))
       await this.#takeBase(table, record, signal)
@@ -134,7 +168,12 @@ export class ArchiveJob implements JobSource {
     // The guard fails if another process has changed or removed the archive.
     if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return
     this.#rounds.set(table.id, clock.monotonic())
+    if (!entry) this.#tidy = undefined
     await this.#markRetiredArchived(table)
+    // Only a round that has copied nothing has released all entries of the logs.
+    if (record.latest !== time || JSON.stringify(record.archived) !== archivedBefore) return
+    const dueAt = (record.bases[1]?.time ?? Number.POSITIVE_INFINITY) + table.pointInTimeRecovery!.days * DAY_MS
+    this.#idle.offer({ table, record, dueAt })
   }
 
   /** Marks retired partitions as fully archived, which allows their removal. */

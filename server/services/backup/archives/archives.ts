@@ -10,6 +10,7 @@ import { readManifest } from '../snapshots/snapshot.ts'
 import type { Moment } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
+import { readArchive } from './latest-time.ts'
 
 type ArchiveDeps = DepsWith<'objects'> & {
   tables: Pick<Tables, 'find'>
@@ -46,8 +47,7 @@ export class Archives {
   async earlierAt({ id, pointInTimeRecovery }: TableRecord, time: number): Promise<string | undefined> {
     const { earlier = [], days } = pointInTimeRecovery!
     for (const archive of time < this.#deps.clock.now() - days * DAY_MS ? [] : earlier) {
-      const entry = await this.#deps.metadata.get(archiveKey(id, archive))
-      const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
+      const { record } = (await readArchive(this.#deps.metadata, archiveKey(id, archive))) ?? {}
       if (record?.bases.some(base => base.time <= time) && time <= record.latest) return archive
     }
     return undefined
@@ -59,17 +59,15 @@ export class Archives {
     const key = archiveKey(table.id, id)
     const reaches = (value: string | undefined) =>
       value !== undefined && (JSON.parse(value) as ArchiveRecord).latest >= time
-    if (!reaches((await metadata.get(key))?.value)) {
-      archive(table.id)
-      const end = clock.monotonic() + timeoutMs
-      let isReached = false
-      const check = (value: string | undefined) => (isReached = reaches(value))
-      // The wait ends early if the table is deleted or its recovery is disabled.
-      while (!isReached && hasSameArchive(this.#deps.tables.find(table.name), table) && clock.monotonic() < end)
-        await waitForKey(metadata, clock, key, check, Math.min(CHECK_MS, end - clock.monotonic()))
+    let record = (await readArchive(metadata, key))?.record
+    const isBehind = () => !record || record.latest < time
+    if (isBehind()) archive(table.id)
+    const end = clock.monotonic() + timeoutMs
+    // The wait ends early if the table is deleted or its recovery is disabled.
+    while (isBehind() && hasSameArchive(this.#deps.tables.find(table.name), table) && clock.monotonic() < end) {
+      await waitForKey(metadata, clock, key, reaches, Math.min(CHECK_MS, end - clock.monotonic()))
+      record = (await readArchive(metadata, key))?.record
     }
-    const entry = await metadata.get(key)
-    const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
     if (!record || record.bases.length === 0) return undefined
     return { earliest: Math.max(record.bases[0]!.time, clock.now() - days * DAY_MS), latest: record.latest }
   }

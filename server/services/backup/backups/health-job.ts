@@ -10,12 +10,13 @@ import {
   problemEntry,
   RECOVERY_PROBLEM,
 } from '../../../cluster/state/service-problems.ts'
-import { ARCHIVES, PROBLEMS } from '../../../ports/metadata/keys.ts'
+import { PROBLEMS } from '../../../ports/metadata/keys.ts'
 import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
 import { isArchived } from '../archives/archives.ts'
+import { listArchives } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
-import { type ArchiveRecord, archiveKey } from '../records.ts'
+import { archiveKey } from '../records.ts'
 
 type HealthJobDeps = DepsWith<'probedStore' | 'random' | 'logger'> & { tables: Pick<Tables, 'list' | 'find'> }
 
@@ -70,14 +71,13 @@ export class HealthJob implements JobSource {
 
   async #archiveLags(): Promise<Map<string, number>> {
     const { metadata, tables, clock } = this.#deps
-    const entries = await metadata.list(ARCHIVES)
-    const latest = new Map(entries.map(({ key, value }) => [key, (JSON.parse(value) as ArchiveRecord).latest]))
+    const archives = await listArchives(metadata)
     const lags = new Map<string, number>()
     for (const name of tables.list()) {
       const table = tables.find(name)
       if (!table || !isArchived(table)) continue
       const { id, since } = table.pointInTimeRecovery!
-      lags.set(name, Math.max(0, clock.now() - (latest.get(archiveKey(table.id, id)) || since)))
+      lags.set(name, Math.max(0, clock.now() - (archives.get(archiveKey(table.id, id))?.latest || since)))
     }
     return lags
   }

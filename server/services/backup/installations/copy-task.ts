@@ -13,7 +13,7 @@ import {
 import { readInstallationRecord } from '../../../cluster/state/installation.ts'
 import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { ARCHIVES, BACKUPS, CREATED_FILES, PARTITIONS, TABLES } from '../../../ports/metadata/keys.ts'
+import { ARCHIVE_TIMES, ARCHIVES, BACKUPS, CREATED_FILES, PARTITIONS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
@@ -87,7 +87,7 @@ export class CopyTask implements BackgroundTask {
     this.#key.notice(change)
     if (key.startsWith(ARCHIVES) && contentOf(entry?.value) !== contentOf(records[key]?.value))
       this.#followUntil = now + FOLLOW_MS
-    this.#isDue ||= key.startsWith(ARCHIVES)
+    this.#isDue ||= isAny([ARCHIVES, ARCHIVE_TIMES], key)
       ? now < this.#followUntil
       : !isProgress(key) && !isAny([PARTITIONS, CREATED_FILES], key)
     this.#hasContent ||= isAny([TABLES, BACKUPS], key)
@@ -116,7 +116,7 @@ export class CopyTask implements BackgroundTask {
 
 /** The latest restorable time moves on even without writes. */
 function contentOf(archive: string | undefined): string | undefined {
-  return archive && JSON.stringify({ ...(JSON.parse(archive) as ArchiveRecord), latest: 0 })
+  return archive && JSON.stringify({ ...(JSON.parse(archive) as ArchiveRecord), latest: 0, idleIn: undefined })
 }
 
 export function recordsOf<T>({ records }: MetadataCopy, prefix: string): { key: string; record: T }[] {

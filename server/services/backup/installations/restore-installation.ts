@@ -18,6 +18,7 @@ import { tableArn } from '../../../data/model/arn.ts'
 import type { Filling, PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import * as keys from '../../../ports/metadata/keys.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { withSharedTime } from '../archives/latest-time.ts'
 import { type ArchiveRecord, archiveKey, type BackupRecord } from '../records.ts'
 import { recordsOf } from './copy-task.ts'
 import { findPredecessors, NO_PREDECESSORS } from './predecessors.ts'
@@ -112,7 +113,10 @@ async function takeOver(store: ObjectStore, { id, time }: StoredCopy, own: strin
 /** All archived tables get the same time, so that transactions between them stay whole. */
 function restorationsOf(copy: MetadataCopy, present: Map<string, string>, options: StoreOptions): Restoration[] {
   const tables = recordsOf<TableRecord>(copy, keys.TABLES).filter(({ record }) => record.status !== 'DELETING')
-  const archives = new Map(recordsOf<ArchiveRecord>(copy, keys.ARCHIVES).map(({ key, record }) => [key, record]))
+  const valueAt = (key: string) => copy.records[key]?.value
+  const archives = new Map(
+    recordsOf<ArchiveRecord>(copy, keys.ARCHIVES).map(({ key, record }) => [key, withSharedTime(record, valueAt)]),
+  )
   const backups = recordsOf<BackupRecord>(copy, keys.BACKUPS).filter(({ record }) => record.status === 'AVAILABLE')
   const archivesOf = ({ id, pointInTimeRecovery: recovery }: TableRecord) =>
     [...(recovery?.earlier ?? []), recovery?.id]

@@ -1,5 +1,6 @@
 /** What the operations between regions share. The protocol has already verified `fromRegion`. */
 
+import type { PartitionEnds } from '../../../cluster/consumers/partition-ends.ts'
 import { DynamoError, internalServerError, resourceNotFound } from '../../../data/model/errors.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import { isGlobal, isGone } from '../../../data/model/replication-group.ts'
@@ -9,7 +10,7 @@ import type { Server } from '../../../gateway/service.ts'
 import { MESSAGES, type MessageName } from '../messages.ts'
 import type { Request } from '../peer-client.ts'
 
-export type PeerCall = { server: Server; context: RequestContext }
+export type PeerCall = { server: Server; ends: PartitionEnds; context: RequestContext }
 
 type Address = Pick<Request<'Exchange'>, 'fromRegion' | 'account' | 'table' | 'from' | 'to'>
 
@@ -40,12 +41,18 @@ export function callerIn(table: TableRecord | undefined, { fromRegion, from, to 
   return caller?.region === fromRegion ? caller : undefined
 }
 
-/** INV-W4: a region reaches only the tables in whose group it is a member. Errors: ResourceNotFoundException. */
-export function findReplica({ tables }: Server, address: Address): TableRecord {
+/** INV-W4: a region reaches only the tables in whose group it is a member. */
+export function sharedReplica({ tables }: Server, address: Address): TableRecord | undefined {
   const table = tables.findIn(address.account, address.table)
   const caller = callerIn(table, address)
-  if (!caller || isGone(caller) || !isGlobal(table!)) throw notShared(address)
-  return table!
+  return caller && !isGone(caller) && isGlobal(table!) ? table : undefined
+}
+
+/** Errors: ResourceNotFoundException. */
+export function findReplica(server: Server, address: Address): TableRecord {
+  const table = sharedReplica(server, address)
+  if (!table) throw notShared(address)
+  return table
 }
 
 /** The error is the same whether or not a table of that name exists. */

@@ -13,9 +13,9 @@ export class Collector extends Periodic {
   #seen: { time: number; at: number } | undefined
   #tombstonesBefore = 0
 
-  constructor(deps: RunDeps) {
+  constructor(deps: RunDeps, intervalMs: () => number) {
     const onError = (err: Error) => deps.logger.debug({ err }, 'removing tombstones was interrupted')
-    super(deps.clock, deps.timing.collectMs, () => this.#collect(), onError)
+    super(deps.clock, intervalMs, () => this.#collect(), onError)
     this.#deps = deps
   }
 

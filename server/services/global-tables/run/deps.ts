@@ -4,10 +4,12 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import type { Server } from '../../../gateway/service.ts'
 import type { Timing } from '../timing.ts'
+import type { IdleWatch } from './idle-watch.ts'
 
 /** What the parts of one replica's run share. */
 export type RunDeps = Pick<Server, 'metadata' | 'regions' | 'realm' | 'clock' | 'random' | 'logger'> & {
   routes: LeaderClient
+  idleWatch: IdleWatch
   timing: Timing
   /** It is aborted when this process is no longer the controller, or the part has ended. */
   signal: Signal

@@ -27,6 +27,8 @@ export class PeerLink {
   synchronized: Synchronized | undefined
   /** Is called if the peer refuses to create its replica. */
   onRefused: (error: Error) => void = () => {}
+  /** Is called when the link is no longer idle. */
+  onActive: () => void = () => {}
   readonly #deps: RunDeps
   readonly #peer: Peer
   readonly #exchanges: Periodic
@@ -36,6 +38,8 @@ export class PeerLink {
   #failures = 0
   #isCreated = false
   #isClosing = false
+  /** Whether the next exchange was postponed because the link is idle. */
+  #isResting = false
   /** The state that the peer is known to have. */
   #shared = ''
 
@@ -49,6 +53,7 @@ export class PeerLink {
     this.#measuredAt = clock.monotonic()
     this.receiver = new Receiver(this.#deps, peer, saved?.inbox)
     this.receiver.onFinal = () => this.#exchanges.runAfter(0)
+    this.receiver.onActive = () => this.#resume()
     this.#exchanges.start()
     this.#exchanges.runAfter(0)
   }
@@ -59,7 +64,19 @@ export class PeerLink {
 
   /** Tells the peer of a change without waiting for the next exchange. */
   share(): void {
-    if (this.#failures === 0 && stateOf(this.#deps.table().group!) !== this.#shared) this.#exchanges.runAfter(0)
+    if (this.#failures > 0 || stateOf(this.#deps.table().group!) === this.#shared) return
+    this.#isResting = false
+    this.#exchanges.runAfter(0)
+  }
+
+  get isIdle(): boolean {
+    return this.#failures === 0 && this.#member().status === 'ACTIVE' && this.receiver.isIdle
+  }
+
+  #resume(): void {
+    if (this.#isResting) this.#exchanges.runAfter(this.#deps.timing.exchangeMs)
+    this.#isResting = false
+    this.onActive()
   }
 
   /** Whether the peer is being deleted, and all of its writes have arrived. */
@@ -90,15 +107,19 @@ export class PeerLink {
   }
 
   #pauseMs(): number {
-    const { busyMs, exchangeMs } = this.#deps.timing
+    const { busyMs, exchangeMs, idleExchangeMs } = this.#deps.timing
+    this.#isResting = false
     if (this.#failures > 0) return Math.min(busyMs * 2 ** this.#failures, exchangeMs)
     const isLeaving = selfOf(this.#deps.table().group!).status === 'LEAVING'
     const isBusy = isLeaving || this.#member().status === 'DELETING' || this.receiver.awaitsSuccessors
-    return isBusy ? busyMs : exchangeMs
+    if (isBusy) return busyMs
+    this.#isResting = this.isIdle
+    return this.#isResting ? idleExchangeMs : exchangeMs
   }
 
   readonly #failed = (err: Error): void => {
     this.#error = err
+    this.onActive()
     if (++this.#failures === 5)
       this.#deps.logger.warn({ err, table: this.#deps.table().name }, 'a peer of a global table fails; retrying')
   }

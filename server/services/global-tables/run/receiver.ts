@@ -15,7 +15,7 @@ import { ALL_HASHES, addRange, follow, type ListedPartition, rangeOf } from './i
 import { mergeVersions } from './merge.ts'
 
 /** What the last answer of a partition has shown. `coveredAt` is monotonic, and `caughtUpAt` is wall time. */
-type Pulled = { backlog: number; latencyMs: number; coveredAt: number; caughtUpAt?: number }
+type Pulled = { backlog: number; latencyMs: number; coveredAt: number; caughtUpAt?: number; isIdle?: boolean }
 
 const CONCURRENT_RANGES = 4
 
@@ -26,6 +26,8 @@ export class Receiver {
   readonly errors = new Map<unknown, Error>()
   /** Is called when a partition has ended, so that the peer is asked for its successors. */
   onFinal: () => void = () => {}
+  /** Is called when an idle partition is pulled again. */
+  onActive: () => void = () => {}
   readonly #deps: RunDeps
   readonly #peer: Peer
   readonly #pulled = new Map<Cursor, Pulled>()
@@ -73,6 +75,12 @@ export class Receiver {
     return this.#isCompared() && Object.values(this.inbox.cursors!).every(({ isFinal }) => isFinal)
   }
 
+  /** Whether all partitions are only watched, and no comparison is due. */
+  get isIdle(): boolean {
+    const all = [...this.#pulled.values()]
+    return all.length > 0 && all.every(({ isIdle }) => isIdle) && this.#isCompared() && !this.awaitsSuccessors
+  }
+
   /** Whether a partition has ended whose successors are not known yet. */
   get awaitsSuccessors(): boolean {
     return Object.values(this.inbox.cursors ?? {}).some(({ isFinal, isDone }) => isFinal && !isDone)
@@ -106,9 +114,21 @@ export class Receiver {
     const signal = abortedWhen(() => this.#deps.signal.aborted || this.inbox.cursors![partition] !== cursor)
     const pulled: Pulled = { backlog: 0, latencyMs: 0, coveredAt: clock.monotonic() }
     this.#pulled.set(cursor, pulled)
+    /** The last pulls have found the log at this end. */
+    let quiet: { end?: number; pulls: number; changed?: Promise<void> } = { pulls: 0 }
     while (!signal.aborted && !cursor.isFinal) {
       const start = clock.monotonic()
-      await this.#untilDone(cursor, signal, () => this.#pull(partition, cursor, pulled))
+      const end = await this.#untilDone(cursor, signal, () => this.#pull(partition, cursor, pulled))
+      if (end === undefined || end !== quiet.end || cursor.isFinal) quiet = { end, pulls: 0 }
+      // One more pull follows, because the watch does not begin at once.
+      else if (++quiet.pulls === timing.idlePulls) quiet.changed = this.#watch(partition, end, pulled, signal)
+      else if (quiet.changed) {
+        pulled.isIdle = true
+        await quiet.changed
+        pulled.isIdle = false
+        quiet = { pulls: 0 }
+        this.onActive()
+      }
       const rest = start + timing.pullMs - clock.monotonic()
       if (pulled.backlog === 0 && rest > 0) await sleep(clock, rest)
     }
@@ -116,7 +136,17 @@ export class Receiver {
     if (!signal.aborted) this.onFinal()
   }
 
-  async #pull(partition: string, cursor: Cursor, pulled: Pulled): Promise<void> {
+  #watch(partition: string, end: number, pulled: Pulled, signal: Signal): Promise<void> {
+    const { idleWatch, clock, table } = this.#deps
+    return idleWatch.changed(this.#peer.region, {
+      partition: { ...addressOf(table(), this.#peer), partition, end },
+      signal,
+      unchangedAt: time => Object.assign(pulled, { caughtUpAt: time, coveredAt: clock.monotonic() }),
+    })
+  }
+
+  /** Returns the end of the partition's log if nothing was new. */
+  async #pull(partition: string, cursor: Cursor, pulled: Pulled): Promise<number | undefined> {
     const { clock, timing } = this.#deps
     const [table, sentAt, start] = [this.#deps.table(), clock.now(), clock.monotonic()]
     // The first answer shows at once whether this replica has caught up.
@@ -133,6 +163,7 @@ export class Receiver {
     pulled.latencyMs = page.ageMs + (page.versions.length > 0 ? pulled.coveredAt - start - waitedMs : 0)
     if (pulled.backlog === 0) pulled.caughtUpAt = sentAt + waitedMs
     if (page.isLost) this.advance()
+    return page.end
   }
 
   async #compareRange(range: PendingRange): Promise<void> {

@@ -13,8 +13,8 @@ import { advanceMembers, commonTime, isLeaving, sourceOf } from './membership.ts
 import { PeerLink } from './peer-link.ts'
 import { shareScaling } from './share-scaling.ts'
 
-/** The record of an idle replica is written after this many exchanges, only to move `synchronized` on. */
-const IDLE_EXCHANGES = 12
+/** An unchanged record is written after this many exchanges, only to move `synchronized` on. */
+const UNCHANGED_EXCHANGES = 11
 
 export class ReplicaRun {
   readonly progress: ReplicaProgress
@@ -23,24 +23,43 @@ export class ReplicaRun {
   readonly #rounds: Periodic
   readonly #collector: Collector
   #saved = { text: '', at: Number.NEGATIVE_INFINITY }
+  /** Whether the next round, and the next removal of tombstones, were postponed because the table is idle. */
+  #isResting = false
+  #collectsLate = false
   #leavingSince: number | undefined
   #scaled = { table: undefined as TableRecord | undefined, at: 0 }
 
   constructor(deps: RunDeps, progress: ReplicaProgress) {
     const { clock, logger, timing } = deps
     const onError = (err: Error) => logger.warn({ err, table: progress.table }, 'replication was interrupted; retrying')
-    const pauseMs = () => (this.#isBusy() ? timing.busyMs : timing.exchangeMs)
+    const pauseMs = () => {
+      this.#isResting = this.#isIdle()
+      if (this.#isResting) return timing.idleExchangeMs
+      return this.#isBusy() ? timing.busyMs : timing.exchangeMs
+    }
     this.#rounds = new Periodic(clock, pauseMs, () => this.#round(), onError)
     this.#deps = { ...deps, signal: abortedWhen(() => deps.signal.aborted || !this.#rounds.isStarted) }
     this.progress = progress
-    this.#collector = new Collector(this.#deps)
+    this.#collector = new Collector(this.#deps, () => {
+      this.#collectsLate = this.#isIdle()
+      return this.#collectsLate ? timing.idleCollectMs : timing.collectMs
+    })
     this.#collector.start()
     this.#rounds.start()
     this.wake()
   }
 
   wake(): void {
+    this.#isResting = false
     this.#rounds.runAfter(0)
+  }
+
+  /** Returns to the usual intervals after the table was idle. */
+  resume(): void {
+    const { exchangeMs, collectMs } = this.#deps.timing
+    if (this.#isResting) this.#rounds.runAfter(exchangeMs)
+    if (this.#collectsLate) this.#collector.runAfter(collectMs)
+    this.#isResting = this.#collectsLate = false
   }
 
   stop(): void {
@@ -55,6 +74,12 @@ export class ReplicaRun {
       ...link.receiver.counters,
       table: this.progress.table,
     }))
+  }
+
+  /** The writes of this region reach the logs of its peers, so it is idle if all of them are. */
+  #isIdle(): boolean {
+    const links = [...this.#links.values()]
+    return links.length > 0 && links.every(link => link.isIdle) && !this.#isBusy() && !this.progress.settingsError
   }
 
   #isBusy(): boolean {
@@ -91,6 +116,7 @@ export class ReplicaRun {
       this.#links.set(peer.id, link)
       if (peer.status === 'CREATING') this.progress.creationError = undefined
       link.onRefused = ({ message }) => (this.progress.creationError = message)
+      link.onActive = () => this.resume()
       link.share()
       // While the table is filled from one peer, the others would only send the same items.
       link.receiver.advance(table.status !== 'DELETING' && (!table.filling || peer.id === sourceOf(table)?.id))
@@ -164,7 +190,7 @@ export class ReplicaRun {
     const { metadata, clock, timing, signal } = this.#deps
     const table = this.#deps.table()
     const text = JSON.stringify({ ...this.progress, synchronized: this.progress.synchronized?.members })
-    const intervals = text === this.#saved.text ? IDLE_EXCHANGES : 0.9
+    const intervals = text === this.#saved.text ? UNCHANGED_EXCHANGES : 0.9
     const isDue = this.#isSomeoneLeaving(table) || clock.monotonic() - this.#saved.at >= intervals * timing.exchangeMs
     if (!isDue || signal.aborted) return
     const put = { key: progressKey(table.group!.self), value: JSON.stringify(this.progress) }

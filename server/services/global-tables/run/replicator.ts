@@ -7,11 +7,12 @@ import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import { isGlobal, isGone, selfOf } from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Server } from '../../../gateway/service.ts'
-import { REPLICATION } from '../../../ports/metadata/keys.ts'
+import { REPLICATION, SCALABLE_TARGETS } from '../../../ports/metadata/keys.ts'
 import { RequestMeter } from '../../../telemetry/request.ts'
 import type { PeerReport } from '../metrics.ts'
 import type { Timing } from '../timing.ts'
 import type { RunDeps } from './deps.ts'
+import { IdleWatch } from './idle-watch.ts'
 import { ReplicaRun } from './replica-run.ts'
 
 const DAY_MS = 86_400_000
@@ -25,6 +26,7 @@ export class Replicator {
   readonly #server: Server
   readonly #timing: Timing
   readonly #supervisor: Supervisor<Running>
+  readonly #idleWatch: IdleWatch
   /** The last progress of the runs that have ended since the records were tidied. */
   readonly #ended = new Map<string, ReplicaProgress>()
   #signal: Signal | undefined
@@ -33,10 +35,11 @@ export class Replicator {
   constructor(server: Server, timing: Timing) {
     this.#server = server
     this.#timing = timing
+    this.#idleWatch = new IdleWatch({ ...server, timing })
     this.#supervisor = new Supervisor<Running>(server, {
       intervalMs: timing.exchangeMs,
       round: () => this.#round(),
-      onError: err => server.logger.warn({ err }, 'cannot check the global tables; retrying'),
+      onError: this.#cannotCheck,
       end: ({ run }, replica) => {
         run.stop()
         this.#ended.set(replica, run.progress)
@@ -47,7 +50,11 @@ export class Replicator {
   start(signal: Signal): this {
     this.#signal = signal
     this.#tidiedAt = Number.NEGATIVE_INFINITY
-    void this.#supervisor.start()
+    // Auto scaling is shared with the peers, but is not part of the table's record.
+    const resumeAll = () => {
+      for (const { run } of this.#supervisor.runs.values()) run.resume()
+    }
+    this.#supervisor.start([SCALABLE_TARGETS], resumeAll).catch(this.#cannotCheck)
     this.poll()
     return this
   }
@@ -65,6 +72,9 @@ export class Replicator {
   reports(): PeerReport[] {
     return [...this.#supervisor.runs.values()].flatMap(({ run }) => run.reports())
   }
+
+  readonly #cannotCheck = (err: Error): void =>
+    this.#server.logger.warn({ err }, 'cannot check the global tables; retrying')
 
   async #round(): Promise<void> {
     const { tables, metadata, clock } = this.#server
@@ -98,6 +108,7 @@ export class Replicator {
     return {
       ...this.#server,
       routes: new LeaderClient(tables, leaders, clock),
+      idleWatch: this.#idleWatch,
       timing: this.#timing,
       signal,
       call,

@@ -5,13 +5,14 @@ import type { Logger } from '../../../base/logger.ts'
 import { retryUntilAborted } from '../../../base/retry.ts'
 import { abortable, abortedWhen, pause } from '../../../base/signal.ts'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
-import type { IdlePartitions } from '../../../cluster/consumers/idle-partitions.ts'
 import { isRetired } from '../../../cluster/consumers/lineage.ts'
+import type { PartitionEnds } from '../../../cluster/consumers/partition-ends.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
+import type { Position } from '../../../ports/log/log.ts'
 import type { Lease, Metadata } from '../../../ports/metadata/metadata.ts'
 import { eventRecordText, type RecordContext, recordContext } from '../../streams/record.ts'
 import type { Shard } from '../../streams/shards.ts'
@@ -31,7 +32,7 @@ import type { Limiter } from './limiter.ts'
 export type ShardDeps = {
   metadata: Metadata
   checkpoints: Checkpoints
-  idlePartitions: Pick<IdlePartitions, 'changed'>
+  ends: Pick<PartitionEnds, 'changed'>
   streams: Streams
   caller: TargetClient
   limiter: Limiter
@@ -157,16 +158,21 @@ export class ShardRun {
       source: { shard: shard.id, streamArn },
       isRetired: isRetired(stream.table, shard.partition),
       read: (from: bigint) => this.#read(from),
-      changed: () => this.#untilChanged(),
+      changed: this.#waitForChanges(),
       invoker: new Invoker(called, { ...this.#deps, stopping, calls: this.#calls.signal, logger, result }),
       moved: () => this.#changed(),
     }
     return new ShardLane(deps, checkpoint)
   }
 
-  async #untilChanged(): Promise<void> {
-    await abortable(this.#waits.signal, this.#deps.idlePartitions.changed(this.task.shard.partition)).catch(() => {})
-    this.#stopping.throwIfAborted()
+  /** Returns a function for one lane, which must read the shard between two calls. */
+  #waitForChanges(): () => Promise<void> {
+    let seen: Position | undefined
+    return async () => {
+      const changed = this.#deps.ends.changed(this.task.shard.partition, seen, this.#stopping)
+      seen = await abortable(this.#waits.signal, changed).catch(() => undefined)
+      this.#stopping.throwIfAborted()
+    }
   }
 
   /** Reads a page, and reports changes that expired before the trigger reached them. */

@@ -1,0 +1,106 @@
+/**
+ * Finds out whether partitions have new entries, with one call per storage process and none per partition. An end is
+ * known only while its leader has a valid lease and no write in progress. Without it, a consumer reads the partition.
+ */
+
+import type { Clock } from '../../base/clock.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { Signal } from '../../base/signal.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import type { Position } from '../../ports/log/log.ts'
+import type { LeaderHost, Leaders } from '../state/leaders.ts'
+
+/** No later entry has a time before `time`, which is from the leader's clock. */
+export type End = { position: Position; time: number }
+
+export type PartitionEndsDeps = { leaders: Pick<Leaders, 'hostOf'>; clock: Clock }
+
+type Wait = { partition: string; seen: Position | undefined; signal: Signal; resolve(end: Position | undefined): void }
+
+/** A waiting consumer learns of an entry within this time. */
+export const ROUND_MS = 200
+/** The ends of a process that is slower than this count as unknown. */
+const ANSWER_MS = 500
+
+export class PartitionEnds {
+  readonly #deps: PartitionEndsDeps
+  readonly #hosts = new WeakMap<LeaderHost, HostEnds>()
+  readonly #waits = new Set<Wait>()
+  readonly #rounds: Periodic
+
+  constructor(deps: PartitionEndsDeps) {
+    this.#deps = deps
+    this.#rounds = new Periodic(deps.clock, ROUND_MS, () => this.#round())
+  }
+
+  /** Asks the processes that lead these partitions. The result has no end that was observed before this call. */
+  async read(partitions: Iterable<string>): Promise<(partition: string) => End | undefined> {
+    const { leaders, clock } = this.#deps
+    const hosts = new Set<LeaderHost | undefined>()
+    for (const partition of partitions) hosts.add(leaders.hostOf?.(partition))
+    const answered = new Map<LeaderHost | undefined, HostEnds>()
+    const ask = async (host: LeaderHost | undefined) => {
+      if (!host) return
+      const ends = this.#hosts.get(host) ?? new HostEnds(host)
+      this.#hosts.set(host, ends)
+      await withTimeout(clock, ANSWER_MS, ends.refresh())
+      answered.set(host, ends)
+    }
+    await Promise.allSettled([...hosts].map(ask))
+    return partition => answered.get(leaders.hostOf?.(partition))?.of(partition)
+  }
+
+  /**
+   * Waits until the partition's end is unknown or differs from `seen`, and returns it. Pass it to the next call after
+   * reading the partition. An aborted wait ends with the next round.
+   */
+  changed(partition: string, seen: Position | undefined, signal: Signal): Promise<Position | undefined> {
+    this.#rounds.start()
+    return new Promise(resolve => this.#waits.add({ partition, seen, signal, resolve }))
+  }
+
+  /** Call this after the consumers have stopped. */
+  stop(): void {
+    this.#rounds.stop()
+  }
+
+  async #round(): Promise<void> {
+    if (this.#waits.size === 0) return this.stop()
+    const waits = [...this.#waits]
+    const endOf = await this.read(waits.map(({ partition }) => partition))
+    for (const wait of waits) {
+      const end = endOf(wait.partition)?.position
+      if (end !== undefined && end === wait.seen && !wait.signal.aborted) continue
+      this.#waits.delete(wait)
+      wait.resolve(end)
+    }
+  }
+}
+
+/** The ends of the partitions that one process leads, as of its last answer. */
+class HostEnds {
+  readonly #ends = new Map<string, Position | null>()
+  readonly #calls: SingleFlight<void>
+  #version = 0
+  #time = 0
+
+  constructor(host: LeaderHost) {
+    this.#calls = new SingleFlight(async () => {
+      const { version, time, isComplete, ends } = await host.ends(this.#version)
+      if (isComplete) this.#ends.clear()
+      for (const [partition, end] of ends) this.#ends.set(partition, end)
+      this.#version = version
+      this.#time = time
+    })
+  }
+
+  refresh(): Promise<void> {
+    return this.#calls.run()
+  }
+
+  of(partition: string): End | undefined {
+    const position = this.#ends.get(partition) ?? undefined
+    return position === undefined ? undefined : { position, time: this.#time }
+  }
+}
