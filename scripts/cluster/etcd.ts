@@ -71,6 +71,19 @@ export class EtcdCluster {
     return member
   }
 
+  /** Makes a member the leader. Its loss then takes longest, because a new leader renews all leases. */
+  async leadFrom(index: number): Promise<void> {
+    const { urls } = this
+    const ask = async (url: string, path: string, body = {}) => {
+      const response = await fetch(`${url}/v3/maintenance/${path}`, { method: 'POST', body: JSON.stringify(body) })
+      if (!response.ok) throw new Error(`etcd refuses ${path}: ${await response.text()}`)
+      return (await response.json()) as { header: { member_id: string }; leader: string }
+    }
+    const states = await Promise.all(urls.map(url => ask(url, 'status')))
+    const leader = states.findIndex(({ header, leader }) => header.member_id === leader)
+    if (leader !== index) await ask(urls[leader]!, 'transfer-leadership', { targetID: states[index]!.header.member_id })
+  }
+
   /** The folder of a member's data. */
   disk(member: Server): string {
     return join(this.#options.folder, member.name)

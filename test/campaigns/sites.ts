@@ -101,7 +101,7 @@ async function measureLatency(): Promise<void> {
 async function play(name: string, number: number, verifier: Verifier): Promise<number> {
   const { site, inject } = FAULTS[name]!
   const others = SITES.filter(other => other !== site)
-  await installation.leadEtcdFrom(site)
+  await installation.cluster.etcd.leadFrom(site)
   const natsLeader = await installation.natsLeader()
   const { clients, tellers } = verifier
   const load = new Load({ prefix: `f${number}`, seed: seed + number, paceMs: 200, clients, tellers })

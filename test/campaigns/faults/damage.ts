@@ -15,11 +15,11 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, type NatsConnection } from '@nats-io/transport-node'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import type { Random } from '../random.ts'
 import type { Fault } from './fault.ts'
 import type { Site } from './site.ts'
+import { leadStreams } from './stream-leaders.ts'
 
 type Harm = (file: string, random: Random) => void
 
@@ -30,8 +30,6 @@ const RAFT = /\/_js_\/S-[^/]+\/msgs\/[^/]+\.blk$/
 const AWAY_MS = 1500
 const LEAD_MS = 4000
 const MEND_MS = 15_000
-const ASK_TRIES = 10
-const LEAD_TRIES = 30
 const START_MS = 10_000
 const WATCH_MS = 5000
 
@@ -112,53 +110,9 @@ async function damageNats({ cluster }: Site, random: Random, harm: Harm): Promis
   server.launch()
   await server.serves().catch(() => {})
   const others = nats!.urls.filter((_, i) => nats!.servers[i] !== server)
-  const led = await lead(others, server.name)
+  const led = await leadStreams(others, server.name)
   await sleep(LEAD_MS)
   return `${server.name}, ${files.length} files of streams${withRaft ? ' and of Raft' : ''}; then it led ${led} streams`
-}
-
-/** Makes the server lead as many streams as possible, and returns their number. */
-async function lead(servers: string[], name: string): Promise<number> {
-  const connection = await connect({ servers })
-  try {
-    const streams = await streamsAt(connection)
-    const led = await Promise.all(streams.map(stream => leadOne(connection, stream, name)))
-    return led.filter(Boolean).length
-  } finally {
-    await connection.close()
-  }
-}
-
-/** Lists the streams. It retries because the servers may be electing a leader. */
-async function streamsAt(connection: NatsConnection, tries = ASK_TRIES): Promise<string[]> {
-  try {
-    return (await asked<{ streams: string[] | null }>(connection, 'STREAM.NAMES')).streams ?? []
-  } catch (error) {
-    if (tries === 1) throw error
-    await sleep(200)
-    return streamsAt(connection, tries - 1)
-  }
-}
-
-async function leadOne(connection: NatsConnection, stream: string, name: string): Promise<boolean> {
-  for (let tries = 0; tries < LEAD_TRIES; tries++) {
-    try {
-      const { cluster } = await asked<{ cluster: { leader?: string } }>(connection, `STREAM.INFO.${stream}`)
-      if (cluster.leader === name) return true
-      await asked(connection, `STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred: name } })
-    } catch {
-      // There is no leader just now.
-    }
-    await sleep(200)
-  }
-  return false
-}
-
-async function asked<T>(connection: NatsConnection, what: string, question: object = {}): Promise<T> {
-  const answer = (await connection.request(`$JS.API.${what}`, JSON.stringify(question), { timeout: 2000 })).json()
-  const { error } = answer as { error?: { description: string } }
-  if (error) throw new Error(error.description)
-  return answer as T
 }
 
 async function damageEtcd({ cluster }: Site, random: Random, harm: Harm): Promise<string> {

@@ -2,12 +2,17 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
+import type { Random } from '../random.ts'
 import type { Fault } from './fault.ts'
+import type { Site } from './site.ts'
+import { leadStreams } from './stream-leaders.ts'
 
 /** This is longer than a lease. */
 const AWAY_MS = 5000
 /** This is shorter than a lease. */
 const STUCK_MS = 1200
+/** The pauses of moved leaders must not add to the stall of a fault. */
+const ARRANGED_MS = 3000
 
 const BACK = 'its partitions answer again in under 3 s'
 
@@ -31,17 +36,12 @@ export const NODE_FAULTS: Record<string, Fault> = {
   },
   'kill-zone': {
     expects: 'as with the log: nats-server takes 4 to 9 s to elect',
-    async play({ cluster }, random) {
-      const zone = random.below(cluster.storage.length)
-      const [storage, others] = [cluster.storage[zone]!, [cluster.etcd.members[zone]!, cluster.nats?.servers[zone]]]
-      await Promise.all(others.map(server => server?.kill()))
-      // The processes of a zone do not fail at the same instant.
-      await sleep(random.between(0, 1500))
-      await storage.kill()
-      await sleep(AWAY_MS)
-      await Promise.all([...others, storage].map(server => server?.start()))
-      return `storage, etcd and log of zone-${zone + 1}`
-    },
+    play: (site, random) => killZone(site, random, true),
+  },
+  'kill-zone-apart': {
+    expects: 'etcd elects a leader, and the leases then run out',
+    log: 'jetstream',
+    play: (site, random) => killZone(site, random, false),
   },
   'kill-stuck': {
     expects: 'a leader dies while its log stands still: what it could not log was not answered',
@@ -70,6 +70,24 @@ export const NODE_FAULTS: Record<string, Fault> = {
       return frozen([node!, servers[storage.indexOf(node!)] ?? servers[0]!])
     },
   },
+}
+
+/** The zone is the worst one to lose: it leads the most partitions, and is made to lead etcd. */
+async function killZone(site: Site, random: Random, leadsStreams: boolean): Promise<string> {
+  const { storage: nodes, etcd, nats } = site.cluster
+  const storage = (await site.byLeaderships())[0]!
+  const zone = nodes.indexOf(storage)
+  if (nats) await leadStreams(nats.urls, nats.servers[leadsStreams ? zone : (zone + 1) % nodes.length]!.name)
+  await etcd.leadFrom(zone)
+  await sleep(ARRANGED_MS)
+  const others = [etcd.members[zone]!, nats?.servers[zone]]
+  await Promise.all(others.map(server => server?.kill()))
+  // The processes of a zone do not fail at the same instant.
+  await sleep(random.between(0, 1500))
+  await storage.kill()
+  await sleep(AWAY_MS)
+  await Promise.all([...others, storage].map(server => server?.start()))
+  return `storage, etcd and log of zone-${zone + 1}`
 }
 
 export async function killed(node: Server): Promise<string> {

@@ -73,19 +73,6 @@ export class Installation {
     await start([...storage, ...servers])
   }
 
-  /** Makes the site lead etcd. Its loss then takes longest, because a new leader of etcd renews all leases. */
-  async leadEtcdFrom(site: number): Promise<void> {
-    const { urls } = this.cluster.etcd
-    const ask = async (url: string, path: string, body = {}) => {
-      const response = await fetch(`${url}/v3/maintenance/${path}`, { method: 'POST', body: JSON.stringify(body) })
-      if (!response.ok) throw new Error(`etcd refuses ${path}: ${await response.text()}`)
-      return (await response.json()) as { header: { member_id: string }; leader: string }
-    }
-    const states = await Promise.all(urls.map(url => ask(url, 'status')))
-    const leader = states.findIndex(({ header, leader }) => header.member_id === leader)
-    if (leader !== site) await ask(urls[leader]!, 'transfer-leadership', { targetID: states[site]!.header.member_id })
-  }
-
   /** Waits until the home site leads all partitions, and the logs of `table`, which must be written meanwhile. */
   async awaitLeadersAtHome(table: string): Promise<void> {
     const { storage, nats } = this.cluster
