@@ -33,6 +33,12 @@ export class OwnStream {
   }
 
   async send(position: Position, data: Uint8Array): Promise<AppendOutcome> {
+    // The previous position may have been learned from the shared stream. Here it would be that of the seal.
+    if ((this.#end ?? -1) < position - 1) {
+      const known = await this.extent().catch(({ message }: Error) => unknown(message))
+      if ('kind' in known) return known
+      if (known.end < position - 1) return unknown(`the log ends at ${known.end}`)
+    }
     const receipt = await this.#streams.publish(this.address, { data, expects: { of: 'stream', last: position - 1 } })
     if (receipt.kind === 'unknown') return receipt
     // If the stream ends earlier, it has not caught up yet, and the append is retried.
