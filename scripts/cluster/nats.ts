@@ -23,7 +23,7 @@ export type NatsOptions = Distance & {
   tls?: TlsFiles
 }
 
-type StreamDetail = { name: string; state: { last_seq: number }; cluster: { leader?: string } }
+type StreamDetail = { name: string; state: { last_seq: number; num_subjects: number }; cluster: { leader?: string } }
 
 /** The default payload limit in MB. The entry of one transaction can exceed 4 MB. */
 const MAX_PAYLOAD = 16

@@ -13,7 +13,7 @@ const LEASED = keys.METADATA_KEYS.filter(({ meaning }) => meaning.startsWith('Le
 const PASSING = [
   ...LEASED.map(({ pattern }) => pattern.split('<')[0]!),
   ...[keys.INSTALLATION, keys.LOG_FULL, keys.NEXT_LEADERS, keys.DOWN_NODES, keys.RECENT_AUDIT, keys.QUOTA_CLAIMS],
-  ...[keys.PROBLEMS, keys.LOAD_REQUEST, keys.ACTIVITY_DEMAND, keys.SCALING_PLANS, keys.REPLICATION],
+  ...[keys.PROBLEMS, keys.LOAD_REQUEST, keys.ACTIVITY_DEMAND, keys.SCALING_PLANS, keys.REPLICATION, keys.LOG_CLAIMS],
 ]
 
 /** These change often, and an older value only repeats work. */

@@ -164,6 +164,18 @@ export function spread(
   })
 }
 
+/**
+ * Returns the zone that should lead the stream of a partition's new log: the one after its preferred leader's. The two
+ * leaders are then not lost together. Errors: MetadataUnavailable.
+ */
+export async function zoneForLog(metadata: Metadata, partition: string): Promise<string | undefined> {
+  const [nodes, entry] = await Promise.all([listNodes(metadata), metadata.get(partitionKey(partition))])
+  const replicas = entry ? parsePartition(entry.value).replicas : []
+  const zones = replicas.flatMap(name => nodes.find(({ node }) => node === name)?.zone ?? [])
+  const sorted = [...new Set(zones)].sort()
+  return sorted.length > 1 ? sorted[(sorted.indexOf(zones[0]!) + 1) % sorted.length] : undefined
+}
+
 function leastLoaded(nodes: NodeRecord[], loads: Map<string, number>[]): NodeRecord {
   const compare = (a: NodeRecord, b: NodeRecord) => {
     for (const load of loads) {

@@ -17,8 +17,9 @@ const REVISIONS = {
   'vector indexes': 3,
   'renewed logs': 3,
   'global tables': 4,
-  'shared streams': 5,
   'idle archives': 6,
+  /** Logs share streams, and their leaders look for a bypass before they append. */
+  'shared streams': 7,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

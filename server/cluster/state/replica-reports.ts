@@ -30,6 +30,8 @@ export type ReplicaReport = {
   reason?: string
   /** The log's service answers, but does not have the partition's log. */
   lacksLog?: boolean
+  /** The zone that leads the stream of the partition's log. */
+  logZone?: string
   /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */
   doubt?: string
   encryption?: EncryptionProgress

@@ -258,13 +258,13 @@ export class PartitionHost {
 
   /** Returns the state of all replicas for the controller. */
   report(): ReplicaReport[] {
-    const { files } = this.#deps
+    const { files, logs } = this.#deps
     const { room } = files
     return [...this.#hosted].map(hosted => {
       const [doubt, publishLagMs] = [this.scrubber.disagreement(hosted.id), this.#publishLag?.(hosted.id)]
       const encryption = hosted.replica?.encryptionProgress
       const conversion = this.conversion?.report(hosted)
-      const report = reportOf(hosted, files, { room, doubt, publishLagMs })
+      const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log) })
       return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }) }
     })
   }

@@ -127,6 +127,11 @@ export class HostedPartition {
   }
 
   /** The nodes that have the partition's file or are copying it. */
+  /** The name of the partition's log. */
+  get log(): string {
+    return this.#log
+  }
+
   get holders(): string[] {
     return holdersOf(this.#record)
   }

@@ -4,12 +4,12 @@ import type { HostedPartition } from './hosted-partition.ts'
 import type { PartitionFiles } from './partition-files.ts'
 
 /** The fields that come from outside the hosted partition. */
-export type Known = Pick<ReplicaReport, 'room' | 'doubt' | 'publishLagMs'>
+export type Known = Pick<ReplicaReport, 'room' | 'doubt' | 'publishLagMs' | 'logZone'>
 
 export function reportOf(
   hosted: HostedPartition,
   files: PartitionFiles,
-  { room, doubt, publishLagMs }: Known,
+  { room, doubt, publishLagMs, logZone }: Known,
 ): ReplicaReport {
   const { id: partition, replica, failure } = hosted
   const { applied } = replica?.progress ?? { applied: 0 }
@@ -21,6 +21,7 @@ export function reportOf(
     ...(publishLagMs !== undefined && { publishLagMs }),
     ...(failure && { reason: failure.message }),
     ...(hosted.lacksLog && { lacksLog: true }),
+    ...(logZone !== undefined && { logZone }),
     ...(doubt !== undefined && { doubt }),
   }
 }

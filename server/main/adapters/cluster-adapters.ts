@@ -6,9 +6,11 @@ import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { systemRandom } from '../../base/random.ts'
 import { readPem } from '../../base/text-file.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
+import { zoneForLog } from '../../cluster/state/placement.ts'
 import { isKnownToHolders } from '../../cluster/state/protocol.ts'
 import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
 import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
@@ -37,6 +39,7 @@ export type ClusterOptions = Distance & {
 
 export type LogOptions = {
   log: 'jetstream' | 'etcd'
+  zone: string
   nats?: string[]
   /** The members of a separate etcd for logs. */
   logEtcd?: string[]
@@ -148,6 +151,8 @@ export async function openLogs(
       // Between distant sites, each log needs a stream whose leader can follow that of its partition.
       mayShare: async name =>
         !options.roundTripMs && isKnownToHolders(metadata, partitionOfLog(name), 'shared streams'),
+      zoneFor: async name => (replicas > 1 ? zoneForLog(metadata, partitionOfLog(name)) : undefined),
+      bypass: { metadata, zone: options.zone, uuid: () => systemRandom.uuid() },
     })
   } catch (error) {
     if (!(error instanceof LogUnavailable)) throw error

@@ -69,6 +69,8 @@ export interface LogStore {
   drop(partition: string): Promise<void>
   /** Returns the partitions that existed when the store was opened, and those opened since. */
   partitions(): string[]
+  /** Returns the zone that leads an open log's stream. Only the JetStream adapter has this method. */
+  zoneOf?(partition: string): string | undefined
   /** Returns the bytes of untrimmed entries that this process has appended or read. */
   size(): number
   /**

@@ -1,6 +1,6 @@
 /** What the logs in etcd and JetStream share. It caches the first and last position, and wakes readers when it grows. */
 
-import { systemClock } from '../../base/clock.ts'
+import { type Clock, systemClock } from '../../base/clock.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import { EntrySizes } from './entry-sizes.ts'
@@ -24,11 +24,16 @@ export abstract class RemoteLog {
   readonly #queries = new Set<{ end: Position }>()
   /** The position of the last durable or pending append. Only `refresh`, `resume` and local appends move it. */
   protected tail: Position = NOWHERE
+  readonly #clock: Clock
   #first: Position = 1
   #end: Position = 0
   #trimmed: Position = 0
   #trimming: Promise<void> | undefined
   #over: LogUnavailable | undefined
+
+  constructor(clock: Clock = systemClock) {
+    this.#clock = clock
+  }
 
   /** Updates the cached extent. Errors: LogUnavailable. */
   abstract poll(): Promise<void>
@@ -128,7 +133,7 @@ export abstract class RemoteLog {
   /** Runs one deletion at a time, always up to the latest trimmed position. */
   async #deleteTrimmed(): Promise<void> {
     const policy = { pauseMs: TRIM_RETRY_MS, signal: abortedWhen(() => this.#over !== undefined) }
-    await retryUntilAborted(systemClock, policy, async () => {
+    await retryUntilAborted(this.#clock, policy, async () => {
       for (let upTo = 0; upTo < this.#trimmed && !this.#over; ) await this.purge((upTo = this.#trimmed))
     })
   }

@@ -32,6 +32,7 @@ export const PLACEMENTS = key('placements/<table>', 'The pool, zones and replica
 export const PARTITIONS = key('partitions/<partition>', 'The replicas and the schema of a partition.')
 export const LEADERS = key('leaders/<partition>', 'Leased. The leader of a partition, and its progress.')
 export const NEXT_LEADERS = key('next/<partition>', 'The node that should lead next, after a leader has left.')
+export const LOG_CLAIMS = key('log-claims/<log>', 'The last process that appended to a log, and its bypass.')
 export const CREATED_FILES = key('made/<partition>/<node>', 'The node has created its file. A missing one is lost.')
 export const FILE_POSITIONS = key('file-positions/<partition>', 'A durable position of a file with a local log.')
 export const CONVERSIONS = key('conversions/<partition>', 'Leased. The node that is converting its file.')

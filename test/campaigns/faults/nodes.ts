@@ -11,7 +11,7 @@ import { leadStreams } from './stream-leaders.ts'
 const AWAY_MS = 5000
 /** This is shorter than a lease. */
 const STUCK_MS = 1200
-/** The pauses of moved leaders must not add to the stall of a fault. */
+/** The move of etcd's leader must not add to the stall of a fault. */
 const ARRANGED_MS = 3000
 
 const BACK = 'its partitions answer again in under 3 s'
@@ -35,13 +35,13 @@ export const NODE_FAULTS: Record<string, Fault> = {
     play: async site => terminated((await site.byLeaderships())[0]!),
   },
   'kill-zone': {
-    expects: 'as with the log: nats-server takes 4 to 9 s to elect',
-    play: (site, random) => killZone(site, random, true),
-  },
-  'kill-zone-apart': {
-    expects: 'etcd elects a leader, and the leases then run out',
-    log: 'jetstream',
+    expects: 'writes stall for under 4 s: etcd elects a leader, and the leases then run out',
     play: (site, random) => killZone(site, random, false),
+  },
+  'kill-zone-together': {
+    expects: 'the zone also leads the streams of its partitions, and NATS takes 4 to 9 s to elect',
+    log: 'jetstream',
+    play: (site, random) => killZone(site, random, true),
   },
   'kill-stuck': {
     expects: 'a leader dies while its log stands still: what it could not log was not answered',
@@ -73,13 +73,14 @@ export const NODE_FAULTS: Record<string, Fault> = {
 }
 
 /** The zone is the worst one to lose: it leads the most partitions, and is made to lead etcd. */
-async function killZone(site: Site, random: Random, leadsStreams: boolean): Promise<string> {
+async function killZone(site: Site, random: Random, leadsAllStreams: boolean): Promise<string> {
   const { storage: nodes, etcd, nats } = site.cluster
+  await site.leadersReturned()
   const storage = (await site.byLeaderships())[0]!
   const zone = nodes.indexOf(storage)
-  if (nats) await leadStreams(nats.urls, nats.servers[leadsStreams ? zone : (zone + 1) % nodes.length]!.name)
   await etcd.leadFrom(zone)
   await sleep(ARRANGED_MS)
+  if (leadsAllStreams) await leadStreams(nats!.urls, nats!.servers[zone]!.name)
   const others = [etcd.members[zone]!, nats?.servers[zone]]
   await Promise.all(others.map(server => server?.kill()))
   // The processes of a zone do not fail at the same instant.

@@ -1,10 +1,16 @@
 /** Faults that kill, empty and freeze etcd members and NATS servers. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
+import type { Server } from '../../../scripts/cluster/process.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { poll } from '../../../server/base/retry.ts'
 import type { Fault } from './fault.ts'
+import type { Site } from './site.ts'
 
 const AWAY_MS = 4000
+/** A bypass collects writes for this long. Its node then stays away until another one has taken over. */
+const BYPASS_MS = 700
+const ELECTIONS_MS = 10_000
 /** An empty NATS server has to catch up while the load continues. */
 const CATCH_UP_MS = 180_000
 /** The length of the etcd outage, which `--etcd-away` sets. */
@@ -44,14 +50,28 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
   'nats-kill': {
     expects: SMALL,
     log: 'jetstream',
-    async play({ cluster }) {
-      const leaders = await logLeaders(cluster.nats!)
-      const led = ({ name }: { name: string }) => leaders.filter(leader => leader === name).length
-      const server = cluster.nats!.servers.reduce((most, other) => (led(other) > led(most) ? other : most))
+    async play(site) {
+      const { server, logs } = await leaderOfMostLogs(site)
       await server.kill()
       await sleep(AWAY_MS)
       await server.start()
-      return `${server.name}, which led ${led(server)} of ${leaders.length} streams of logs`
+      return `${server.name}, which led ${logs} logs`
+    },
+  },
+  'kill-bypass': {
+    expects: 'a leader dies with writes that are only in its bypass, and the next one finds them',
+    log: 'jetstream',
+    async play(site) {
+      const { server } = await leaderOfMostLogs(site)
+      await server.kill()
+      const node = await poll(systemClock, { pauseMs: 100, limitMs: AWAY_MS }, () => site.bypassing())
+      await sleep(BYPASS_MS)
+      await node?.kill()
+      await server.start()
+      if (!node) throw new Error('no log was bypassed')
+      await sleep(ELECTIONS_MS)
+      await node.start()
+      return `${server.name}, and then ${node.name}`
     },
   },
   'nats-empty': {
@@ -70,7 +90,14 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
   },
 }
 
-/** Returns the leader of each shared stream. */
-async function logLeaders(nats: NatsCluster): Promise<(string | undefined)[]> {
-  return (await nats.streams()).filter(({ name }) => /-log-r\d/.test(name)).map(({ cluster }) => cluster.leader)
+async function leaderOfMostLogs(site: Site): Promise<{ server: Server; logs: number }> {
+  await site.leadersReturned()
+  const nats = site.cluster.nats!
+  const streams = (await nats.streams()).filter(({ name }) => /-log-r\d/.test(name))
+  const counts = nats.servers.map(server => {
+    const led = streams.filter(({ cluster }) => cluster.leader === server.name)
+    // One subject of each stream is not a log.
+    return { server, logs: led.reduce((sum, { state }) => sum + state.num_subjects - 1, 0) }
+  })
+  return counts.reduce((most, other) => (other.logs > most.logs ? other : most))
 }

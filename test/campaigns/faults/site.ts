@@ -15,7 +15,7 @@ import {
 } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
-import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
+import { LEADERS, LOG_CLAIMS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder, type TempFolder } from '../../helpers/temp.ts'
 import { TABLE } from '../crash/api.ts'
 import { Disk } from './disk.ts'
@@ -38,6 +38,8 @@ const OWN_WEIGHT = 100
 const METADATA_TRIES = 3
 /** The time limit for draining a node on a busy machine. */
 const EMPTY_MS = 300_000
+/** After a fault, the leaders of partitions and streams get this long to return. */
+const RETURN_MS = 120_000
 const LOOK_MS = 200
 /** The sizes of the shared disk and of the last storage node's own disk. */
 /** The small disk must hold the partitions that splits and merges leave behind, or it is full before its fault. */
@@ -110,6 +112,32 @@ export class Site {
     }
     const count = ({ name }: Server) => led.get(name) ?? 0
     return this.cluster.storage.filter(({ pid }) => pid).sort((a, b) => count(b) - count(a))
+  }
+
+  /** Resolves when every partition has its preferred leader, and every stream of logs is led from its zone. */
+  async leadersReturned(): Promise<void> {
+    for (const end = performance.now() + RETURN_MS; ; await sleep(LOOK_MS)) {
+      const away = await this.#leadersAway().catch(error => [error.message])
+      if (away.length === 0) return
+      if (performance.now() > end) throw new Error(`the leaders of ${away.join(', ')} have not returned`)
+    }
+  }
+
+  async #leadersAway(): Promise<string[]> {
+    const records = (await this.#metadata.list(PARTITION_RECORDS)).map(({ value }) => parsePartition(value))
+    const leaders = new Map((await this.#metadata.list(LEADERS)).map(({ key, value }) => [key, JSON.parse(value).node]))
+    const partitions = records.filter(({ id, replicas }) => leaders.get(LEADERS + id) !== replicas[0])
+    const streams = ((await this.cluster.nats?.streams()) ?? []).filter(
+      ({ name, cluster }) => /-zone-\d$/.test(name) && cluster.leader !== `nats-${name.at(-1)}`,
+    )
+    return [...partitions.map(({ id }) => id), ...streams.map(({ name }) => name)]
+  }
+
+  /** Returns a storage node that is bypassing the stream of a log, if there is one. */
+  async bypassing(): Promise<Server | undefined> {
+    const claim = (await this.#metadata.list(LOG_CLAIMS)).find(({ value }) => JSON.parse(value).bypass)
+    const leader = claim && (await this.#metadata.get(LEADERS + claim.key.slice(LOG_CLAIMS.length)))
+    return leader && this.cluster.storage.find(({ name }) => name === JSON.parse(leader.value).node)
   }
 
   resharder(): Promise<Resharder> {

@@ -8,6 +8,7 @@ export class Ledger {
   isCreated = false
   end: Position = 0
   readonly #entries = new Map<Position, string>()
+  readonly #sizes = new Map<Position, number>()
 
   constructor(name: string, processes: number) {
     this.name = name
@@ -20,6 +21,11 @@ export class Ledger {
     return Buffer.from(`${id} ${previous} `.padEnd(size, 'x'))
   }
 
+  /** Returns an applied entry, as the tail of a replica's file does. */
+  entryAt(position: Position): Buffer {
+    return Buffer.from(this.#entries.get(position)!.padEnd(this.#sizes.get(position)!, 'x'))
+  }
+
   /** Records an entry that a process has appended or read. */
   apply(process: number, { position, bytes }: LoggedEntry): void {
     const text = Buffer.from(bytes.subarray(0, 30)).toString()
@@ -29,6 +35,7 @@ export class Ledger {
     if (text.split(' ')[1] !== (this.#entries.get(position - 1)?.split(' ')[0] ?? 'none'))
       throw fail('the chain breaks')
     this.#entries.set(position, text)
+    this.#sizes.set(position, bytes.length)
     this.applied[process] = position
     this.end = Math.max(this.end, position)
   }

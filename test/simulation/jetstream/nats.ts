@@ -66,14 +66,16 @@ export class SimNats {
 
 export class SimConnection implements nats.Streams {
   isClosed = false
+  /** Until these times, the process cannot append to these streams, although the others can. */
+  readonly cutUntil = new Map<string, number>()
   readonly #nats: SimNats
-  readonly #line: Line
+  readonly line: Line
 
   /** Nothing arrives any more once `isAlive` is false. */
   constructor(nats: SimNats, isAlive: () => boolean) {
     this.#nats = nats
     const arrive = (task: () => void) => void (isAlive() && task())
-    this.#line = { from: '', timer: nats.time, choices: nats.random, delay: () => nats.delay(), arrive }
+    this.line = { from: '', timer: nats.time, choices: nats.random, delay: () => nats.delay(), arrive }
   }
 
   names(subject: string): Promise<string[]> {
@@ -112,8 +114,14 @@ export class SimConnection implements nats.Streams {
     })
   }
 
+  leadFrom(): Promise<void> {
+    return this.#ask(() => {})
+  }
+
   publish(address: nats.Address, publication: nats.Publication): Promise<nats.Receipt> {
-    return this.#ask(() => this.#nats.store(address, publication)).catch(error => unknown(error.message))
+    const isCut = this.#nats.time.now < (this.cutUntil.get(address.stream) ?? 0)
+    const store = () => (isCut ? unknown('no responders') : this.#nats.store(address, publication))
+    return this.#ask(store).catch(error => unknown(error.message))
   }
 
   last(address: nats.Address): Promise<nats.Message | undefined> {
@@ -143,7 +151,7 @@ export class SimConnection implements nats.Streams {
   }
 
   listen(subject: string, hear: (data: Uint8Array) => void): () => void {
-    const listener = { subject, connection: this, hear: (data: Uint8Array) => this.#line.arrive(() => hear(data)) }
+    const listener = { subject, connection: this, hear: (data: Uint8Array) => this.line.arrive(() => hear(data)) }
     this.#nats.listeners.add(listener)
     return () => this.#nats.listeners.delete(listener)
   }
@@ -162,6 +170,6 @@ export class SimConnection implements nats.Streams {
 
   #ask<T>(ask: () => T): Promise<T> {
     this.#nats.requests += 1
-    return asked(this.#line, TIMEOUT_MS, ask, () => new Error('timeout'))
+    return asked(this.line, TIMEOUT_MS, ask, () => new Error('timeout'))
   }
 }

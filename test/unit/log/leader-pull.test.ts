@@ -19,9 +19,11 @@ function streamLedBy(leader: string, own: Partial<PeerInfo> = {}) {
       const replicas = [{ name: 'near', current: true, offline: false, active: 1e8, lag: 0, ...own }]
       return { leader: stream.leader, replicas: stream.leader === 'near' ? [] : replicas }
     },
-    async stepDown(server: string) {
+    async stepDown(placement: object) {
+      const { preferred: server } = placement as { preferred: string }
       stream.moves.push(clock.monotonic())
       stream.leader = server
+      return true
     },
   }
   const pull = new LeaderPull(leadership, clock, ROUND_TRIP_MS)

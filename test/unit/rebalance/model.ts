@@ -33,6 +33,7 @@ export class Model {
   readonly desired: PlacementRecord
   /** By partition and node: how many rounds until it has caught up. */
   readonly #behind = new Map<string, number>()
+  readonly logZones = new Map<string, string>()
   /** Each partition's healthy replicas before its move, minus later failures. */
   readonly #base = new Map<string, number>()
   #now = 1_000_000
@@ -97,9 +98,10 @@ export class Model {
       const { id } = record
       const healthy = holdersOf(record).filter(node => this.nodes.get(node)!.live && !this.#behind.has(`${id} ${node}`))
       const full = holdersOf(record).filter(node => !healthy.includes(node) && this.nodes.get(node)!.isFull)
+      const logZone = this.logZones.get(id)
       const failures = new Map(full.map(node => [node, 'no space left']))
       const shared = { record, version: 1, table: undefined, name: id, desired: this.desired, end: 0 }
-      return { ...shared, leader: this.leaders.get(id), healthy: new Set(healthy), failures }
+      return { ...shared, leader: this.leaders.get(id), healthy: new Set(healthy), failures, logZone }
     })
     return { now: this.#now, nodes, partitions }
   }

@@ -271,3 +271,18 @@ test('the number of concurrent transfers grows with the partitions', t => {
   }
   t.deepEqual([6, 399, 900].map(transfersWith), [1, 1, 4])
 })
+
+test("leaders leave the zones that lead their logs' streams, and are balanced", t => {
+  const model = new Model(3)
+  for (const zone of ZONES) model.add(zone, zone)
+  for (let p = 0; p < 12; p++) {
+    model.place(`p${p}`, 't', ZONES)
+    model.logZones.set(`p${p}`, ZONES[p % 3]!)
+  }
+  t.not(settle(model), undefined)
+  for (const [partition, leader] of model.leaders) t.not(leader, model.logZones.get(partition))
+  t.deepEqual(
+    ZONES.map(zone => [...model.leaders.values()].filter(leader => leader === zone).length),
+    [4, 4, 4],
+  )
+})

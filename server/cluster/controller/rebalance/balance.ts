@@ -3,7 +3,7 @@
  * improvement and counts moves in progress as done, so balancing terminates and never oscillates.
  */
 import type { PartitionRecord } from '../../state/records.ts'
-import { atHome, candidates, isOlder, mayStay, type NodeStates } from './candidates.ts'
+import { bestToLead, candidates, isOlder, mayStay, type NodeStates } from './candidates.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
 import { compare, coverage, coverageOf, type Places, type PlannedMove } from './replica-checker.ts'
 
@@ -73,7 +73,7 @@ export function balanceLeaders(
     const [first] = record.replicas
     if (leads.has(first!)) leads.set(first!, leads.get(first!)! + 1)
   }
-  const choices = (partition: PartitionState) => atHome(partition.record.replicas.filter(stays), partition, nodes)
+  const choices = (partition: PartitionState) => bestToLead(partition.record.replicas.filter(stays), partition, nodes)
   for (const partition of partitions) {
     const fit = choices(partition)
     if (fit.length === 0 || fit[0] === partition.record.replicas[0]) continue

@@ -30,11 +30,19 @@ export function candidates(partition: PartitionState, nodes: NodeStates): NodeSt
   return able.length > 0 ? able : all
 }
 
+/** Returns those of the nodes that should lead: in the home zone, and not in the zone that leads the log's stream. */
+export function bestToLead(names: string[], partition: PartitionState, nodes: NodeStates): string[] {
+  const { logZone } = partition
+  const home = atHome(names, partition, nodes)
+  const apart = home.filter(name => logZone === undefined || nodes.get(name)?.zone !== logZone)
+  return apart.length > 0 ? apart : home
+}
+
 /**
  * Returns those of the nodes that are in the home zone, or all if none is. The zone of a node that is down may be
  * unknown, and the preferred leader then keeps its place.
  */
-export function atHome(names: string[], { desired: { home }, record }: PartitionState, nodes: NodeStates): string[] {
+function atHome(names: string[], { desired: { home }, record }: PartitionState, nodes: NodeStates): string[] {
   if (home === undefined) return names
   const zoneOf = (name: string) => nodes.get(name)?.zone ?? (name === record.replicas[0] ? home : undefined)
   const own = names.filter(name => zoneOf(name) === home)

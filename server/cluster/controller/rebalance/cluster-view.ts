@@ -42,6 +42,8 @@ export type PartitionState = {
   desired: PlacementRecord
   /** The leader's node, if the leader is ready. */
   leader: string | undefined
+  /** The zone that leads the stream of the partition's log, if it has one. */
+  logZone?: string
   /** The last known log position. */
   end: number
   /** The live nodes whose replica has caught up, including a joining one. */
@@ -91,6 +93,7 @@ export function clusterViewOf(
       name,
       desired,
       leader,
+      logZone: holders.map(node => reports.get(node)?.get(id)?.logZone).find(zone => zone !== undefined),
       end,
       healthy: new Set(healthy),
       failures: new Map(failures),

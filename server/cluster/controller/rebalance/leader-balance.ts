@@ -1,6 +1,6 @@
 /** Picks leadership transfers: away from draining nodes first, and then back to preferred leaders. */
 
-import { atHome, type NodeStates } from './candidates.ts'
+import { bestToLead, type NodeStates } from './candidates.ts'
 import type { PartitionState } from './cluster-view.ts'
 
 /** The number of partitions that each node leads. */
@@ -11,7 +11,7 @@ export function urgentTransfer(partition: PartitionState, nodes: NodeStates, lea
   const { record, leader } = partition
   if (leader === undefined || !isLeaving(partition, leader, nodes)) return undefined
   const fit = record.replicas.filter(node => mayLead(partition, node, nodes))
-  return atHome(fit, partition, nodes).sort((a, b) => (leads.get(a) ?? 0) - (leads.get(b) ?? 0))[0]
+  return bestToLead(fit, partition, nodes).sort((a, b) => (leads.get(a) ?? 0) - (leads.get(b) ?? 0))[0]
 }
 
 /** Returns the preferred leader if it is able to take over. */
@@ -19,8 +19,8 @@ export function balancingTransfer(partition: PartitionState, nodes: NodeStates):
   const { record, leader } = partition
   const [first] = record.replicas
   if (leader === undefined || leader === first || !nodes.get(first!)?.steady) return undefined
-  // A preferred leader outside the home zone is about to be replaced.
-  if (!atHome([first!, leader], partition, nodes).includes(first!)) return undefined
+  // A preferred leader in the wrong zone is about to be replaced.
+  if (!bestToLead([first!, leader], partition, nodes).includes(first!)) return undefined
   return mayLead(partition, first!, nodes) ? first : undefined
 }
 

@@ -32,6 +32,7 @@ import {
   type Streams,
   unknown,
 } from './streams.ts'
+import { ZonePull } from './zone-pull.ts'
 
 export type NatsOptions = Distance & {
   servers: string[]
@@ -57,6 +58,8 @@ const END_OF_BATCH = 204
 const NOT_FOUND = 404
 /** JetStream's error code for a stream that exists with another configuration. */
 const NAME_IN_USE = 10_058
+/** JetStream's error code for a placement that no server matches. */
+const NO_PEERS = 10_005
 
 type Stored = { seq: number; data: Uint8Array; header: MsgHdrs | undefined }
 
@@ -66,6 +69,7 @@ export class JetStream implements Streams {
   readonly #requests: Requests
   readonly #requestMs: number
   readonly #roundTripMs: number
+  readonly #zonePulls = new Map<string, ZonePull>()
   /** These two are used only if the servers are in different sites. */
   readonly #pulls = new Map<string, LeaderPull>()
   #approaching: Periodic | undefined
@@ -122,11 +126,19 @@ export class JetStream implements Streams {
     return {
       ownServer: () => this.#nats.info?.server_name,
       members: async () => (await this.#manager.streams.info(stream)).cluster,
-      stepDown: async preferred => {
-        const request = JSON.stringify({ placement: { preferred } })
-        await this.#nats.request(`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, request, { timeout: this.#requestMs })
+      stepDown: async placement => {
+        const [subject, request] = [`$JS.API.STREAM.LEADER.STEPDOWN.${stream}`, JSON.stringify({ placement })]
+        const answer = await this.#nats.request(subject, request, { timeout: this.#requestMs })
+        const { error } = answer.json<{ error?: { err_code: number; description: string } }>()
+        if (error && error.err_code !== NO_PEERS) throw new Error(error.description)
+        return !error
       },
     }
+  }
+
+  leadFrom(stream: string, zone: string): Promise<void> {
+    if (!this.#zonePulls.has(stream)) this.#zonePulls.set(stream, new ZonePull(this.leadership(stream), systemClock))
+    return this.#zonePulls.get(stream)!.check(zone)
   }
 
   async names(subject: string): Promise<string[]> {

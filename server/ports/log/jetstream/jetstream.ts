@@ -8,10 +8,11 @@ import { LogLost, type LogStore, type Position } from '../log.ts'
 import type { Extent } from '../remote-log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
 import { AppendGroups } from './append-groups.ts'
+import { type BypassOptions, Claims } from './bypass/claims.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { NoticeSchedule } from './notices.ts'
 import { JetStreamLog, type LogDeps } from './partition.ts'
-import { Directory, type DirectoryOptions, OWN } from './places/directory.ts'
+import { Directory, type DirectoryOptions, type Home, inZone, OWN, zoneOf } from './places/directory.ts'
 import { LogPlace } from './places/place.ts'
 import { type Streams, untilAnswered } from './streams.ts'
 
@@ -22,6 +23,10 @@ export type StoreOptions = DirectoryOptions & {
   made?: (partition: string) => Promise<boolean>
   /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
   mayShare?: (partition: string) => Promise<boolean>
+  /** Returns the zone that should lead the stream of a new log. Only logs with a zone can be bypassed. */
+  zoneFor?: (partition: string) => Promise<string | undefined>
+  /** Appending to a log with a zone requires these options. */
+  bypass?: BypassOptions
 }
 
 export type JetStreamLogOptions = NatsOptions & StoreOptions
@@ -33,6 +38,8 @@ const GONE_CHECK_MS = 200
 const CATCH_UP = { pauseMs: 50, limitMs: 5000 }
 /** The interval of the leaders' reminders and moves. */
 const UPKEEP_MS = 5000
+/** The leaders of this zone's streams are checked at this interval. */
+const ZONE_CHECK_MS = 10_000
 
 export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogStore {
   readonly #deps: LogDeps
@@ -41,6 +48,8 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   readonly #tasks: Periodic[]
   /** These logs were not found in time, so later attempts look only once. */
   readonly #gone = new Set<string>()
+  /** These streams of this zone are known to exist. */
+  readonly #ensured = new Set<Home>()
   /** Until this monotonic time other lookups do not wait either, because all logs may be lost. */
   #hurriesUntil = Number.NEGATIVE_INFINITY
 
@@ -64,16 +73,21 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   private constructor(streams: Streams, directory: Directory, options: StoreOptions, partitions: string[]) {
     const { clock } = options
     super(clock, partitions)
-    this.#deps = { streams, clock, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
+    const claims = options.bypass && new Claims(streams, directory, options.bypass)
+    this.#deps = { streams, clock, claims, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
     this.#directory = directory
     this.#options = options
     const remind = () => {
-      for (const log of this.logs.values()) log.remind()
+      for (const log of this.logs.values()) {
+        log.endBypass()
+        log.remind()
+      }
     }
     this.#tasks = [
       this.polling,
       new Periodic(clock, UPKEEP_MS, remind),
       new Periodic(clock, UPKEEP_MS, () => this.move()),
+      new Periodic(clock, ZONE_CHECK_MS, () => this.#keepOwnStreams()),
     ]
     for (const task of this.#tasks) task.start()
     // Notices were missed meanwhile.
@@ -88,7 +102,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       const { first, end } = await this.#findOrCreate(partition, place, base, isRenewal)
       const isNew = !this.logs.has(partition)
       const subject = `${this.#options.prefix}.news.${partition}`
-      const opened = this.add(partition, () => new JetStreamLog(place, subject, this.#deps))
+      const opened = this.add(partition, () => new JetStreamLog(partition, place, subject, this.#deps))
       if (isNew) opened.found(first, end)
       const hasCaughtUp = () => opened.end() >= base
       if (!hasCaughtUp()) await poll(this.#deps.clock, CATCH_UP, () => opened.poll().then(hasCaughtUp))
@@ -104,6 +118,11 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     this.#gone.delete(partition)
     await this.#ask(() => this.#deps.streams.delete(this.#directory.address(OWN, partition).stream))
     await this.#ask(() => this.#directory.remove(partition))
+    await this.#ask(async () => this.#deps.claims?.remove(partition))
+  }
+
+  zoneOf(partition: string): string | undefined {
+    return zoneOf(this.logs.get(partition)?.home ?? OWN)
   }
 
   /** Moves the logs that this process leads from their own streams to shared ones, one at a time. */
@@ -111,11 +130,29 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     const { logger } = this.#options
     for (const [partition, log] of this.logs) {
       try {
-        if (log.isMovable && (await this.#mayShare(partition)) && (await log.move()))
+        const home = log.isMovable ? await this.#chooseHome(partition) : OWN
+        if (home !== OWN && (await log.move(home)))
           logger?.info({ partition, stream: log.group }, 'a log was moved to a shared stream')
       } catch (err) {
         if (!log.over)
           logger?.warn({ err, partition }, 'a log was not moved to a shared stream; it will be tried again')
+      }
+    }
+  }
+
+  /** Creates this zone's streams, which also take its bypasses, and keeps their leaders in it. */
+  async #keepOwnStreams(): Promise<void> {
+    const { bypass, logger } = this.#options
+    if (!bypass) return
+    const homes = new Set([...this.logs.values()].map(({ home }) => home))
+    for (const home of new Set([...homes].flatMap(each => (zoneOf(each) && inZone(each, bypass.zone)) ?? []))) {
+      try {
+        if (!this.#ensured.has(home)) await this.#directory.ensure(home)
+        this.#ensured.add(home)
+        await this.#deps.streams.leadFrom(this.#directory.address(home, '*').stream, bypass.zone)
+      } catch (err) {
+        this.#ensured.delete(home)
+        logger?.debug({ err, home }, "cannot check the leader of this zone's stream")
       }
     }
   }
@@ -143,8 +180,8 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       this.#gone.add(partition)
       throw new LogLost(`the log of partition ${partition} is gone from NATS`)
     }
-    const mayShare = await this.#mayShare(partition)
-    await this.#ask(() => place.create(base, mayShare, replicas))
+    const home = await this.#chooseHome(partition)
+    await this.#ask(() => place.create(base, home, replicas))
     // Other NATS servers may not know a new stream yet.
     return (await this.#find(partition, place, false, true)) ?? this.#ask(() => place.locate())
   }
@@ -167,8 +204,11 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     )
   }
 
-  async #mayShare(partition: string): Promise<boolean> {
-    return (await this.#options.mayShare?.(partition)) ?? true
+  async #chooseHome(partition: string): Promise<Home> {
+    const { mayShare, zoneFor } = this.#options
+    if (mayShare && !(await mayShare(partition))) return OWN
+    const zone = await zoneFor?.(partition)
+    return this.#ask(() => this.#directory.withRoom(zone))
   }
 
   #ask<T>(ask: () => Promise<T>): Promise<T> {

@@ -11,8 +11,8 @@ export type StreamLeadership = {
   /** The name of the server that this process is connected to. */
   ownServer(): string | undefined
   members(): Promise<ClusterInfo | undefined>
-  /** Asks the stream's leader to step down in favour of `server`. */
-  stepDown(server: string): Promise<void>
+  /** Asks the stream's leader to step down in favour of a server. Returns false if no other replica matches. */
+  stepDown(placement: { preferred: string } | { tags: string[] }): Promise<boolean>
 }
 
 /** An append causes a check at most this often, unless one has failed. */
@@ -77,14 +77,14 @@ export class LeaderPull {
     await this.#sending
     this.#movedAt = this.#clock.monotonic()
     // A failure leaves the stream as it is, or causes an ordinary election.
-    await this.#stream.stepDown(server).catch(() => {})
+    await this.#stream.stepDown({ preferred: server }).catch(() => {})
     // The vote takes this long. Meanwhile the servers learn that the old leader takes no more appends.
     await sleep(this.#clock, this.#roundTripMs)
   }
 }
 
 /** If the preferred server is not fit, NATS moves the leader to any other, which only costs a pause. */
-function isFit(server: string, members: ClusterInfo | undefined): boolean {
+export function isFit(server: string, members: ClusterInfo | undefined): boolean {
   const replica = members?.replicas?.find(({ name }) => name === server)
   if (!members?.leader || !replica || replica.offline) return false
   return replica.current || (replica.active > 0 && replica.active < MAX_SILENCE_NS && (replica.lag ?? 0) <= MAX_LAG)

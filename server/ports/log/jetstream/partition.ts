@@ -6,7 +6,10 @@ import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, Pos
 import { NOWHERE, RemoteLog } from '../remote-log.ts'
 import type { AppendGroups } from './append-groups.ts'
 import { Appender, type Transport } from './appender.ts'
+import type { Claims } from './bypass/claims.ts'
+import { Tenure } from './bypass/tenure.ts'
 import { decodeNotice, encodeNotice, type NoticedEntry, type NoticeSchedule, noticeOf } from './notices.ts'
+import type { Home } from './places/directory.ts'
 import type { LogPlace } from './places/place.ts'
 import { ReceivedEntries } from './received-entries.ts'
 import { type Streams, untilAnswered } from './streams.ts'
@@ -17,13 +20,21 @@ const TRIES = 40
 /** A notice is sent at once at this many entries, so that a leadership transfer can carry all that a follower lacks. */
 const MAX_UNANNOUNCED = 4
 
-export type LogDeps = { streams: Streams; groups: AppendGroups; notices: NoticeSchedule; clock: Clock }
+export type LogDeps = {
+  streams: Streams
+  groups: AppendGroups
+  notices: NoticeSchedule
+  claims: Claims | undefined
+  clock: Clock
+}
 
 export class JetStreamLog extends RemoteLog implements PartitionLog {
   readonly #place: LogPlace
   readonly #noticeSubject: string
   readonly #deps: LogDeps
   readonly #appender: Appender
+  readonly #newTenure: () => Tenure
+  #tenure: Tenure
   readonly #received = new ReceivedEntries()
   #unannounced: NoticedEntry[] = []
   /** The first position after the last purge of this process. */
@@ -32,13 +43,17 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   /** It is set while a follower reads the log. */
   #unlisten: (() => void) | undefined
 
-  constructor(place: LogPlace, noticeSubject: string, deps: LogDeps) {
-    super()
+  constructor(log: string, place: LogPlace, noticeSubject: string, deps: LogDeps) {
+    super(deps.clock)
     this.#place = place
     this.#noticeSubject = noticeSubject
     this.#deps = deps
+    const send: Transport['send'] = (position, bytes) =>
+      deps.groups.join(place.stream, () => place.send(position, bytes))
+    this.#newTenure = () => new Tenure({ log, home: () => place.home, send, claims: deps.claims, clock: deps.clock })
+    this.#tenure = this.#newTenure()
     const transport: Transport = {
-      send: (position, bytes) => deps.groups.join(place.stream, () => place.send(position, bytes)),
+      send: (position, bytes) => this.#tenure.send(position, bytes),
       stored: position => place.stored(position),
     }
     this.#appender = new Appender(transport, deps.clock)
@@ -46,6 +61,10 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
 
   override get group(): string {
     return this.#place.stream
+  }
+
+  get home(): Home {
+    return this.#place.home
   }
 
   /** The notices of a shared stream announce trims, and are repeated until every follower has the entries. */
@@ -63,11 +82,17 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     if (expected !== this.tail)
       throw new PositionConflict(`${this.#place.stream}: expected ${expected}, the log ends at ${this.end()}`)
     const position = ++this.tail
+    await this.#tenure.durable(position, bytes, this.#store(position, bytes))
+    this.appended(position, bytes.length)
+  }
+
+  /** Stores an entry in the stream. Followers hear of it only then, even if it was acknowledged from a bypass. */
+  async #store(position: Position, bytes: Uint8Array): Promise<void> {
     this.#deps.notices.appendStarted()
     try {
       await this.#appender.append(position, bytes)
       this.#isAppender = true
-      this.appended(position, bytes.length)
+      this.reaches(position)
       this.#queueNotice(position, bytes)
     } catch (error) {
       // New appends need a `refresh`.
@@ -99,6 +124,18 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#deps.streams.notify(this.#noticeSubject, encodeNotice(notice))
   }
 
+  /** Completes a bypass whose end has failed, for example because the stream was away for too long. */
+  endBypass(): void {
+    const tenure = this.#tenure
+    tenure.clean()
+    if (this.#appender.isBusy || this.over) return
+    for (const { position, bytes } of tenure.bypassed)
+      this.#store(position, bytes).then(
+        () => tenure.reached(position),
+        () => {},
+      )
+  }
+
   /** Announces the end again while the log has entries. It is trimmed to its end once all followers have them. */
   remind(): void {
     const position = this.end()
@@ -109,8 +146,8 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   }
 
   /** Moves the log to a shared stream. Returns false if another attempt is needed. */
-  async move(): Promise<boolean> {
-    await this.#place.move()
+  async move(home: Home): Promise<boolean> {
+    await this.#place.move(home)
     if (!this.#place.isShared) return false
     this.#announce()
     // No trim follows if the log is idle.
@@ -174,15 +211,21 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#received.clear()
     await this.poll()
     // Pending appends keep their expected positions; the stream refuses them if those are wrong.
-    if (!this.#appender.isBusy) this.tail = this.end()
+    if (!this.#appender.isBusy) this.#continueAfter(this.end())
   }
 
   resume(end: Position): boolean {
     if (this.over || this.#appender.isBusy) return false
     this.reaches(end)
     if (this.end() !== end) return false
-    this.tail = end
+    this.#continueAfter(end)
     return true
+  }
+
+  /** Other processes may have appended up to `end`, so an earlier claim no longer fences them (INV-L5). */
+  #continueAfter(end: Position): void {
+    this.tail = end
+    this.#tenure = this.#newTenure()
   }
 
   override async wait(after: Position, signal?: AbortSignal): Promise<void> {
@@ -194,7 +237,11 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
 
   /** Updates the cached extent. Errors: LogLost; LogUnavailable. */
   async poll(): Promise<void> {
-    const { first } = await this.find(() => this.#ask(() => this.#place.extent()))
+    const { first } = await this.find(async () => {
+      const bypassed = this.#tenure.bypassed.at(-1)?.position ?? 0
+      const { first, end } = await this.#ask(() => this.#place.extent())
+      return { first, end: Math.max(end, bypassed) }
+    })
     this.#place.trimmed(first)
   }
 

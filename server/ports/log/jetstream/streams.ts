@@ -38,6 +38,8 @@ export interface Streams {
   delete(stream: string): Promise<void>
   /** Deletes the messages of a stream or of one subject: all, or those below the sequence `before`. */
   purge(stream: string, range: { subject?: string; before?: number }): Promise<void>
+  /** Moves a stream's leader to a zone, unless it is there or a replica lags. */
+  leadFrom(stream: string, zone: string): Promise<void>
   /** It never rejects. */
   publish(address: Address, publication: Publication): Promise<Receipt>
   /** Asks the stream's leader for the last message of a subject. Errors: LogLost if the stream does not exist. */

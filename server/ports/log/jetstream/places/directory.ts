@@ -22,12 +22,25 @@ const LOGS_PER_STREAM = 128
 const DIRECTORY = 'directory'
 /** Each stream keeps a message under this name, because an empty one may elect no leader after a power cut. */
 const KEEPER = '-'
+/** The stream of a zone has the zone in its name. */
+const ZONED = /^(r\d+-\d+)-([\w-]+)$/
+
+/** Returns the zone that should lead a shared stream, if it has one. */
+export function zoneOf(home: Home): string | undefined {
+  return ZONED.exec(home)?.[2]
+}
+
+/** Returns a zone's stream with the same number, unless the zone cannot be part of a name. */
+export function inZone(home: Home, zone: string): Home | undefined {
+  const other = `${ZONED.exec(home)?.[1] ?? home}-${zone}`
+  return ZONED.test(other) ? other : undefined
+}
 
 export class Directory {
   readonly #streams: Streams
   readonly #options: DirectoryOptions
-  /** The shared streams before this one were full when they were last asked. */
-  #withRoom = 0
+  /** The shared streams of each zone before this number were full when they were last asked. */
+  readonly #withRoom = new Map<string | undefined, number>()
   #isCreated = false
 
   constructor(streams: Streams, options: DirectoryOptions) {
@@ -39,6 +52,11 @@ export class Directory {
     const { prefix } = this.#options
     if (home === OWN) return { stream: `${prefix}-${log}`, subject: `${prefix}.log.${log}` }
     return { stream: `${prefix}-log-${home}`, subject: `${prefix}.log.${home}.${log}` }
+  }
+
+  /** Returns where a log's entries wait during a bypass. */
+  spareAddress(home: Home, log: string): Address {
+    return this.address(home, KEEPER + log)
   }
 
   /** Returns the recorded home of a log. Logs of earlier versions have no record. */
@@ -72,18 +90,29 @@ export class Directory {
   async remove(log: string): Promise<void> {
     const home = await this.find(log)
     if (home === undefined) return
+    if (zoneOf(home) !== undefined) await this.#purgeSpares(home, log).catch(() => {})
     for (const each of home === OWN ? [DIRECTORY] : [home, DIRECTORY]) {
       const { stream, subject } = this.address(each, log)
       await this.#streams.purge(stream, { subject })
     }
-    this.#withRoom = 0
+    this.#withRoom.clear()
   }
 
-  /** Returns the first shared stream that is not full, and creates it if necessary. */
-  async withRoom(): Promise<Home> {
+  /** A crash can leave copies of entries there. */
+  async #purgeSpares(home: Home, log: string): Promise<void> {
+    for (const other of await this.#shared()) {
+      if (other === home || inZone(other, zoneOf(home)!) !== home) continue
+      const address = this.spareAddress(other, log)
+      if (await this.#streams.last(address)) await this.#streams.purge(address.stream, { subject: address.subject })
+    }
+  }
+
+  /** Returns a zone's first shared stream that is not full, and creates it if necessary. */
+  async withRoom(zone: string | undefined): Promise<Home> {
     const { replicas, logsPerStream = LOGS_PER_STREAM } = this.#options
-    for (let number = this.#withRoom; ; this.#withRoom = ++number) {
-      const home = `r${replicas}-${number}`
+    for (let number = this.#withRoom.get(zone) ?? 0; ; this.#withRoom.set(zone, ++number)) {
+      const plain = `r${replicas}-${number}`
+      const home = (zone && inZone(plain, zone)) || plain
       const subjects = await this.ensure(home)
       if (subjects <= logsPerStream) return home
     }
@@ -111,7 +140,7 @@ export class Directory {
       return (await this.#streams.subjects(stream)).map(each => each.slice(subject.length))
     }
     const shared = await Promise.all((await this.#shared()).map(home => logsOf(home).catch(() => logsOf(DIRECTORY))))
-    return [...new Set([...own, ...shared.flat()])].filter(log => log !== KEEPER)
+    return [...new Set([...own, ...shared.flat()])].filter(log => !log.startsWith(KEEPER))
   }
 
   async #shared(): Promise<Home[]> {

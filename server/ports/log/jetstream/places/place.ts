@@ -19,6 +19,7 @@ export class LogPlace implements Transport {
   readonly #directory: Directory
   readonly #own: OwnStream
   #shared: SharedSubject | undefined
+  #home = OWN
   /** After a move, this is the last position in the own stream, until that stream is known to be deleted. */
   #ownEnd: Position | undefined
   #isOwnDeleted = false
@@ -38,6 +39,10 @@ export class LogPlace implements Transport {
     return (this.#shared ?? this.#own).address.stream
   }
 
+  get home(): Home {
+    return this.#home
+  }
+
   get isShared(): boolean {
     return this.#shared !== undefined
   }
@@ -51,8 +56,7 @@ export class LogPlace implements Transport {
   }
 
   /** Creates the log unless it exists. Another process may have chosen another kind of stream. */
-  async create(base: Position, mayShare: boolean, replicas: number): Promise<void> {
-    const wanted = mayShare ? await this.#directory.withRoom() : OWN
+  async create(base: Position, wanted: Home, replicas: number): Promise<void> {
     const home = await this.#directory.claim(this.#log, wanted)
     if (home === OWN) return this.#streams.create({ ...this.#own.address, replicas, first: base + 1 })
     if (home !== wanted) await this.#directory.ensure(home)
@@ -60,8 +64,7 @@ export class LogPlace implements Transport {
   }
 
   /** Seals the own stream between two appends, and continues in a shared one. `isShared` shows whether it has. */
-  async move(): Promise<void> {
-    const home = await this.#directory.withRoom()
+  async move(home: Home): Promise<void> {
     const move = async () => {
       await this.#sending
       await this.#own.seal(home)
@@ -114,8 +117,15 @@ export class LogPlace implements Transport {
     return this.#at(position, part => part.entry(position)).catch(() => undefined)
   }
 
-  page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
-    return this.#at(first, part => part.page(first, maxBytes))
+  async page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
+    let entries: LoggedEntry[] = []
+    try {
+      entries = await this.#at(first, part => part.page(first, maxBytes))
+      return entries
+    } finally {
+      // A read after the seal finds nothing, and a deleted stream does not answer.
+      if (entries.length === 0) this.lookForMove()
+    }
   }
 
   /** Errors: LogLost. */
@@ -173,15 +183,20 @@ export class LogPlace implements Transport {
     }
     if (home === undefined) throw error
     if (error instanceof Moved && !this.#isOwnDeleted) this.#ownEnd = error.end
-    this.#shared ??= this.#subjectIn(home)
+    if (!this.#shared) this.#use(home)
   }
 
   /** Switches to the shared stream that the directory names, and returns whether there is one. */
   async #useRecord(): Promise<boolean> {
     const home = await this.#directory.find(this.#log)
     if (home === undefined || home === OWN) return false
-    this.#shared = this.#subjectIn(home)
+    this.#use(home)
     return true
+  }
+
+  #use(home: Home): void {
+    this.#home = home
+    this.#shared = this.#subjectIn(home)
   }
 
   #subjectIn(home: Home): SharedSubject {

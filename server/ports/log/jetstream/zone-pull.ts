@@ -1,0 +1,37 @@
+/**
+ * Keeps the leader of a zone's stream on the NATS server of that zone. NATS does not show the tags of its servers, but it
+ * refuses to move a leader to a tag if no other replica has it.
+ */
+import type { Clock } from '../../../base/clock.ts'
+import { isFit, type StreamLeadership } from './leader-pull.ts'
+
+/** A refusal is checked again after this time, because a server that has just started may have had no known tags. */
+const REFUSED_MS = 60_000
+/** If this many moves in a row are accepted, the zone has several replicas, and any of them will do. */
+const MAX_MOVES = 3
+
+export class ZonePull {
+  readonly #stream: StreamLeadership
+  readonly #clock: Clock
+  /** The monotonic time until which each server counts as being in the zone. */
+  readonly #inZoneUntil = new Map<string, number>()
+  #moves = 0
+
+  constructor(stream: StreamLeadership, clock: Clock) {
+    this.#stream = stream
+    this.#clock = clock
+  }
+
+  async check(zone: string): Promise<void> {
+    const members = await this.#stream.members()
+    const { leader, replicas = [] } = members ?? {}
+    if (!leader || !replicas.every(({ name }) => isFit(name, members))) return
+    if (this.#moves >= MAX_MOVES) this.#inZoneUntil.set(leader, Number.POSITIVE_INFINITY)
+    const isThere = this.#clock.monotonic() < (this.#inZoneUntil.get(leader) ?? Number.NEGATIVE_INFINITY)
+    const hasMoved = !isThere && (await this.#stream.stepDown({ tags: [`az:${zone}`] }))
+    this.#moves = hasMoved ? this.#moves + 1 : 0
+    // Another process may have moved the leader just before the refusal.
+    if (!isThere && !hasMoved && (await this.#stream.members())?.leader === leader)
+      this.#inZoneUntil.set(leader, this.#clock.monotonic() + REFUSED_MS)
+  }
+}

@@ -1,0 +1,77 @@
+/** A log whose stream has lost its leader continues in the stream of the appender's zone, on real NATS servers. */
+import { randomUUID } from 'node:crypto'
+import test, { type ExecutionContext } from 'ava'
+import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { poll } from '../../../server/base/retry.ts'
+import { JetStream } from '../../../server/ports/log/jetstream/connection.ts'
+import { JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
+import { type PartitionLog, PositionConflict } from '../../../server/ports/log/log.ts'
+import { LOG_CLAIMS } from '../../../server/ports/metadata/keys.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { startNats, type TestCluster } from '../../helpers/cluster.ts'
+import { onClusters } from '../../helpers/on-clusters.ts'
+
+let cluster: TestCluster<NatsCluster>
+
+const until = (check: () => Promise<boolean>) => poll(systemClock, { pauseMs: 100, limitMs: 60_000 }, check)
+const textsOf = async (log: PartitionLog) => (await log.read(0, 1e9)).map(({ bytes }) => Buffer.from(bytes).toString())
+
+/** The log is in the stream of zone-3. Its leader is in zone-1, and has bypassed that stream with three entries. */
+async function bypassed(t: ExecutionContext) {
+  const prefix = randomUUID()
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const openIn = async (zone: number) => {
+    const bypass = { metadata, zone: `zone-${zone}`, uuid: randomUUID }
+    const options = { servers: [cluster.urls[zone - 1]!], prefix, replicas: 3, clock: systemClock }
+    const store = await JetStreamLogStore.open({ ...options, bypass, zoneFor: async () => 'zone-3' })
+    t.teardown(() => store.close())
+    return { store, log: await store.open('log', 0) }
+  }
+  const observer = await JetStream.connect({ servers: [cluster.urls[1]!] })
+  t.teardown(() => observer.close())
+  const [leader, follower] = [await openIn(1), await openIn(3)]
+  for (const zone of [1, 3]) {
+    const members = () => observer.leadership(`${prefix}-log-r3-0-zone-${zone}`).members()
+    t.true(await until(async () => (await members().catch(() => undefined))?.leader === `nats-${zone}`))
+  }
+  await follower.store.close()
+
+  await leader.log.append(Buffer.from('1'), 0)
+  await cluster.servers[2]!.kill()
+  for (const position of [2, 3, 4]) await leader.log.append(Buffer.from(String(position)), position - 1)
+  const isBypassed = async () => (await metadata.get(`${LOG_CLAIMS}log`))!.value.includes('bypass')
+  t.true(await isBypassed())
+  const spareIsEmpty = async () => (await observer.subjects(`${prefix}-log-r3-0-zone-1`)).length === 1
+  return { ...leader, openIn, isBypassed, spareIsEmpty }
+}
+
+onClusters(() => {
+  test.before(async () => {
+    cluster = await startNats()
+  })
+  test.afterEach.always(() => cluster.servers[2]!.start())
+  test.after.always(() => cluster?.remove())
+
+  test.serial('the leader copies its bypass to the log when the stream is back', async t => {
+    const { openIn, isBypassed, spareIsEmpty, store } = await bypassed(t)
+    t.true(await until(async () => !(await isBypassed()) && spareIsEmpty()))
+    const other = await openIn(2)
+    t.deepEqual(await textsOf(other.log), ['1', '2', '3', '4'])
+    t.deepEqual(other.store.partitions(), ['log'])
+    t.is(store.zoneOf('log'), 'zone-3')
+  })
+
+  test.serial('the next leader copies the bypass of a dead one before it appends', async t => {
+    const { openIn, isBypassed, spareIsEmpty, store } = await bypassed(t)
+    await store.close()
+    const { log } = await openIn(2)
+    await t.throwsAsync(log.append(Buffer.from('new'), log.end()), { instanceOf: PositionConflict })
+    await log.refresh()
+    await log.append(Buffer.from('new'), log.end())
+    t.deepEqual(await textsOf(log), ['1', '2', '3', '4', 'new'])
+    t.false(await isBypassed())
+    t.true(await until(spareIsEmpty))
+  })
+})
