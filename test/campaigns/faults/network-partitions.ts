@@ -44,6 +44,7 @@ export const WIRE_FAULTS: Record<string, Fault> = {
 /** Cuts off the zone that has a server and the most leaders. */
 async function cut(site: Site, how: string, cut: (network: Network, zone: number) => void): Promise<string> {
   const { storage, servers } = site.cluster
+  await site.leadersReturned()
   const zones = (await site.byLeaderships()).map(node => storage.indexOf(node))
   const zone = zones.find(zone => zone < servers.length)!
   cut(site.network!, zone)
