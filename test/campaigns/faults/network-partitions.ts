@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Fault } from './fault.ts'
 import type { Network } from './network.ts'
+import { ARRANGED_MS } from './nodes.ts'
 import type { Site } from './site.ts'
 
 const CUT_MS = 20_000
@@ -12,6 +13,23 @@ export const WIRE_FAULTS: Record<string, Fault> = {
     expects: REFUSED,
     boxed: true,
     play: site => cut(site, 'from all others', (network, zone) => network.isolate(zone)),
+  },
+  'zone-dark': {
+    expects: 'as with kill-zone, although no connection is reset',
+    boxed: true,
+    async play(site) {
+      const { storage, etcd, nats } = site.cluster
+      const zone = await busiestZone(site)
+      await etcd.leadFrom(zone)
+      await sleep(ARRANGED_MS)
+      const processes = [etcd.members[zone]!, nats?.servers[zone], storage[zone]!]
+      site.network!.isolate(zone)
+      await Promise.all(processes.map(server => server?.kill()))
+      await sleep(CUT_MS / 2)
+      site.network!.heal()
+      await Promise.all(processes.map(server => server?.start()))
+      return `zone-${zone + 1} (without power)`
+    },
   },
   'zone-mute': {
     expects: REFUSED,
@@ -41,12 +59,16 @@ export const WIRE_FAULTS: Record<string, Fault> = {
   },
 }
 
-/** Cuts off the zone that has a server and the most leaders. */
-async function cut(site: Site, how: string, cut: (network: Network, zone: number) => void): Promise<string> {
+/** Returns the zone that has a server and the most leaders. */
+async function busiestZone(site: Site): Promise<number> {
   const { storage, servers } = site.cluster
   await site.leadersReturned()
   const zones = (await site.byLeaderships()).map(node => storage.indexOf(node))
-  const zone = zones.find(zone => zone < servers.length)!
+  return zones.find(zone => zone < servers.length)!
+}
+
+async function cut(site: Site, how: string, cut: (network: Network, zone: number) => void): Promise<string> {
+  const zone = await busiestZone(site)
   cut(site.network!, zone)
   await sleep(CUT_MS)
   site.network!.heal()

@@ -12,7 +12,7 @@ const AWAY_MS = 5000
 /** This is shorter than a lease. */
 const STUCK_MS = 1200
 /** The move of etcd's leader must not add to the stall of a fault. */
-const ARRANGED_MS = 3000
+export const ARRANGED_MS = 3000
 
 const BACK = 'its partitions answer again in under 3 s'
 

@@ -52,3 +52,14 @@ test('the leader does not keep moving between two servers of the zone', async t 
   await run(600)
   t.like(stream, { leader: 'a1', moves: 3 })
 })
+
+test('the leader returns after each of many outages', async t => {
+  const { stream, run } = streamOn(['b1', 'a1', 'c1'])
+  for (let i = 0; i < 5; i++) {
+    Object.assign(stream, { leader: 'b1', isCurrent: false })
+    await run(10)
+    stream.isCurrent = true
+    await run(10)
+    t.is(stream.leader, 'a1')
+  }
+})

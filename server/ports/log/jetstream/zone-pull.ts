@@ -7,7 +7,7 @@ import { isFit, type StreamLeadership } from './leader-pull.ts'
 
 /** A refusal is checked again after this time, because a server that has just started may have had no known tags. */
 const REFUSED_MS = 60_000
-/** If this many moves in a row are accepted, the zone has several replicas, and any of them will do. */
+/** If this many checks in a row move the leader, the zone has several replicas, and any of them will do. */
 const MAX_MOVES = 3
 
 export class ZonePull {
@@ -23,13 +23,15 @@ export class ZonePull {
   }
 
   async check(zone: string): Promise<void> {
+    const moves = this.#moves
+    this.#moves = 0
     const members = await this.#stream.members()
     const { leader, replicas = [] } = members ?? {}
     if (!leader || !replicas.every(({ name }) => isFit(name, members))) return
-    if (this.#moves >= MAX_MOVES) this.#inZoneUntil.set(leader, Number.POSITIVE_INFINITY)
+    if (moves >= MAX_MOVES) this.#inZoneUntil.set(leader, Number.POSITIVE_INFINITY)
     const isThere = this.#clock.monotonic() < (this.#inZoneUntil.get(leader) ?? Number.NEGATIVE_INFINITY)
     const hasMoved = !isThere && (await this.#stream.stepDown({ tags: [`az:${zone}`] }))
-    this.#moves = hasMoved ? this.#moves + 1 : 0
+    if (hasMoved) this.#moves = moves + 1
     // Another process may have moved the leader just before the refusal.
     if (!isThere && !hasMoved && (await this.#stream.members())?.leader === leader)
       this.#inZoneUntil.set(leader, this.#clock.monotonic() + REFUSED_MS)
