@@ -26,7 +26,7 @@ export type RpcClientOptions = Omit<ConnectionDeps, 'limits'> &
   }
 
 /** Carries a call to another process. */
-export type RpcCaller = Pick<RpcClient, 'ask' | 'isSlow'>
+export type RpcCaller = Pick<RpcClient, 'ask' | 'isSlow'> & Partial<Pick<RpcClient, 'suspect'>>
 
 export class RpcClient {
   readonly #deps: ConnectionDeps & { tls: Tls | undefined; logger: Logger }
@@ -63,6 +63,12 @@ export class RpcClient {
     let connection = this.#connections.get(address)
     if (!connection || connection.closed) connection = this.#connect(address)
     return connection.ask(method, partition, request)
+  }
+
+  /** Calls `Connection.suspect` for all processes of the node at this address. */
+  suspect(address: string): void {
+    for (const [each, connection] of this.#connections)
+      if (each === address || each.startsWith(`${address}/`)) connection.suspect()
   }
 
   /** Fails the pending calls and all later ones. */

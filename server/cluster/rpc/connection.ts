@@ -40,6 +40,8 @@ export class Connection {
   #skippedCheck = false
   /** The other side is closing. */
   #isServerClosing = false
+  /** The server's lease has ended, and it has sent nothing since. */
+  #isSuspect = false
   #closed = false
 
   /** Calls that are made before `open` are queued. */
@@ -103,6 +105,12 @@ export class Connection {
     return answer
   }
 
+  /** Shortens the wait for a server that has lost its lease, because other nodes are taking over its partitions. */
+  suspect(): void {
+    this.#isSuspect = true
+    if (this.calls > 0) this.#expire(this.#deps.clock.monotonic())
+  }
+
   /** Fails the pending calls. */
   close(reason: string): void {
     if (this.#closed) return
@@ -138,6 +146,7 @@ export class Connection {
   }
 
   #receive(chunk: Buffer): void {
+    this.#isSuspect = false
     this.#lastReceived = this.#deps.clock.monotonic()
     try {
       this.#splitter.push(chunk, frame => this.#frame(new FrameReader(frame)))
@@ -202,8 +211,8 @@ export class Connection {
     }
     this.#closeIfDone()
     const silence = now - this.#lastReceived
-    if (silence > deadMs) this.close('it does not answer')
-    else if (silence > quietMs) this.#ping()
+    if (silence > (this.#isSuspect ? quietMs : deadMs)) this.close('it does not answer')
+    else if (silence > quietMs || this.#isSuspect) this.#ping()
   }
 
   #ping(): void {

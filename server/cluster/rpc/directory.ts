@@ -50,7 +50,7 @@ export class PartitionDirectory implements Leaders {
 
   async start(): Promise<void> {
     const { metadata } = this.#deps
-    await this.#nodes.start(metadata, () => this.#hosts.clear())
+    await this.#nodes.start(metadata, changes => this.#nodesChanged(changes))
     await this.#leading.start(metadata, changes => {
       for (const { name, value } of changes) if (!value || isReady(value)) this.#hints.delete(name)
     })
@@ -130,6 +130,12 @@ export class PartitionDirectory implements Leaders {
   #leaderOf(partition: string): string | undefined {
     const record = this.#leading.get(partition)
     return this.#hints.get(partition) ?? (record && isReady(record) ? record.node : undefined)
+  }
+
+  #nodesChanged(changes: { value: NodeRecord | undefined; previous: NodeRecord | undefined }[]): void {
+    this.#hosts.clear()
+    for (const { value, previous } of changes)
+      if (!value && previous?.address) this.#deps.client.suspect?.(previous.address)
   }
 
   #forget(partition: string): void {

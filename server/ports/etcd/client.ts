@@ -95,6 +95,10 @@ export class EtcdClient {
     return this.#members[this.#memberIndex]!
   }
 
+  get members(): readonly Etcd3[] {
+    return this.#members
+  }
+
   /**
    * Sends a request once. `provesHealth` is false for one that a member answers even if its disk stalls.
    * Errors: EtcdUnavailable, EtcdFull, and etcd's own refusals.

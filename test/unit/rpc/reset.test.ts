@@ -33,3 +33,18 @@ for (const scheme of ['http', 'https'])
     await t.throwsAsync(remoteLeader(client, address, 'p').write(PUT), { instanceOf: Interrupted })
     t.is(await ending.promise, 'ECONNRESET')
   })
+
+test('a silent node is given up early when its lease has ended', async t => {
+  const called = Promise.withResolvers<void>()
+  const handle = (socket: Socket) => upgraded(() => called.resolve())(socket.on('error', () => {}))
+  const server = createServer(handle).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const limits = { ...LIMITS, connectMs: 20_000, callMs: 60_000, quietMs: 300, deadMs: 3_600_000 }
+  const client = new RpcClient({ tls: undefined, clock, tracer: untraced, logger: silent, limits })
+  t.teardown(() => [client.close(), server.close()])
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const written = remoteLeader(client, address, 'p').write(PUT)
+  await called.promise
+  client.suspect(address)
+  await t.throwsAsync(written, { instanceOf: Interrupted, message: /it does not answer/ })
+})

@@ -11,7 +11,7 @@ import {
   RetentionPolicy,
   StorageType,
 } from '@nats-io/jetstream'
-import { connect, createInbox, headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
+import { connect, createInbox, headers, type MsgHdrs, type NatsConnection, type Server } from '@nats-io/transport-node'
 import { systemClock } from '../../../base/clock.ts'
 import { natsTlsOption } from '../../../base/nats-tls.ts'
 import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
@@ -82,7 +82,7 @@ export class JetStream implements Streams {
       const nats = await connect({
         servers,
         ...common,
-        ...(nearest && { reconnectToServer: nearest.choose }),
+        reconnectToServer: pool => nearest?.choose(pool) ?? anotherServer(pool),
         maxReconnectAttempts: -1,
         reconnectTimeWait: 200,
         reconnectJitter: 200,
@@ -285,6 +285,11 @@ export class JetStream implements Streams {
       this.#nats.publish(subject, request, { reply: inbox })
     })
   }
+}
+
+/** The client's own choice comes first in the pool. At first, that is the server that it has just lost. */
+function anotherServer([chosen, ...others]: readonly Server[]): Server | null {
+  return others.every(({ lastConnect }) => lastConnect < chosen!.lastConnect) ? (others[0] ?? null) : null
 }
 
 async function messageOf({ seq, data, header }: Stored): Promise<Message> {

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { poll } from '../../../base/retry.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
 import { NOWHERE, RemoteLog } from '../remote-log.ts'
 import type { AppendGroups } from './append-groups.ts'
@@ -15,6 +16,12 @@ import { ReceivedEntries } from './received-entries.ts'
 import { type Streams, untilAnswered } from './streams.ts'
 
 const RETRY_MS = 50
+/**
+ * NATS sends some reads to a dead server until its route is closed. If only a few entries are left, as in an election,
+ * the stream's leader is asked for the first one after this time.
+ */
+const PAGE_MS = 200
+const FEW_ENTRIES = 16
 /** The number of attempts to read an entry that must exist. */
 const TRIES = 40
 /** A notice is sent at once at this many entries, so that a leadership transfer can carry all that a follower lacks. */
@@ -263,11 +270,14 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   /** Returns at least one entry. Errors: LogUnavailable. */
   async #page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
     const entries = await poll(this.#deps.clock, { pauseMs: RETRY_MS, attempts: TRIES }, async () => {
-      const page = await this.#ask(() => this.#place.page(first, maxBytes))
-      if (page[0]?.position === first) return page
-      // The replica that answered may be lagging or damaged, so ask the stream's leader.
-      const bytes = await this.#place.stored(first)
-      return bytes ? [{ position: first, bytes }] : page.length > 0 && page
+      let page: LoggedEntry[] | undefined
+      const paged = this.#ask(() => this.#place.page(first, maxBytes)).then(found => (page = found))
+      const isShort = this.end() - first < FEW_ENTRIES
+      await (isShort ? withTimeout(this.#deps.clock, PAGE_MS, paged).catch(() => {}) : paged)
+      // The replica that was asked may be lagging, damaged or dead, so ask the stream's leader.
+      const bytes = page?.[0]?.position === first ? undefined : await this.#place.stored(first)
+      if (bytes && page?.[0]?.position !== first) return [{ position: first, bytes }]
+      return (await paged).length > 0 && page
     })
     if (entries) return entries
     throw new LogUnavailable(`${this.#place.stream}: entry ${first} is not there`)

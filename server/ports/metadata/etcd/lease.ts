@@ -16,6 +16,8 @@ const RETRY_MS = 50
 const STANDBY_AFTER_MS = 60_000
 /** It starts earlier if the event loop has been late by this share of a lease's life. */
 const LATE_SHARE = 0.25
+/** With less than this share of its life left, a lease is renewed at all members. */
+const URGENT_SHARE = 0.55
 
 export type LeaseDeps = { client: EtcdClient; clock: Clock; standby: Standby }
 
@@ -85,7 +87,7 @@ export class EtcdLease implements Lease {
     else this.#times.extend(validUntil)
   }
 
-  /** Aborts `lost` on time, even if etcd is unreachable, and tells the standby that the event loop runs. */
+  /** Aborts `lost` on time, hurries a late renewal, and tells the standby that the event loop runs. */
   async #watchTime(): Promise<void> {
     const { clock, standby } = this.#deps
     const task = { id: this.id, lifeMs: this.#lifeMs, times: this.#times.buffer }
@@ -94,6 +96,11 @@ export class EtcdLease implements Lease {
       const now = clock.monotonic()
       if (now - grantedAt > STANDBY_AFTER_MS || now - due > this.#lifeMs * LATE_SHARE) standby.start()
       if (now >= this.#times.validUntil) return this.#lost.abort()
+      if (this.#times.validUntil - now < this.#lifeMs * URGENT_SHARE)
+        this.#renewals.renewAnywhere().then(
+          until => this.#times.extend(until),
+          () => {},
+        )
       this.#times.noteHolder(now)
       standby.cover(task)
       due = Math.min(this.#times.validUntil, now + this.#lifeMs / RENEWALS_PER_LIFE)

@@ -27,6 +27,22 @@ export class Renewals {
     return seconds > 0 ? before + seconds * 1000 : undefined
   }
 
+  /**
+   * Asks all members at once, and returns the first extension. After the silent loss of etcd's leader, a renewal waits
+   * in vain at that member, and also at any other that has forwarded it there. Errors: no member has extended the lease.
+   */
+  renewAnywhere(): Promise<number> {
+    const before = this.#clock.monotonic()
+    const ask = async (member: Etcd3) => {
+      const stream = new RenewalStream(member)
+      const renewed = withTimeout(this.#clock, this.#client.timeouts.leaseRenewalMs, stream.renew(this.#id))
+      const seconds = await renewed.finally(() => stream.close())
+      if (seconds <= 0) throw new Error('the lease has ended')
+      return before + seconds * 1000
+    }
+    return Promise.any(this.#client.members.map(ask))
+  }
+
   close(): void {
     this.#stream?.close()
   }
