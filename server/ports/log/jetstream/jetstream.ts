@@ -144,7 +144,8 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   async #keepOwnStreams(): Promise<void> {
     const { bypass, logger } = this.#options
     if (!bypass) return
-    const homes = new Set([...this.logs.values()].map(({ home }) => home))
+    // Nothing is created in a NATS that has lost the logs.
+    const homes = new Set([...this.logs.values()].flatMap(({ home, isSilent }) => (isSilent ? [] : home)))
     for (const home of new Set([...homes].flatMap(each => (zoneOf(each) && inZone(each, bypass.zone)) ?? []))) {
       try {
         if (!this.#ensured.has(home)) await this.#directory.ensure(home)
