@@ -14,7 +14,7 @@ const operator = fileURLToPath(new URL('../../operator', import.meta.url))
 const LAYERS = [
   ['base'],
   ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity', 'policy'].map(name => [`data/${name}`]),
-  ...['etcd', 'nats', 'log', 'metadata', 'objects', 'encryption'].map(name => [`ports/${name}`]),
+  ...['etcd', 'nats', 'metadata', 'log', 'objects', 'encryption'].map(name => [`ports/${name}`]),
   ...['store', 'partition', 'vectors', 'replica'].map(name => [`engine/${name}`]),
   ['cluster/state'],
   ['cluster/jobs', 'cluster/consumers'],
