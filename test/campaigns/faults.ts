@@ -11,8 +11,8 @@ import { etcdAway } from './faults/quorums.ts'
 import { inBox, isInBox } from './faults/sandbox.ts'
 
 const PORTS = 60
-/** An injected bug gets several rounds, because one may miss it by chance. */
-const PLANTED_ROUNDS = 4
+/** Rounds are repeated until an injected bug is found, because some bugs show in only one of four. */
+const PLANTED_ROUNDS = 16
 
 const { values } = parseArgs({
   options: {

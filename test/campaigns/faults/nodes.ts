@@ -11,6 +11,10 @@ import { leadStreams } from './stream-leaders.ts'
 const AWAY_MS = 5000
 /** This is shorter than a lease. */
 const STUCK_MS = 1200
+/** Requests collect in the sockets of a frozen node for this long. */
+const BACKLOG_MS = 150
+/** A node that has read this much has read more than signals and heartbeats. */
+const REQUEST_BYTES = 500
 /** The move of etcd's leader must not add to the stall of a fault. */
 export const ARRANGED_MS = 3000
 
@@ -61,6 +65,21 @@ export const NODE_FAULTS: Record<string, Fault> = {
   freeze: {
     expects: 'it answers nothing stale, appends nothing, and follows',
     play: async site => frozen([(await site.byLeaderships())[0]!]),
+  },
+  'freeze-busy': {
+    expects: 'the writes that a leader has read but not yet appended are refused by the log when it continues',
+    isPossible: process.platform === 'linux',
+    async play(site) {
+      const node = (await site.byLeaderships())[0]!
+      const bytesRead = () => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${node.pid}/io`, 'utf8'))![1])
+      node.freeze()
+      await sleep(BACKLOG_MS)
+      const [before, end] = [bytesRead(), performance.now() + BACKLOG_MS]
+      node.resume()
+      // A timer would be too late: the node needs about a millisecond from reading a write to appending it.
+      while (bytesRead() < before + REQUEST_BYTES && performance.now() < end);
+      return frozen([node])
+    },
   },
   standstill: {
     expects: 'the same, of a leader and a server that know nothing of what was meanwhile',

@@ -24,7 +24,7 @@ export const BUGS: Record<string, Bug> = {
         to: 'if (expects?.last === 0) header.set(',
       },
     ],
-    faults: ['freeze', 'standstill'],
+    faults: ['freeze-busy'],
   },
   /** A new leader ignores the bypass of its predecessor. */
   'lost-bypass': {

@@ -5,6 +5,7 @@ import type { Server } from '../../../scripts/cluster/process.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { poll } from '../../../server/base/retry.ts'
 import type { Fault } from './fault.ts'
+import { frozen } from './nodes.ts'
 import type { Site } from './site.ts'
 
 const AWAY_MS = 4000
@@ -57,6 +58,19 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
       await server.start()
       return `${server.name}, which led ${logs} logs`
     },
+  },
+  'nats-freeze': {
+    expects: 'appends that were sent again or bypassed arrive late, and none is stored twice',
+    log: 'jetstream',
+    async play(site) {
+      const { server } = await leaderOfMostLogs(site)
+      return frozen([server])
+    },
+  },
+  'nats-away': {
+    expects: 'appends time out and are sent again, and none is stored twice',
+    log: 'jetstream',
+    play: ({ cluster }) => frozen(cluster.nats!.servers),
   },
   'kill-bypass': {
     expects: 'a leader dies with writes that are only in its bypass, and the next one finds them',
