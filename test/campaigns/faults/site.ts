@@ -41,8 +41,10 @@ const EMPTY_MS = 300_000
 /** After a fault, the leaders of partitions and streams get this long to return. */
 const RETURN_MS = 120_000
 const LOOK_MS = 200
-/** The sizes of the shared disk and of the last storage node's own disk. */
-/** The small disk must hold the partitions that splits and merges leave behind, or it is full before its fault. */
+/**
+ * The sizes of the shared disk and of the last storage node's own disk. The small one must hold the partitions that splits
+ * and merges leave behind, or it is full before its fault.
+ */
 const DISK_MB = { all: 4096, small: 512 }
 
 export class Site {
