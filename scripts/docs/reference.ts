@@ -107,7 +107,9 @@ function metricTables(): string {
 }
 
 function keyTable(): string {
-  const rows = METADATA_KEYS.map(({ pattern, meaning }) => row([`\`${pattern}\``, meaning]))
+  const rows = METADATA_KEYS.map(({ pattern, meaning, leased }) =>
+    row([`\`${pattern}\``, leased ? `Leased. ${meaning}` : meaning]),
+  )
   return table('All keys', ['Key', 'Content'], rows)
 }
 

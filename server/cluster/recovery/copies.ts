@@ -7,35 +7,18 @@ import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { MetadataCopy } from '../state/recovery-calls.ts'
 
-const LEASED = keys.METADATA_KEYS.filter(({ meaning }) => meaning.startsWith('Leased.'))
-
-/** These describe running processes, or are written again by them. Any other kind of key is copied. */
-const PASSING = [
-  ...LEASED.map(({ pattern }) => pattern.split('<')[0]!),
-  ...[keys.INSTALLATION, keys.LOG_FULL, keys.NEXT_LEADERS, keys.DOWN_NODES, keys.RECENT_AUDIT, keys.QUOTA_CLAIMS],
-  ...[keys.PROBLEMS, keys.LOAD_REQUEST, keys.ACTIVITY_DEMAND, keys.SCALING_PLANS, keys.REPLICATION, keys.LOG_CLAIMS],
-]
-
-/** These change often, and an older value only repeats work. */
-const PROGRESS = [
-  ...[keys.CHECKPOINTS, keys.PUBLISHING, keys.ARCHIVES, keys.ARCHIVE_TIMES, keys.USAGE],
-  ...[keys.SCALING_ACTIVITIES, keys.SCALING_REPORTED, keys.COPY_MARKS],
-]
-
-/** Every version copies these, so a copy that lacks one has seen its deletion. */
-const ALWAYS_COPIED = [keys.TABLES, keys.USERS, keys.ROLES]
-
 export const isAny = (prefixes: string[], key: string) => prefixes.some(prefix => key.startsWith(prefix))
-export const isCopied = (key: string) => !isAny(PASSING, key)
-export const isProgress = (key: string) => isAny(PROGRESS, key)
+export const isCopied = (key: string) => keys.traitsOf(key).copied !== 'no'
+export const isProgress = (key: string) => keys.traitsOf(key).copied === 'lazily'
 
 /**
  * Returns what may be stored of a value in clear text. A trigger without its secret is disabled, because it would
  * otherwise sign with the server's own key. Checkpoints hold the answers of functions, which may quote items.
  */
 export function withoutSecrets(key: string, value: string, isEncrypted: boolean): string | undefined {
-  if (isAny([keys.USERS, keys.SECRETS], key) || (isEncrypted && key.startsWith(keys.CHECKPOINTS))) return undefined
-  if (!key.startsWith(keys.TRIGGERS)) return value
+  const { secret } = keys.traitsOf(key)
+  if (secret === 'value' || (secret === 'items' && isEncrypted)) return undefined
+  if (secret !== 'trigger') return value
   const trigger = JSON.parse(value) as { state: string; settings: { signing?: unknown } }
   const { signing, ...settings } = trigger.settings
   if (!signing) return value
@@ -53,7 +36,7 @@ export const removedUpTo = (value: string | undefined) => Number(value ?? 0)
 export function predates(copy: MetadataCopy, key: string, version: number | undefined, removed: number): boolean {
   const known = copy.records[key]?.version
   if (version === undefined) return known !== undefined && key.startsWith(keys.COPY_MARKS) && known > removed
-  return known === undefined ? version <= copy.revision && isAny(ALWAYS_COPIED, key) : version < known
+  return known === undefined ? version <= copy.revision && keys.traitsOf(key).copied === 'always' : version < known
 }
 
 /** Whether `later` has everything that happened up to `copy`. A copy of a restored snapshot has not. */
