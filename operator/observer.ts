@@ -4,7 +4,14 @@ import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
 import { Periodic } from '../server/base/periodic.ts'
 import type { Api } from './dataplane/api.ts'
-import { backupProblem, type ClusterState, keyProblem, logProblem, replicationProblem } from './dataplane/state.ts'
+import {
+  backupProblem,
+  type ClusterState,
+  clusterProblem,
+  keyProblem,
+  logProblem,
+  replicationProblem,
+} from './dataplane/state.ts'
 
 /** `zones` lists the pools whose set of zones has changed. */
 export type Changed = { tables: string[]; pools: string[]; zones: string[] }
@@ -49,6 +56,7 @@ export class Observer {
     if (!this.#asked || now - this.#asked.at > FRESH_MS) {
       const state = this.#api.cluster()
       this.#asked = { at: now, state }
+      // The callers get the error. It is only not cached.
       state.catch(() => {
         this.#asked = undefined
       })
@@ -102,6 +110,7 @@ function digest(state: ClusterState): Map<string, string> {
         unled.get(name),
         Math.floor(publishLagMs / MINUTE_MS),
         backupProblem(state, name)?.reason,
+        clusterProblem(state, name)?.reason,
         keyProblem(state, name)?.reason,
         logProblem(state, name)?.reason,
         replicationProblem(state, name)?.reason,

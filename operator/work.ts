@@ -201,7 +201,7 @@ export class Work {
   async stop(): Promise<void> {
     await Promise.all([this.#queue.stop(), this.#accessQueue.stop()])
     await Promise.all(allCaches(this.caches).map(cache => cache.stop()))
-    // An unfinished start would leave its watches open.
+    // An unfinished start would leave its watches open. The caller of `start` reports its error.
     await this.#starting?.catch(() => {})
     this.#observer.stop()
     this.#context.targets.stop()

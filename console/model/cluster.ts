@@ -16,6 +16,8 @@ export type Replica = { node: string; state: string; healthy: boolean; lag: numb
 export type Partition = { id: string; name: string; table: string | null; leader: string | null; replicas: Replica[] }
 export type Move = { name: string; why: string; from: string | null; to: string | null; step: string; progress: number }
 export type Problem = { level: 'down' | 'risk' | 'note'; what: string; doing: string }
+export type Service = { service: string; store: string; members: { name: string; state: string }[] }
+export type Diagnosis = { headline: string; findings: (Problem & { consequences?: string[] })[]; tolerance?: string }
 export type TableHealth = {
   name: string
   status: string
@@ -32,6 +34,9 @@ export type ClusterStatus = {
   partitions: Partition[]
   moves: Move[]
   problems: Problem[]
+  /** Servers of version 0.3 do not send these two fields. */
+  services?: Service[]
+  diagnosis?: Diagnosis
 }
 
 const HEADLINES = {

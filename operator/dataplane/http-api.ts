@@ -65,7 +65,8 @@ export function httpApi({ endpoint, region, metadata, tls = {} }: ApiOptions): A
       return ask({ method, url, headers, body: input && JSON.stringify(input) }, 'lambda', account)
     },
     cluster: () =>
-      ask({ method: 'GET', url: `${endpoint}/admin/cluster` }, 'dynamodb').catch((error: Error) => {
+      ask({ method: 'GET', url: `${endpoint}/admin/cluster` }, 'dynamodb').catch((error: ApiError) => {
+        if (error.code === 'EtcdUnavailable') throw error
         throw new ApiError('NoAnswer', `cannot read the cluster state: ${error.message}`)
       }),
   }

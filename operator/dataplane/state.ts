@@ -34,7 +34,15 @@ export type ClusterState = {
   tables: TableState[]
   partitions: PartitionState[]
   moves?: { to: string | null }[]
-  problems: { level: string; what: string; doing: string; reason?: string; table?: string }[]
+  problems: {
+    level: string
+    what: string
+    doing: string
+    reason?: string
+    table?: string
+    nodes?: string[]
+    causedBy?: string
+  }[]
 }
 
 /** Whether a node can restart safely: each of its partitions has a leader, and all other replicas are healthy. */
@@ -57,6 +65,13 @@ export function liveNodes({ nodes }: ClusterState, pool: string): NodeState[] {
 }
 
 const BACKUP_REASONS = ['BackupStoreUnavailable', 'BackupFailed', 'ArchiveLate']
+/** With these problems no write succeeds, even while all partitions have a leader. */
+const OUTAGE_REASONS = ['EtcdUnavailable', 'NatsUnavailable']
+const CLUSTER_REASONS = [
+  ...OUTAGE_REASONS,
+  ...['EtcdMemberDown', 'NatsServerDown', 'LogUnreachable', 'ProcessStarved', 'LogSyncSlow'],
+  ...['DiskFull', 'NatsFull', 'EtcdFull', 'LogHeld', 'NatsAlmostFull', 'EtcdAlmostFull'],
+]
 
 type Problem = { reason: string; message: string }
 
@@ -75,6 +90,25 @@ export function keyProblem(state: ClusterState, name: string): Problem | undefin
 /** Returns the problem of a table that takes no writes because its logs are lost. */
 export function logProblem(state: ClusterState, name: string): Problem | undefined {
   return problemOf(state.problems, name, ['LogLost'])
+}
+
+/** Returns the most severe problem of the parts that all tables share, or of this table's pool. */
+export function clusterProblem(
+  state: ClusterState,
+  name: string,
+): (Problem & { isDown: boolean; isOutage: boolean }) | undefined {
+  const isInPool = (node: string) =>
+    state.nodes.find(each => each.name === node)?.pool === state.tables.find(each => each.name === name)?.pool
+  const found = state.problems.find(
+    ({ reason = '', causedBy, table = name, nodes = [] }) =>
+      (!causedBy || reason === 'LogHeld') &&
+      table === name &&
+      CLUSTER_REASONS.includes(reason) &&
+      (nodes.length === 0 || nodes.some(isInPool)),
+  )
+  if (!found) return undefined
+  const { reason = '', level, what, doing } = found
+  return { reason, message: `${what}; ${doing}`, isDown: level === 'down', isOutage: OUTAGE_REASONS.includes(reason) }
 }
 
 /** Returns the most severe problem of a global table. */

@@ -5,3 +5,13 @@ export class FatalError extends Error {
 
 /** The data was written by a newer version of Tavola. It is not damaged; this process must be upgraded. */
 export class NewerFormatError extends FatalError {}
+
+/** etcd or NATS does not answer. A command ends with this error, whereas a server waits. */
+export class UnreachableError extends FatalError {
+  readonly service: string
+
+  constructor(service: string, message: string) {
+    super(message)
+    this.service = service
+  }
+}

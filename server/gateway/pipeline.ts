@@ -97,7 +97,8 @@ export class Pipeline {
     } catch (cause) {
       const meter = this.#meterOf(invocation)
       const error = reportFailure(cause, meter)
-      if (error.status === 500 && !protocol.isUnmetered) await this.#deps.explainFailure?.(error, cause, meter.tables)
+      if (error.status === 500 && !protocol.isUnmetered)
+        await this.#deps.explainFailure?.(error, cause, meter.tables, meter.elapsedMs)
       reply = { ...protocol.refusal(invocation, error, cause), closes: endsConnection(request, error) }
     } finally {
       memory.release()

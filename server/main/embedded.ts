@@ -1,6 +1,7 @@
 /** Embedded mode: an API server and one storage node in one process, on local files. */
 
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { ProcessMonitor } from '../cluster/state/process-problems.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
 import { FORMAT } from '../engine/store/format.ts'
@@ -58,6 +59,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     )
     const { host, sources } = storage
     await storage.start({ node: LOCAL_NODE, zone: LOCAL_NODE, pool: DEFAULT_POOL, role: 'storage' })
+    await shutdown.start(new ProcessMonitor(base, { name: 'Tavola', node: LOCAL_NODE, appends: sources.appends }))
     const deps: ApiServerDeps = {
       routing: {
         ...embeddedRouting(base, find, host, options),

@@ -2,27 +2,21 @@
 
 import { hostname } from 'node:os'
 import { systemClock } from '../base/clock.ts'
-import type { Logger } from '../base/logger.ts'
 import { systemRandom } from '../base/random.ts'
 import { createInstallation, readInstallation, readStrangers } from '../cluster/state/installation.ts'
 import { InstallationGuard, type Member } from '../cluster/state/installation-guard.ts'
-import { internalServerError } from '../data/model/errors.ts'
-import type { App } from '../gateway/http/message.ts'
-import { createStatusApp } from '../gateway/http/status.ts'
 import { type Metadata, MetadataLost } from '../ports/metadata/metadata.ts'
-import { scraper } from '../telemetry/scrape.ts'
 import { installationMetrics } from '../telemetry/service-metrics.ts'
-import { type ListenOptions, listen } from './adapters/http-listener.ts'
+import { listen } from './adapters/http-listener.ts'
 import { explainUnreachable } from './common.ts'
+import { type WaitOptions, waitingApp } from './waiting.ts'
 
 export type InstallationOptions = {
   /** The ID that etcd must hold. */
   installation?: string
 }
 
-type JoinOptions = ListenOptions & {
-  metricsTokenFile?: string
-  logger: Logger
+type JoinOptions = WaitOptions & {
   /** Opens something for the time of the wait, and returns the function that closes it. */
   whileWaiting?(): Promise<() => Promise<void>>
 }
@@ -40,7 +34,7 @@ export async function joinInstallation(
   try {
     await guard.start().catch(explainUnreachable)
     if (!guard.isLost()) return guard
-    const server = await listen(waitingApp(guard, options), options)
+    const server = await listen(waitingApp(new MetadataLost().message, installationMetrics(guard), options), options)
     const close = await options.whileWaiting?.()
     await guard.found
     await close?.()
@@ -55,7 +49,7 @@ export async function joinInstallation(
 /** A server has no files, so it remembers the ID only while it runs, or through `--installation`. */
 export function serverMember(metadata: Metadata, { installation }: InstallationOptions): Member {
   return {
-    name: `server ${hostname()} (process ${process.pid})`,
+    name: serverName(),
     identify: async () => installation ?? identifyAsNew(metadata),
   }
 }
@@ -66,17 +60,6 @@ export async function identifyAsNew(metadata: Metadata): Promise<string | undefi
   return isMissed ? readInstallation(metadata) : createInstallation(metadata, systemRandom.uuid())
 }
 
-function waitingApp(guard: InstallationGuard, { metricsTokenFile }: JoinOptions): App {
-  const metrics = scraper(installationMetrics(guard))
-  const status = createStatusApp({ ready: () => false, metrics, metricsTokenFile })
-  const refusal = internalServerError(new MetadataLost().message)
-  return {
-    async middleware(ctx, next) {
-      await status.middleware(ctx, next)
-      if (ctx.body !== undefined) return
-      ctx.status = refusal.status
-      ctx.type = 'application/x-amz-json-1.0'
-      ctx.body = refusal.toBody()
-    },
-  }
+export function serverName(): string {
+  return `server ${hostname()} (process ${process.pid})`
 }

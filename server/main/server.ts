@@ -3,13 +3,14 @@
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { DISTANT_MOVE_LIMITS } from '../cluster/controller/rebalance/planner.ts'
 import { remoteReporters } from '../cluster/rpc/node-client.ts'
+import { ProcessMonitor } from '../cluster/state/process-problems.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
 import { authMode } from './api/access.ts'
 import { type ApiServerOptions, serveApi } from './api/api-server.ts'
 import { type ClusterRoutingOptions, clusterRouting } from './api/routing.ts'
 import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
-import { type InstallationOptions, joinInstallation, serverMember } from './installation.ts'
+import { type InstallationOptions, joinInstallation, serverMember, serverName } from './installation.ts'
 
 const REPAIR_AFTER_SECONDS = 600
 
@@ -37,6 +38,7 @@ export async function startServer(options: ServerOptions, etcd: Metadata): Promi
     }
     const deps = { routing, controller, reporters: remoteReporters(client) }
     const endpoint = await serveApi(base, options, deps, shutdown)
+    await shutdown.start(new ProcessMonitor(base, { name: serverName() }))
     return { endpoint, close: () => shutdown.run(), superseded: metadata.superseded }
   })
 }

@@ -5,10 +5,13 @@ import { FatalError } from '../base/fatal-error.ts'
 import type { Distance } from '../base/network-timeouts.ts'
 import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
 import { AllTables } from '../cluster/router/all-tables.ts'
+import { quorum } from '../cluster/rpc/methods/replicas.ts'
+import type { AnyMethod } from '../cluster/rpc/methods.ts'
 import { remoteNodeClient } from '../cluster/rpc/node-client.ts'
 import { type RpcServer, type RpcServerOptions, startRpcServer } from '../cluster/rpc/server.ts'
 import type { Tls } from '../cluster/rpc/tls.ts'
 import { onOneNode } from '../cluster/state/placement.ts'
+import { ProcessMonitor } from '../cluster/state/process-problems.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import type { PartitionHost } from '../cluster/storage-node/host.ts'
 import { scrubSettingsFor } from '../cluster/storage-node/scrub/scrubber.ts'
@@ -79,9 +82,15 @@ export async function startStorage(
     const storage = await buildStorage(base, { ...options, watchPartitions }, backend, shutdown)
     const onCrash = () => agent && (agent.hasCrashed = true)
     const pool = new StoragePool(base, storage.host, { ...options, onCrash })
+    const stores = { metadata, log: backend.logService }
+    const ownQuorum: typeof quorum = {
+      ...quorum,
+      call: async (_, __, store) => (await stores[store]?.quorum?.()) ?? null,
+    }
+    const ofNode = (name: string) => (name === quorum.name ? (ownQuorum as AnyMethod) : agent?.methodFor(name))
     const router = {
       methodFor: (name: string, partition: string) =>
-        (partition === '' && agent?.methodFor(name)) || pool.methodFor(name, partition),
+        (partition === '' && ofNode(name)) || pool.methodFor(name, partition),
     }
     const rpc = await listenForCalls(options, { ...base, divert: pool.divert, node: storage.host, router })
     shutdown.add(() => rpc.close())
@@ -172,6 +181,8 @@ export async function buildStorage(
     watchPartitions: options.watchPartitions,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
+  const name = childNumber ? `${node} (process ${childNumber})` : node
+  await shutdown.start(new ProcessMonitor(base, { name, node, appends: sources.appends }))
   await directory.start()
   const catalogDeps = { ...base, leaders: directory }
   const tables = await shutdown.start(new AllTables(catalogDeps, options.region, onOneNode(node, 1)))

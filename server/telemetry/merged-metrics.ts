@@ -53,6 +53,7 @@ export class MergedMetrics {
   /** Fetches the current values of one process. */
   async collect(process: object): Promise<void> {
     const source = this.#sources.get(process)
+    // A busy process contributes its previous values. Its counters catch up in the next scrape.
     if (source) source.latest = await withTimeout(systemClock, COLLECT_MS, source.read()).catch(() => source.latest)
   }
 

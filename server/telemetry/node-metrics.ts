@@ -7,9 +7,9 @@ import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { Leader } from '../engine/replica/leader.ts'
 import type { VectorThreads } from '../engine/vectors/vector-threads.ts'
-import { counters, type Definition, type Reading } from './definition.ts'
+import type { AppendMeter } from '../ports/log/append-meter.ts'
+import type { Definition, Reading } from './definition.ts'
 
-/** The sources of an API server's metrics. */
 /** The sources of a storage node's metrics. The help texts below explain them. */
 export type PartitionSources = {
   tables: Pick<Tables, 'find' | 'list'>
@@ -19,6 +19,7 @@ export type PartitionSources = {
   diskFailing(): boolean
   leader(partition: string): Leader | undefined
   untrimmed(): number
+  appends: AppendMeter
   checkpoints: { checkpoints: Histogram; failedCheckpoints: number }
   scrubber: { bytes: number; rounds: number; differences: number }
   conversion: { remaining: number; bytes: number; failures: number } | undefined
@@ -28,10 +29,8 @@ export type PartitionSources = {
   /** Undefined if changes are not published. */
   publishing: { published: ReadonlyMap<string, number>; lags(): Map<string, number> } | undefined
   /** It is undefined in memory mode. `log` is given if the log is on the same disk. */
-  disk: { folder: string; log?: { folder: string; activity: LogActivity } } | undefined
+  disk: { folder: string; log?: { folder: string } } | undefined
 }
-
-type LogActivity = { entries: number; bytes: number; sync: Histogram }
 
 export function serverMetrics(connections: () => Promise<number>): Definition[] {
   return [gauge('tavola_connections', 'Open client connections.', connections)]
@@ -250,18 +249,16 @@ function publishing({ publishing }: PartitionSources): Definition[] {
   ]
 }
 
-function log({ untrimmed, disk }: PartitionSources): Definition[] {
-  const activity = disk?.log?.activity
-  const written = counters([], (field: 'entries' | 'bytes') => (activity ? [{ value: activity[field] }] : []))
+function log({ untrimmed, appends }: PartitionSources): Definition[] {
   return [
     {
       name: 'tavola_log_sync_seconds',
-      help: 'Time to write and sync a group of log entries; its count is the number of groups.',
+      help: 'Time until an appended log entry is durable. In a cluster, it includes the replication.',
       kind: 'histogram',
-      read: () => (activity ? [{ value: activity.sync }] : []),
+      read: () => [{ value: appends.seconds }],
     },
-    written('tavola_log_entries_total', 'Entries written to the log.', 'entries'),
-    written('tavola_log_written_bytes_total', 'Bytes written to the log.', 'bytes'),
+    counter('tavola_log_entries_total', 'Entries written to the log.', () => appends.seconds.count),
+    counter('tavola_log_written_bytes_total', 'Bytes written to the log.', () => appends.bytes),
     gauge(
       'tavola_log_untrimmed_bytes',
       'Bytes of log entries that a checkpoint, an index or an archive still needs.',

@@ -53,6 +53,10 @@ export class RequestMeter {
     return this.#span === undefined ? work(a, b) : this.#span.run(work, a, b)
   }
 
+  get elapsedMs(): number {
+    return this.#start === undefined ? 0 : performance.now() - this.#start
+  }
+
   /** The tables that the request has used so far. */
   get tables(): TableRecord[] {
     return this.#table === undefined ? [] : [this.#table, ...this.#others]

@@ -1,4 +1,5 @@
 /** Metrics of etcd and of the backup store. */
+import { isAvailable, type Quorum } from '../base/quorum.ts'
 import type { EtcdSpace } from '../ports/etcd/space.ts'
 import type { Definition, Reading } from './definition.ts'
 
@@ -27,6 +28,22 @@ export function etcdMetrics(
     gauge('tavola_etcd_size_bytes', 'Size of the database file of the fullest etcd member.', 'sizeBytes'),
     gauge('tavola_etcd_quota_bytes', 'File size at which the fullest etcd member refuses writes.', 'quotaBytes'),
     gauge('tavola_etcd_full', '1 while etcd refuses writes because of its NOSPACE alarm, otherwise 0.', 'isFull'),
+  ]
+}
+
+/** Every API server reports this, because there is no controller while etcd is unavailable. */
+export function quorumMetrics(source: { quorum?(): Promise<Quorum | undefined> }): Definition[] {
+  if (!source.quorum) return []
+  return [
+    {
+      name: 'tavola_etcd_available',
+      help: '1 while this API server reaches a majority of etcd that has a leader, otherwise 0.',
+      kind: 'gauge',
+      async read() {
+        const quorum = await source.quorum?.()
+        return ifKnown(quorum && isAvailable(quorum))
+      },
+    },
   ]
 }
 

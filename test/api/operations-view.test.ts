@@ -8,7 +8,12 @@ import { operatorMetrics } from '../../operator/metrics.ts'
 import { replicationMetrics } from '../../server/services/global-tables/metrics.ts'
 import { problemMetrics } from '../../server/telemetry/problem-metrics.ts'
 import { requestMetrics } from '../../server/telemetry/request-metrics.ts'
-import { backupMetrics, etcdMetrics, installationMetrics } from '../../server/telemetry/service-metrics.ts'
+import {
+  backupMetrics,
+  etcdMetrics,
+  installationMetrics,
+  quorumMetrics,
+} from '../../server/telemetry/service-metrics.ts'
 import { type Metrics, scrape } from '../helpers/metrics.ts'
 import { makeTable, startApi } from './api.ts'
 import { Mappings } from './mappings.ts'
@@ -66,6 +71,7 @@ test.before(async () => {
   const throttling = requestMetrics({} as never, {} as never).filter(({ name }) => name.includes('throttle_causes'))
   const etcd = [
     ...etcdMetrics('metadata', { space: async () => undefined }),
+    ...quorumMetrics({ quorum: async () => undefined }),
     ...installationMetrics({ isLost: () => false }),
   ]
   const status = [

@@ -115,7 +115,10 @@ await onClusters(() => {
     const command = (...words: string[]) => tavola([...words, `--etcd=${etcd.join()}`])
     let status = await command('status')
     for (let i = 0; i < 60 && !status.startsWith('Healthy: no problems'); i++) status = await command('status')
-    t.regex(status, /^Healthy: no problems, .* UTC\.\nWarning: authentication is open.*\n\nNodes\n/)
+    t.regex(
+      status,
+      /^Healthy: no problems, .* UTC\.\nFurther .*: storage nodes 2, etcd 1, NATS 1\.\nWarning: authentication is open.*\n\nNodes\n/,
+    )
     t.regex(await command('drain', 'storage-9'), /There is no storage node storage-9; there are storage-1, storage-2/)
     t.regex(await command('drain', 'storage-3'), /^storage-3 is being drained/)
     const { nodes } = JSON.parse(await command('status', '--json')) as ClusterStatus

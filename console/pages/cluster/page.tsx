@@ -3,11 +3,12 @@
 import { useState } from 'preact/hooks'
 import {
   type ClusterStatus,
+  type Diagnosis,
   headline,
   type Move,
   type Partition,
-  type Problem,
   replicaText,
+  type Service,
   type TableHealth,
 } from '../../model/cluster.ts'
 import { dateTime } from '../../model/format.ts'
@@ -19,6 +20,7 @@ import { Zones } from './zones.tsx'
 
 const INTERVAL_MS = 3000
 const TONES = { down: 'bad', risk: 'warn', note: 'good' } as const
+const MEMBER_TONES: Record<string, 'bad' | 'warn'> = { down: 'bad', behind: 'warn' }
 
 export function ClusterPage() {
   const client = useClient()
@@ -33,19 +35,20 @@ export function ClusterPage() {
       {!isPresent && (
         <p class="notice warn">Updates have stopped because this page was not in use. Press a key to continue.</p>
       )}
-      <Await loaded={status}>{data => <Overview status={data} />}</Await>
+      <Await loaded={status}>{data => <Overview status={data} isCurrent={!status.error} />}</Await>
     </>
   )
 }
 
-function Overview({ status }: { status: ClusterStatus }) {
+/** An outdated diagnosis is not shown, because it could say "Healthy" below the error of an outage. */
+function Overview({ status, isCurrent }: { status: ClusterStatus; isCurrent: boolean }) {
   const [chosen, setChosen] = useState('')
   const table = status.tables.find(({ name }) => name === chosen)?.name
   const partitions = status.partitions.filter(partition => !table || partition.table === table)
   const options = status.tables.map(({ name }): [string, string] => [name, name])
   return (
     <>
-      <Problems problems={status.problems} />
+      {isCurrent && <Findings status={status} />}
       <Card
         title="Zones and nodes"
         actions={<Select label="Partitions of" options={[['', 'All tables'], ...options]} onSelect={setChosen} />}
@@ -53,24 +56,60 @@ function Overview({ status }: { status: ClusterStatus }) {
         <Zones status={{ ...status, partitions }} />
         {table && <Partitions partitions={partitions} />}
       </Card>
+      {status.services && status.services.length > 0 && <Services services={status.services} />}
       {status.moves.length > 0 && <Moves moves={status.moves} />}
       <Tables tables={status.tables} />
     </>
   )
 }
 
-function Problems({ problems }: { problems: Problem[] }) {
+function Findings({ status: { problems, diagnosis } }: { status: ClusterStatus }) {
+  const shown: Diagnosis = diagnosis ?? { headline: headline(problems), findings: problems }
   return (
     <div class={`notice ${TONES[problems[0]?.level ?? 'note']}`}>
-      <strong role="status">{headline(problems)}</strong>
-      {problems.map(({ what, doing }) => (
-        <p class="problem">
-          {what}
-          <br />
-          <span class="muted">{doing}</span>
-        </p>
+      <strong role="status">{shown.headline}</strong>
+      {shown.findings.map(({ what, doing, consequences = [] }) => (
+        <div class="problem">
+          <p>
+            <strong>{what}</strong>
+            <br />
+            {doing}
+          </p>
+          {consequences.length > 0 && (
+            <ul class="muted" aria-label="Consequences">
+              {consequences.map(text => (
+                <li>{text}</li>
+              ))}
+            </ul>
+          )}
+        </div>
       ))}
+      {shown.tolerance && <p class="problem">{shown.tolerance}</p>}
     </div>
+  )
+}
+
+function Services({ services }: { services: Service[] }) {
+  return (
+    <Card title="Services">
+      <Grid
+        label="Services"
+        rows={services}
+        columns={[
+          ['Service', ({ service }) => service],
+          ['Stores', ({ store }) => (store === 'log' ? 'Logs' : 'Metadata')],
+          [
+            'Members',
+            ({ members }) =>
+              members.map(({ name, state }) => (
+                <>
+                  <Badge tone={MEMBER_TONES[state] ?? 'neutral'}>{`${name} ${state}`}</Badge>{' '}
+                </>
+              )),
+          ],
+        ]}
+      />
+    </Card>
   )
 }
 

@@ -99,10 +99,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of {{ $labels.instance }} takes more than 100 ms to sync the log.'
+          problem: LogSyncSlow
+          summary: 'Writes of {{ $labels.instance }} wait more than 100 ms for the log.'
           action: >-
-            Every write waits for this sync. Check the disk for competing load, an exhausted IOPS quota and hardware
-            errors.
+            Every write waits for this sync. Check the disks that hold the log for competing load, an exhausted IOPS
+            quota and hardware errors. In a cluster, these are the disks of NATS; also check its CPU and network.
 
       - alert: TavolaWritesWait
         expr: tavola_waiting_write_bytes > 32 * 1024 * 1024
@@ -241,6 +242,66 @@ groups:
             Free space as described for TavolaEtcdAlmostFull, then run `etcdctl alarm disarm`. The NOSPACE alarm does
             not clear by itself.
 
+      - alert: TavolaEtcdMemberDown
+        expr: max(tavola_problems{reason="EtcdMemberDown"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problem: EtcdMemberDown
+          summary: 'A member of etcd is down or cut off.'
+          action: >-
+            Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart another
+            member until it is back, because writes stop without a majority.
+
+      - alert: TavolaEtcdUnavailable
+        expr: max(tavola_etcd_available) == 0 or max(tavola_problems{reason="EtcdUnavailable"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: EtcdUnavailable
+          summary: 'etcd has no majority or no leader, so writes fail.'
+          action: >-
+            Run `tavola status` to see which members are missing. Start them with their volumes, or repair their
+            network. Service returns by itself. If most are gone for good, follow docs/operate/disaster-recovery.md.
+
+      - alert: TavolaNatsServerDown
+        expr: max(tavola_problems{reason="NatsServerDown"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problem: NatsServerDown
+          summary: 'A NATS server is down or cut off.'
+          action: >-
+            Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart another
+            server until it is back, because writes stop without a majority.
+
+      - alert: TavolaNatsUnavailable
+        expr: max(tavola_problems{reason="NatsUnavailable"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: NatsUnavailable
+          summary: 'NATS has no majority or no leader, so writes fail.'
+          action: >-
+            Run `tavola status` to see which servers are missing. Start them with their volumes, or repair their
+            network. Service returns by itself. If most are gone for good, follow docs/operate/disaster-recovery.md.
+
+      - alert: TavolaProcessStarved
+        expr: max(tavola_problems{reason="ProcessStarved"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          problem: ProcessStarved
+          summary: 'A process lacks CPU, so requests are slow and leases expire.'
+          action: >-
+            Run `tavola status` to see which process is late, and by how much. Raise its CPU request or limit, move
+            competing work off its machine, or add servers or storage nodes.
+
       - alert: TavolaMetadataLost
         expr: max(tavola_metadata_lost) == 1
         labels:
@@ -262,8 +323,8 @@ groups:
           problem: LogLost
           summary: 'The logs of partitions are gone, so their tables take no writes.'
           action: >-
-            Do not kill the storage nodes or delete their volumes, because they hold the only copies. Put the volumes of
-            NATS back, or run `tavola recover`. The steps are in docs/operate/disaster-recovery.md.
+            Do not kill the storage nodes or delete their volumes, because they hold the only copies. Run
+            `tavola recover`. The steps are in docs/operate/disaster-recovery.md.
 
       - alert: TavolaRecoveryPending
         expr: max(tavola_problems{reason="RecoveryPending"}) > 0

@@ -5,10 +5,11 @@ import type { Logger } from '../../../server/base/logger.ts'
 import { isGlobal, peersOf } from '../../../server/data/model/replication-group.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { replicaStatus } from '../../../server/services/dynamodb/global-tables/describe.ts'
-import { type Answer, isMissing } from '../../dataplane/api.ts'
+import { type Answer, ApiError, isMissing } from '../../dataplane/api.ts'
 import {
   backupProblem,
   type ClusterState,
+  clusterProblem,
   keyProblem,
   liveNodes,
   logProblem,
@@ -27,16 +28,19 @@ import type { ReconcileState } from './reconcile-state.ts'
 const DELAYED = 'ChangesDelayed'
 const BACKUPS_FAILING = 'BackupsFailing'
 const REPLICATION = 'ReplicationDegraded'
+const CLUSTER = 'ClusterDegraded'
 const UNSUPPORTED = 'Unsupported'
 
 /** Writes the status if it has changed. */
 export async function report(work: ReconcileState, context: Context, pause: Pause | undefined): Promise<void> {
   const { table } = work
   const { client, caches, clock, logger } = context
-  const state = await quietly(context.state(), logger)
+  const asked = context.state()
+  const state = await quietly(asked, logger)
   const described = work.record ? await describe(work, context) : undefined
   const isSilent = !state && context.isSilent()
-  const status = statusOf(work, context, { pause, state, isSilent, described, now: clock.now() })
+  const outage = isSilent ? await asked.then(() => undefined, etcdOutage) : undefined
+  const status = statusOf(work, context, { pause, state, isSilent, outage, described, now: clock.now() })
   if (isDeepStrictEqual(status, table.status)) return
   const { namespace, name, uid } = table.metadata
   const metadata = { namespace, name, uid }
@@ -55,6 +59,8 @@ type Seen = {
   state: ClusterState | undefined
   /** Whether no API server has reported the cluster state for 30 seconds. */
   isSilent: boolean
+  /** What the API servers say instead, if they cannot read etcd. */
+  outage: Finding | undefined
   described: Answer
   now: number
 }
@@ -139,7 +145,7 @@ type Shown = ClusterState['tables'][number] | undefined
 
 /** Drops the optional conditions that `notices` can decide again. */
 function lasting(before: Condition[], state: ClusterState | undefined): Condition[] {
-  const decided = state ? [UNSUPPORTED, DELAYED, BACKUPS_FAILING, REPLICATION] : [UNSUPPORTED]
+  const decided = state ? [UNSUPPORTED, DELAYED, BACKUPS_FAILING, REPLICATION, CLUSTER] : [UNSUPPORTED]
   return before.filter(({ type }) => !decided.includes(type))
 }
 
@@ -151,6 +157,7 @@ function notices(
   home: string,
 ): { [type: string]: Finding } {
   const backups = state && record && backupProblem(state, key)
+  const cluster = state && record && clusterProblem(state, key)
   const ignored = unsupportedFields(table.spec)
   if (table.spec.storage && locationOf(table, home).id !== pool.id)
     ignored.push('storage (this namespace may not run storage pods)')
@@ -163,6 +170,7 @@ function notices(
   return {
     ...(shown?.publishLagMs !== undefined && { [DELAYED]: delayOf(shown.publishLagMs) }),
     ...(backups && { [BACKUPS_FAILING]: { status: true, ...backups } }),
+    ...(cluster && { [CLUSTER]: { status: true, reason: cluster.reason, message: cluster.message } }),
     ...(replication && { [REPLICATION]: replication }),
     ...(ignored.length > 0 && { [UNSUPPORTED]: { status: true, reason: 'FieldsIgnored', message } }),
   }
@@ -206,7 +214,7 @@ function tooFewNodes({ table: { spec }, pool }: ReconcileState, shown: Shown): P
   return { reason: 'TooFewNodes', message, isFault: true }
 }
 
-function availability({ key, record }: ReconcileState, { pause, state, isSilent }: Seen): Finding {
+function availability({ key, record }: ReconcileState, { pause, state, isSilent, outage }: Seen): Finding {
   const serves = record !== undefined && (record.status === 'ACTIVE' || record.status === 'UPDATING')
   if (!serves)
     return {
@@ -214,11 +222,20 @@ function availability({ key, record }: ReconcileState, { pause, state, isSilent 
       reason: pause?.reason ?? 'Pending',
       message: pause?.message ?? 'The table does not exist yet.',
     }
+  if (outage) return outage
   if (isSilent)
     return { status: 'Unknown', reason: 'NoAnswer', message: 'No API server answers. Check the server pods.' }
   const unled = state?.partitions.filter(({ table, leader }) => table === key && leader === null).length ?? 0
+  const cause = state && clusterProblem(state, key)
+  if (cause?.isOutage || (cause?.isDown && unled > 0))
+    return { status: false, reason: cause.reason, message: cause.message }
   if (unled > 0) return { status: false, reason: 'NoLeader', message: `${unled} partitions have no leader.` }
   return { status: true, reason: 'Serving', message: 'All partitions have a leader.' }
+}
+
+function etcdOutage(error: Error): Finding | undefined {
+  if (!(error instanceof ApiError) || error.code !== 'EtcdUnavailable') return undefined
+  return { status: false, reason: error.code, message: error.message }
 }
 
 function degradation(fault: Pause | undefined, shown: Shown): Finding {

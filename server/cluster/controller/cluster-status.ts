@@ -4,7 +4,9 @@ import { qualifiedName } from '../../data/model/account.ts'
 import { type ControllerRecord, holdersOf, type MoveReason } from '../state/records.ts'
 import { isHealthy, type ReplicaReport, type Reports } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
+import type { Diagnosis, Tolerance } from './diagnosis.ts'
 import type { Problem } from './problem-reasons.ts'
+import type { QuorumStatus } from './quorum-status.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './rebalance/cluster-view.ts'
 import { problemsOf } from './rebalance/problems.ts'
 import type { PeerStatus } from './replication-status.ts'
@@ -89,8 +91,14 @@ export type ClusterStatus = {
   tables: TableStatus[]
   partitions: PartitionStatus[]
   moves: MoveStatus[]
-  /** The problems, most severe first. */
+  /** The problems, with the most severe cause first. Each cause is followed by its consequences. */
   problems: Problem[]
+  /** The members of etcd and NATS. This field and the next two are absent in answers of version 0.3. */
+  services?: QuorumStatus[]
+  /** It is empty for a single process. */
+  tolerance?: Tolerance[]
+  /** The problems and the tolerance, condensed for people. */
+  diagnosis?: Diagnosis
   /** The plans are present while the operator scales the cluster. */
   scaling?: ScalingPlan[]
   /** One entry for each global table and each of its other regions. It is absent if there are none. */

@@ -1,21 +1,28 @@
+import type { Logger } from '../../base/logger.ts'
+import { isAvailable } from '../../base/quorum.ts'
+import { recent } from '../../base/recent.ts'
 import type { Signal } from '../../base/signal.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import { type Outage, outagesOf } from './causes.ts'
 import type { Problem } from './problem-reasons.ts'
+import { quorumProblems } from './quorum-status.ts'
 import { type ReadStatusDeps, readClusterStatus } from './read-status.ts'
 
 const TIMEOUT_MS = 3000
+/** However many requests fail, a server reads the status for them only this often. */
+const OUTAGES_MS = 4000
 
 /** The controller task that provides the cluster's problems to a scrape. It does no work between scrapes. */
 export class ProblemMonitor {
-  readonly #deps: ReadStatusDeps
+  readonly #deps: ReadStatusDeps & { logger: Logger }
   #signal: Signal | undefined
   #latest: Problem[] = []
   readonly #refresh = new SingleFlight(async () => {
     this.#latest = (await readClusterStatus(this.#deps)).problems
   })
 
-  constructor(deps: ReadStatusDeps) {
+  constructor(deps: ReadStatusDeps & { logger: Logger }) {
     this.#deps = deps
   }
 
@@ -34,7 +41,18 @@ export class ProblemMonitor {
 
   /** Returns the previous problems if the status cannot be read in time, so that the scrape still succeeds. */
   async problems(): Promise<Problem[]> {
-    await withTimeout(this.#deps.clock, TIMEOUT_MS, this.#refresh.run()).catch(() => {})
+    await withTimeout(this.#deps.clock, TIMEOUT_MS, this.#refresh.run()).catch(err =>
+      this.#deps.logger.debug({ err }, 'cannot read the status in time; the metrics show the previous problems'),
+    )
     return this.#latest
   }
+}
+
+/** Returns the function that finds out why requests fail. Errors of that function: MetadataUnavailable. */
+export function outageReader(deps: ReadStatusDeps): () => Promise<Outage[]> {
+  return recent(deps.clock, OUTAGES_MS, async () => {
+    const etcd = await deps.metadata.quorum?.()
+    if (etcd && !isAvailable(etcd)) return outagesOf(quorumProblems({ ...etcd, store: 'metadata' }))
+    return outagesOf((await readClusterStatus(deps)).problems)
+  })
 }

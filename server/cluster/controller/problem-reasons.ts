@@ -38,6 +38,12 @@ export const PROBLEM_REASONS = [
   'EtcdAlmostFull',
   'EtcdFull',
   'MetadataLost',
+  'EtcdMemberDown',
+  'EtcdUnavailable',
+  'NatsServerDown',
+  'NatsUnavailable',
+  'ProcessStarved',
+  'LogSyncSlow',
   'RecoveryPending',
   'EncryptionKeyInaccessible',
   'EncryptionKeyFailed',
@@ -58,4 +64,10 @@ export type Problem = {
   reason: ProblemReason
   /** The affected table, if the problem concerns only one. */
   table?: string
+  /** The ID of the affected partition, if the problem concerns only one. */
+  partition?: string
+  /** The affected storage nodes, if the problem is limited to some processes. It is empty for an API server. */
+  nodes?: string[]
+  /** The reason of the problem from which this one follows. That problem's action applies instead of `doing`. */
+  causedBy?: ProblemReason
 }

@@ -1,19 +1,26 @@
 /** Reads the current status of the cluster. */
 
 import type { Clock } from '../../base/clock.ts'
+import { isAvailable, isComplete, type Quorum } from '../../base/quorum.ts'
+import { withTimeout } from '../../base/timeout.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { REPLICATION, SCALING_PLANS } from '../../ports/metadata/keys.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { ClusterState } from '../state/cluster-state.ts'
 import { readInstallation } from '../state/installation.ts'
-import { type ControllerRecord, DEFAULT_POOL } from '../state/records.ts'
+import { readProcessProblems } from '../state/process-problems.ts'
+import { type ControllerRecord, DEFAULT_POOL, type NodeRecord } from '../state/records.ts'
 import { progressKey, type ReplicaProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
+import { withCauses } from './causes.ts'
 import { type ClusterStatus, statusOf } from './cluster-status.ts'
+import { diagnosisOf, type Tolerance } from './diagnosis.ts'
+import type { Problem } from './problem-reasons.ts'
+import { askForQuorum, type QuorumStatus, quorumProblems, serviceName, toleranceOf } from './quorum-status.ts'
 import { clusterViewOf } from './rebalance/cluster-view.ts'
-import { bySeverity, scalingProblems } from './rebalance/problems.ts'
+import { scalingProblems } from './rebalance/problems.ts'
 import { peerStatuses, replicationProblems } from './replication-status.ts'
 
 export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock }
@@ -24,15 +31,41 @@ const DEFAULTS: ControllerRecord = {
   repairAfterMs: 600_000,
 }
 
-/** Errors: MetadataUnavailable. */
-export async function readClusterStatus({ metadata, reporters, clock }: ReadStatusDeps): Promise<ClusterStatus> {
-  const [state, serviceProblems, plans, installation] = await Promise.all([
+/** Reads from an etcd that seems unavailable get this much longer, which covers an election. */
+const GRACE_MS = 2500
+
+/**
+ * There is no status without etcd. An empty one would tell the operator that the storage nodes hold nothing, so this
+ * error carries the diagnosis instead.
+ */
+export class StatusUnavailable extends MetadataUnavailable {
+  override name = 'StatusUnavailable'
+
+  constructor({ what, doing }: Problem) {
+    super(`${what}; ${doing}`)
+  }
+}
+
+/** Errors: MetadataUnavailable, which is a StatusUnavailable if the cause is known. */
+export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterStatus> {
+  const { metadata, reporters, clock } = deps
+  const ownView = Promise.resolve(metadata.quorum?.())
+  const reading = Promise.all([
     ClusterState.read(metadata),
     readServiceProblems(metadata, clock.now()),
+    readProcessProblems(metadata, clock.now()),
     metadata.list(SCALING_PLANS),
     readInstallation(metadata),
   ])
-  const reports = await askForReports(reporters, state.nodes.values(), clock)
+  const [state, serviceProblems, ofProcesses, plans, installation] = await Promise.race([
+    reading,
+    ownView.then(etcd => unlessUnavailable(reading, etcd, clock)),
+  ])
+  const nodes = [...state.nodes.values()]
+  const [reports, services] = await Promise.all([
+    askForReports(reporters, nodes, clock),
+    readServices(ownView, nodes, deps),
+  ])
   const status = statusOf(
     clusterViewOf(state, reports, state.controller ?? DEFAULTS, clock.now()),
     reports,
@@ -40,13 +73,60 @@ export async function readClusterStatus({ metadata, reporters, clock }: ReadStat
   )
   const scaling = plans.map(({ value }) => JSON.parse(value) as ScalingPlan)
   const { peers, problems: ofPeers } = await readReplication(metadata, state.tables, clock.now())
+  const problems = withCauses([
+    ...services.flatMap(quorumProblems),
+    ...ofProcesses,
+    ...status.problems,
+    ...serviceProblems,
+    ...ofPeers,
+    ...scalingProblems(scaling),
+  ])
+  const tolerance = services.length === 0 ? [] : tolerances(status, services)
   return {
     ...status,
     ...(installation && { installation }),
-    problems: [...status.problems, ...serviceProblems, ...ofPeers, ...scalingProblems(scaling)].sort(bySeverity),
+    problems,
+    services,
+    tolerance,
+    diagnosis: diagnosisOf(problems, tolerance),
     ...(scaling.length > 0 && { scaling }),
     ...(peers.length > 0 && { replication: peers }),
   }
+}
+
+/** Ends the wait early if etcd cannot answer, because its client would keep trying for many seconds. */
+function unlessUnavailable<T>(reading: Promise<T>, etcd: Quorum | undefined, clock: Clock): Promise<T> {
+  if (!etcd || isAvailable(etcd)) return reading
+  return withTimeout(clock, GRACE_MS, reading).catch(() => {
+    throw new StatusUnavailable(quorumProblems({ ...etcd, store: 'metadata' })[0]!)
+  })
+}
+
+async function readServices(
+  ownView: Promise<Quorum | undefined>,
+  nodes: NodeRecord[],
+  deps: ReadStatusDeps,
+): Promise<QuorumStatus[]> {
+  // The storage nodes know better if this process was given only some endpoints, or if its view says that etcd is
+  // unavailable although the records have just been read.
+  const confirm = async (own: Quorum | undefined) =>
+    !own || (isComplete(own) && isAvailable(own)) ? own : ((await askForQuorum('metadata', nodes, deps)) ?? own)
+  const [etcd, log] = await Promise.all([ownView.then(confirm), askForQuorum('log', nodes, deps)])
+  return [
+    ...(etcd ? [{ ...etcd, store: 'metadata' as const }] : []),
+    ...(log ? [{ ...log, store: 'log' as const }] : []),
+  ]
+}
+
+/** A partition serves with one healthy replica, because its log is stored elsewhere. */
+function tolerances({ tables, nodes }: ClusterStatus, services: QuorumStatus[]): Tolerance[] {
+  const serving = tables.filter(({ status }) => status !== 'CREATING' && status !== 'DELETING')
+  const live = nodes.filter(({ live }) => live).length
+  const fewest = serving.reduce((least, { replicas }) => Math.min(least, replicas.healthy), live)
+  return [
+    { of: 'storage nodes', failures: Math.max(0, fewest - 1) },
+    ...services.map(service => ({ of: serviceName(service), failures: toleranceOf(service) })),
+  ]
 }
 
 async function readReplication(metadata: Metadata, tables: TableRecord[], now: number) {

@@ -9,6 +9,8 @@ import type {
   ReplicaStatus,
   TableStatus,
 } from './cluster-status.ts'
+import { diagnosisOf, type Finding } from './diagnosis.ts'
+import { serviceName } from './quorum-status.ts'
 import { duration } from './rebalance/problems.ts'
 import { lagText, offsetText, type PeerStatus } from './replication-status.ts'
 
@@ -16,16 +18,24 @@ const BAR = 20
 const STALE_PLAN_MS = 120_000
 const SIGNS = { down: 'DOWN', risk: 'RISK', note: 'note' }
 
-/** Returns the text of `tavola status`. With `all`, it also lists every partition. */
+/** Returns the text of `tavola status`. With `all`, it also lists every partition and every problem. */
 export function statusText(status: ClusterStatus, all: boolean): string {
-  const { at, nodes, tables, partitions, moves, scaling = [], replication = [] } = status
+  const { at, nodes, tables, partitions, moves, services = [], scaling = [], replication = [] } = status
   const now = Date.parse(at)
   const sections = [
-    headline(status) + authenticationWarning(status),
+    diagnosisText(status, all) + authenticationWarning(status),
     section(
       'Nodes',
       ['node', 'zone', 'pool', 'state', 'replicas', 'healthy', 'leads'],
       nodes.map(node => nodeRow(node, now)),
+    ),
+    section(
+      'Services',
+      [],
+      services.map(service => [
+        serviceName(service),
+        service.members.map(({ name, state }) => `${name} ${state === 'down' ? 'DOWN' : state}`).join(', '),
+      ]),
     ),
     section('Tables', ['table', 'status', 'pool', 'partitions', 'led', 'healthy replicas'], tables.map(tableRow)),
     section('Global tables', ['table', 'peer', 'status', 'lag', 'backlog', 'clock offset'], replication.map(peerRow)),
@@ -44,23 +54,22 @@ export function statusText(status: ClusterStatus, all: boolean): string {
   return sections.filter(text => text !== '').join('\n')
 }
 
-function headline({ at, problems }: ClusterStatus): string {
-  const time = at.slice(0, 19).replace('T', ' ')
-  if (problems.length === 0) return `Healthy: no problems, ${time} UTC.\n`
-  const lines = problems.map(({ level, what, doing }) => `  ${SIGNS[level]}  ${what}\n        ${doing}\n`)
-  return `${summary(problems)}, ${time} UTC.\n\n${lines.join('')}`
+function diagnosisText(status: ClusterStatus, all: boolean): string {
+  const listed = all ? Number.POSITIVE_INFINITY : undefined
+  const { headline, findings, tolerance } = diagnosisOf(status.problems, status.tolerance, listed)
+  const first = `${headline}, ${status.at.slice(0, 19).replace('T', ' ')} UTC.\n`
+  const parts = [first, findings.map(findingText).join(''), tolerance ? `${tolerance}\n` : '']
+  return parts.filter(part => part !== '').join(findings.length > 0 ? '\n' : '')
+}
+
+function findingText({ level, what, doing, consequences }: Finding): string {
+  const results = consequences.length > 0 ? ['as a result:', ...consequences.map(text => `  - ${text}`)] : []
+  return `  ${SIGNS[level]}  ${[what, doing, ...results].join('\n        ')}\n`
 }
 
 function authenticationWarning({ authentication }: ClusterStatus): string {
   if (authentication === undefined || authentication === 'required') return ''
   return `Warning: authentication is ${authentication}, so anyone who reaches the API can read and change data. See docs/operate/security.md.\n`
-}
-
-function summary(problems: ClusterStatus['problems']): string {
-  if (problems.some(({ level }) => level === 'down')) return 'Unavailable: some requests fail'
-  return problems.some(({ level }) => level === 'risk')
-    ? 'Degraded: all requests are served, but fault tolerance is reduced'
-    : 'Healthy: all requests are served'
 }
 
 function nodeRow(node: NodeStatus, now: number): string[] {

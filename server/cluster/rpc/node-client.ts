@@ -11,6 +11,7 @@ import {
   digest,
   distrust,
   expect,
+  quorum,
   report,
   snapshotClose,
   snapshotNext,
@@ -40,6 +41,7 @@ export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
     active: async ({ node, address }) => client.ask(known(node, address), active, '', undefined),
+    quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),
   }
 }
 

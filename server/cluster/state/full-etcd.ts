@@ -36,8 +36,13 @@ export async function isLogFull(metadata: Metadata, now: number): Promise<boolea
   return report !== undefined && now - Number(report.value) < REPORT_LIFETIME_MS
 }
 
-/** Gives an internal error the message of a full or lost etcd. `cause` is the original error. It never fails. */
-export type ExplainFailure = (refusal: DynamoError, cause: unknown, tables?: TableRecord[]) => Promise<void>
+/** Gives an internal error a message that names its cause. `cause` is the original error. It never fails. */
+export type ExplainFailure = (
+  refusal: DynamoError,
+  cause: unknown,
+  tables?: TableRecord[],
+  waitedMs?: number,
+) => Promise<void>
 
 export function failureExplainer(metadata: Metadata, clock: Clock): ExplainFailure {
   let cached: { until: number; message: Promise<string | undefined> } | undefined

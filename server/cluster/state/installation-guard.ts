@@ -12,6 +12,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
+import type { Quorum } from '../../base/quorum.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
 import { INSTALLATION, PARTITIONS, STRANGERS } from '../../ports/metadata/keys.ts'
 import {
@@ -116,6 +117,10 @@ export class InstallationGuard implements Metadata {
 
   async space(): Promise<EtcdSpace | undefined> {
     return this.#deps.metadata.space?.()
+  }
+
+  async quorum(): Promise<Quorum | undefined> {
+    return this.#deps.metadata.quorum?.()
   }
 
   /** This also closes the guarded metadata. */

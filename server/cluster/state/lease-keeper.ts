@@ -1,17 +1,24 @@
 /** Holds the lease of a process, and acquires a new one as soon as possible when it is lost. */
 
 import type { Clock } from '../../base/clock.ts'
+import { EventLoopMeter } from '../../base/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 
 const RETRY_MS = 300
+/** A lease of two seconds is lost by the process's own fault if it was this late within the last few seconds. */
+const STARVED = { lateMs: 1000, withinMs: 4000 }
 
 /** The listener receives undefined when the lease has ended. */
 export type LeaseListener = (lease: Lease | undefined) => void
 
 export class LeaseKeeper {
+  /** It tells a starved process from an etcd that does not answer. The `ProcessMonitor` starts it. */
+  readonly eventLoop: EventLoopMeter
+  /** The monotonic time at which the process last lost its lease because it was late. */
+  starvedAt = Number.NEGATIVE_INFINITY
   readonly #metadata: Metadata
   readonly #clock: Clock
   readonly #logger: Logger
@@ -23,6 +30,7 @@ export class LeaseKeeper {
     this.#metadata = metadata
     this.#clock = clock
     this.#logger = logger
+    this.eventLoop = new EventLoopMeter(clock)
   }
 
   get lease(): Lease | undefined {
@@ -45,7 +53,7 @@ export class LeaseKeeper {
     this.#stopped = true
     const lease = this.#lease
     this.#lease = undefined
-    await lease?.revoke().catch(error => this.#logger.debug({ err: error }, 'cannot revoke the lease; it will expire'))
+    if (lease) await this.#revoke(lease)
   }
 
   #hold(lease: Lease): void {
@@ -58,7 +66,7 @@ export class LeaseKeeper {
   async #lost(lease: Lease): Promise<void> {
     if (this.#lease !== lease || this.#stopped) return
     this.#lease = undefined
-    this.#logger.warn({ lease: lease.id }, 'the etcd lease has expired; acquiring a new one')
+    this.#explainLoss(lease)
     this.#notify(undefined)
     const signal = abortedWhen(() => this.#stopped || this.#lease !== undefined)
     const onError = (err: Error) => this.#logger.debug({ err }, 'cannot acquire a lease; retrying')
@@ -66,9 +74,23 @@ export class LeaseKeeper {
       retryUntilAborted(this.#clock, { pauseMs: RETRY_MS, signal, onError }, () => this.#metadata.lease())
     for (let next = await acquire(); next; next = await acquire()) {
       // A lease can arrive after it has expired locally. It is revoked, because nothing else would delete its keys.
-      if (this.#stopped || next.lost.aborted) await next.revoke().catch(() => {})
+      if (this.#stopped || next.lost.aborted) await this.#revoke(next)
       else this.#hold(next)
     }
+  }
+
+  #explainLoss({ id }: Lease): void {
+    const lateMs = this.eventLoop.lateMs(STARVED.withinMs)
+    const isStarved = lateMs >= STARVED.lateMs
+    if (isStarved) this.starvedAt = this.#clock.monotonic()
+    const cause = isStarved
+      ? ` because this process lacks CPU or was suspended: its event loop was ${lateMs} ms late`
+      : ''
+    this.#logger.warn({ lease: id, lateMs }, `the etcd lease has expired${cause}; acquiring a new one`)
+  }
+
+  #revoke(lease: Lease): Promise<void> {
+    return lease.revoke().catch(err => this.#logger.debug({ err }, 'cannot revoke the lease; it will expire'))
   }
 
   #notify(lease: Lease | undefined): void {

@@ -1,6 +1,7 @@
 /** Storage nodes report the state of their replicas for rebalancing and for the cluster status. */
 
 import type { Clock } from '../../base/clock.ts'
+import type { Quorum } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { EncryptionProgress } from '../../ports/encryption/records.ts'
 import type { Position } from '../../ports/log/log.ts'
@@ -42,11 +43,15 @@ export type ReplicaReport = {
 /** `share` is the finished part of a running conversion, and `failure` says why the last attempt failed. */
 export type ConversionReport = { share?: number; failure?: string }
 
+export type Store = 'metadata' | 'log'
+
 export interface Reporters {
   /** Returns the reports of all replicas on the node. It rejects if the node cannot be reached. */
   report(node: NodeRecord): Promise<ReplicaReport[]>
   /** Returns the partitions that the node leads and that have lately had requests or entries. */
   active?(node: NodeRecord): Promise<string[]>
+  /** Returns the node's view of the service behind a store, or null if the store has no service of its own. */
+  quorum?(node: NodeRecord, store: Store): Promise<Quorum | null>
 }
 
 /** The reports by node and partition. Nodes that did not answer are missing. */

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
+import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore, Position } from '../../ports/log/log.ts'
 import type { Checkpointer } from '../store/checkpointer.ts'
 import type { OpenStore } from '../store/store.ts'
@@ -26,6 +27,7 @@ export type ReplicaDeps = {
   vectorThreads?: VectorThreads
   clock: Clock
   tracer: Tracer
+  appends?: AppendMeter
   logger: Logger
 }
 

@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import type { Tracer } from '../../base/tracer.ts'
+import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
@@ -47,6 +48,7 @@ export type LeaderDeps = {
   peers: Peers
   clock: Clock
   tracer: Tracer
+  appends?: AppendMeter
   logger: Logger
 }
 
@@ -100,6 +102,7 @@ export class Leader {
     this.#lease = new LeaderLease(lease, clock)
     this.epoch = applier.state.epoch + 1
     this.#pipeline = new Pipeline(log, applier, this.epoch, {
+      meter: deps.appends,
       applied: (position, entry) => {
         if (entry.kind === 'schema') this.#senders.follow(entry.schema, position, true)
         this.#senders.push(position, entry)

@@ -5,6 +5,7 @@
  */
 
 import { abortedWhen } from '../../base/signal.ts'
+import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import { type PartitionLog, type Position, PositionConflict } from '../../ports/log/log.ts'
 import { chainHash, type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
 import { isDamage, isDiskFailure, isLocked } from '../store/failure.ts'
@@ -25,6 +26,7 @@ type Proposal = {
 }
 
 export type PipelineHooks = {
+  meter?: AppendMeter
   /** Called for every entry once it is applied, in log order. */
   applied(position: Position, entry: Entry): void
   /** Called once, when an append or an apply failed: the leader must step down. */
@@ -76,9 +78,12 @@ export class Pipeline {
       const proposal: Proposal = { position: this.#tail, bytes, entry, durable: false, trace, resolve, reject }
       this.#inFlight.push(proposal)
       trace?.proposed(proposal.position)
+      const { meter } = this.#hooks
+      const begunAt = meter?.begin() ?? 0
       proposal.appended = this.#log.append(bytes, expected).then(
         () => {
           proposal.durable = true
+          meter?.end(begunAt, bytes.length)
           trace?.durable()
           this.#schedule()
         },

@@ -255,9 +255,9 @@ export class Replica {
   ): Promise<Leader> {
     if (!this.#isPrepared) await this.prepare()
     this.#isPrepared = false
-    const { node, indexes, peers, clock, tracer, logger } = this.#deps
+    const { node, indexes, peers, clock, tracer, appends, logger } = this.#deps
     const own = { store: this.#store, log: this.#log, applier: this.#applier }
-    const deps = { ...own, vectors: this.#vectors, lease, indexes, peers, clock, tracer, logger }
+    const deps = { ...own, vectors: this.#vectors, lease, indexes, peers, clock, tracer, appends, logger }
     const losses = this.#losses
     let broken: Error | undefined
     const beginning = Leader.begin(this.partition, node, deps, error => {

@@ -2,24 +2,29 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { systemClock } from '../../base/clock.ts'
-import { FatalError } from '../../base/fatal-error.ts'
+import { FatalError, UnreachableError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { QUORUM_CACHE_MS } from '../../base/quorum.ts'
 import { systemRandom } from '../../base/random.ts'
+import { recent } from '../../base/recent.ts'
 import { readPem } from '../../base/text-file.ts'
+import { quorumProblems } from '../../cluster/controller/quorum-status.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
 import { zoneForLog } from '../../cluster/state/placement.ts'
 import { isKnownToHolders } from '../../cluster/state/protocol.ts'
 import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
 import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
+import { EtcdClient } from '../../ports/etcd/client.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
 import { type LogStore, LogUnavailable } from '../../ports/log/log.ts'
 import { EtcdMetadata } from '../../ports/metadata/etcd/etcd.ts'
 import { CREATED_FILES } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
+import { NatsMembers } from '../../ports/nats/members.ts'
 import type { StorageBackend } from '../storage/storage-host.ts'
 import { partitionsFolder } from './data-folder.ts'
 import { natsTls } from './nats.ts'
@@ -89,7 +94,7 @@ async function readFiles(files: TlsFiles): Promise<Tls> {
   }
 }
 
-/** Errors: FatalError, if no member of etcd answers. */
+/** Errors: UnreachableError; FatalError, if the certificates are refused. */
 export async function openMetadata(options: ClusterOptions, tls: Tls | undefined): Promise<Metadata> {
   const { etcd: endpoints, prefix, leaseSeconds = networkTimeouts(options).leaseSeconds } = options
   const metadata = new EtcdMetadata({
@@ -102,12 +107,13 @@ export async function openMetadata(options: ClusterOptions, tls: Tls | undefined
     await metadata.get('version')
     return metadata
   } catch (error) {
+    const [problem] = quorumProblems({ ...(await metadata.quorum()), store: 'metadata' })
     await metadata.close()
     if (!(error instanceof MetadataUnavailable)) throw error
-    const reason = (await refused(endpoints, 'https:', tls)) ?? error.message
-    throw new FatalError(
-      `etcd cannot be reached at ${endpoints.join(', ')} (${reason}). See that it runs, that most of its members do, and that --etcd says where. If most are gone for good, replace it with an empty one and run \`tavola recover\`.`,
-    )
+    const refusal = await refused(endpoints, 'https:', tls)
+    const reason = refusal ?? (problem?.level === 'down' ? problem.what : error.message)
+    const message = `etcd cannot be reached at ${endpoints.join(', ')} (${reason}). See that it runs, that most of its members do, and that --etcd says where. If most are gone for good, replace it with an empty one and run \`tavola recover\`.`
+    throw refusal ? new FatalError(message) : new UnreachableError('etcd', message)
   }
 }
 
@@ -119,7 +125,8 @@ export async function openStorageBackend(
 ): Promise<StorageBackend> {
   const folder = await partitionsFolder(options.dataDir)
   const logs = await openLogs(options, metadata, tls)
-  return { logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics: { folder: options.dataDir } }
+  const logService = logServiceOf(options, tls)
+  return { logs, logService, checkpointer: new ThreadCheckpointer(), folder, diskMetrics: { folder: options.dataDir } }
 }
 
 /** Errors: FatalError, if the log can't be reached. */
@@ -158,11 +165,20 @@ export async function openLogs(
     if (!(error instanceof LogUnavailable)) throw error
     const [name, places] = log === 'etcd' ? ['etcd', etcd] : ['NATS', nats]
     // NATS connections start in plain text, so a direct TLS handshake cannot diagnose them.
-    const reason = (log === 'etcd' && (await refused(places, 'https:', tls))) || error.message
-    throw new FatalError(
-      `The log in ${name} cannot be reached at ${places.join(', ')} (${reason}). See that it runs${log === 'etcd' ? '' : ' with JetStream'}, and that --${log === 'etcd' ? 'log-etcd, or --etcd,' : 'nats'} says where.`,
-    )
+    const refusal = log === 'etcd' ? await refused(places, 'https:', tls) : undefined
+    const reason = refusal ?? error.message
+    const message = `The log in ${name} cannot be reached at ${places.join(', ')} (${reason}). See that it runs${log === 'etcd' ? '' : ' with JetStream'}, and that --${log === 'etcd' ? 'log-etcd, or --etcd,' : 'nats'} says where.`
+    throw refusal ? new FatalError(message) : new UnreachableError(name, message)
   }
+}
+
+/** Returns undefined if the logs share the etcd of the metadata, whose members the status already covers. */
+function logServiceOf(options: ClusterOptions & LogOptions, tls: Tls | undefined): StorageBackend['logService'] {
+  const { log, logEtcd: etcd = options.etcd, nats: servers = [], prefix, roundTripMs } = options
+  if (log === 'etcd')
+    return isDeepStrictEqual(etcd, options.etcd) ? undefined : new EtcdClient(etcdOptions({ ...options, etcd }, tls))
+  const members = new NatsMembers({ servers, ...natsTls(servers, options.tls), roundTripMs }, `${prefix}.log.>`)
+  return { quorum: recent(systemClock, QUORUM_CACHE_MS, () => members.read()), close: () => members.close() }
 }
 
 /** TLS is used only with https URLs. */

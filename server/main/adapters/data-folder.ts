@@ -38,7 +38,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
   try {
     const logFolder = join(dataDir, 'log')
     const logs = await LocalLogStore.open(logFolder, logger)
-    const diskMetrics = { folder: dataDir, log: { folder: logFolder, activity: logs.activity } }
+    const diskMetrics = { folder: dataDir, log: { folder: logFolder } }
     return { metadata, logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics }
   } catch (error) {
     await metadata.close()

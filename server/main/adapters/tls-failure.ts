@@ -19,7 +19,8 @@ export async function tlsFailure(url: string, tls: Tls | undefined): Promise<str
   const error = await handshake(url, tls)
   const code = error?.code ?? ''
   const { host } = new URL(url)
-  if (!error || ['ECONNREFUSED', 'ENOTFOUND', 'ETIMEDOUT', 'EHOSTUNREACH'].includes(code)) return undefined
+  if (!error || ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'ENETUNREACH', 'ETIMEDOUT', 'EHOSTUNREACH'].includes(code))
+    return undefined
   if (UNTRUSTED.has(code))
     return tls
       ? `the certificate of ${host} is not signed by the authority in --tls-ca`

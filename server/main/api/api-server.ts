@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { LeaderElection } from '../../cluster/controller/leader-election.ts'
-import { ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
+import { outageReader, ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
 import { readClusterStatus } from '../../cluster/controller/read-status.ts'
 import { Insights } from '../../cluster/router/contributor-insights.ts'
 import { reportPublisher } from '../../gateway/admission/exchange.ts'
@@ -18,7 +18,7 @@ import { MergedMetrics } from '../../telemetry/merged-metrics.ts'
 import { groupMetrics } from '../../telemetry/node-metrics.ts'
 import { problemMetrics } from '../../telemetry/problem-metrics.ts'
 import { scraper } from '../../telemetry/scrape.ts'
-import { etcdMetrics, installationMetrics } from '../../telemetry/service-metrics.ts'
+import { etcdMetrics, installationMetrics, quorumMetrics } from '../../telemetry/service-metrics.ts'
 import { endpointOf, type ListenOptions, listen, prepareServer } from '../adapters/http-listener.ts'
 import { loadReporter } from '../load-reporter.ts'
 import type { Child } from '../workers/child.ts'
@@ -71,6 +71,7 @@ export async function serveApi(
     readHistory: clusterHistory.read,
     metricsText: async () => scraper(await metrics.definitions())(),
     clusterStatus: async () => JSON.stringify(await readClusterStatus({ ...base, reporters })),
+    outages: outageReader({ ...base, reporters }),
   }
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
@@ -84,6 +85,7 @@ export async function serveApi(
     [
       ...api.metrics,
       ...etcdMetrics('metadata', base.metadata),
+      ...quorumMetrics(base.metadata),
       ...installationMetrics(base.metadata),
       ...groupMetrics(),
       ...problemMetrics(problems),
@@ -122,6 +124,7 @@ function offerServices({ channel }: Child, group: ProcessGroup, { stores: { obje
     readHistory: group.readHistory,
     metricsText: group.metricsText,
     clusterStatus: group.clusterStatus,
+    outages: group.outages,
     writeOutput,
     insightsWindows: group.insightsWindows,
     recordInsights(events) {

@@ -2,6 +2,7 @@
 
 import type { BackgroundTask } from '../../base/background-task.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
+import type { Outage } from '../../cluster/controller/causes.ts'
 import { DeletedTables } from '../../cluster/controller/deleted-tables.ts'
 import { AllTables } from '../../cluster/router/all-tables.ts'
 import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
@@ -47,6 +48,7 @@ import { withoutBackups } from '../adapters/private-backups.ts'
 import { accessMetrics, authMode, startAccess } from './access.ts'
 import { startAdmission } from './admission.ts'
 import type { AccessSettings } from './open-auth.ts'
+import { withOutages } from './outage-errors.ts'
 import type { Routing } from './routing.ts'
 import * as services from './services.ts'
 
@@ -65,6 +67,8 @@ export type ApiOptions = ServiceOptions &
 export type ProcessGroup = MainProcessCalls & {
   /** Resolves when all processes know the metadata changes that this one knows. */
   synchronize(): Promise<void>
+  /** Returns why requests fail, according to the status. */
+  outages?(): Promise<Outage[]>
   reportCapacity: ReportPublisher
   insights: InsightsRecorder
   recordHistory(step: Step): void
@@ -137,7 +141,8 @@ export async function assembleApi(
     const remains = { list: () => deletedTables.list(account) }
     return new ClusterStreams({ tables: tables.of(account), remains, leaders, clock })
   })
-  const explainFailure = withKeyFailures(failureExplainer(metadata, clock), metadata, clock)
+  const explainByRecords = withKeyFailures(failureExplainer(metadata, clock), metadata, clock)
+  const explainFailure = group.outages ? withOutages(explainByRecords, group.outages, clock) : explainByRecords
   const regions = given.regions ?? (await openRegions(base, options.peers, shutdown))
   const replicas = replicaChecks({ ...base, regions })
   function callOf({ account, guest, refusals, requestId, meter, host, isInternal }: RequestContext): Call {

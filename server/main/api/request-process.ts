@@ -49,6 +49,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
     recordHistory: step => channel.notify('recordHistory', step),
     readHistory: (...question) => channel.call('readHistory', ...question),
     metricsText: () => channel.call('metricsText'),
+    outages: () => channel.call('outages'),
     clusterStatus: () => channel.call('clusterStatus'),
     writeOutput: text => channel.call('writeOutput', text),
     inMain: name => argument => channel.notify('runTask', name, argument),

@@ -90,8 +90,9 @@ function seedOf({ seedPaths: paths, region }: EmbeddedConfig): Seed | undefined 
 async function serve(config: ServerConfig, logger: Logger): Promise<RunningNode> {
   const { openMetadata, readTls } = await import('../adapters/cluster-adapters.ts')
   const { startServer } = await import('../server.ts')
-  const tls = await readTls(config.tls, logger)
-  return startServer({ ...config, tls, logger }, await openMetadata(config, tls))
+  const { whenReachable } = await import('../waiting.ts')
+  const options = { ...config, tls: await readTls(config.tls, logger), logger }
+  return startServer(options, await whenReachable(options, () => openMetadata(config, options.tls)))
 }
 
 async function store(config: StorageConfig, logger: Logger): Promise<RunningNode> {
@@ -109,7 +110,9 @@ async function operate(config: OperatorConfig, logger: Logger): Promise<RunningN
   const pods = podSettingsOf(storagePods)
   const logs = { log, logReplicas, logEtcd, nats }
   const storage = { image, imagePullPolicy, etcd, ...logs, prefix, region, logLevel, tlsSecret, pods }
-  const metadata = await openMetadata(config, await readTls(config.tls, logger))
+  const { whenReachable } = await import('../waiting.ts')
+  const tls = await readTls(config.tls, logger)
+  const metadata = await whenReachable({ ...config, logger }, () => openMetadata(config, tls))
   // An operator that has lost its election must not finish its work. It exits, and Kubernetes restarts it.
   const lost = () => process.exit(1)
   return startOperator({ ...config, storage, logger }, { metadata, lost })

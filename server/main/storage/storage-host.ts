@@ -3,6 +3,7 @@
 import { type Clock, sleep } from '../../base/clock.ts'
 import type { FileSystem } from '../../base/filesystem.ts'
 import type { Distance } from '../../base/network-timeouts.ts'
+import type { Quorum } from '../../base/quorum.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
 import { indexPartitions } from '../../cluster/state/leaders.ts'
@@ -21,6 +22,7 @@ import type { Converter } from '../../engine/store/conversion/converter.ts'
 import type { OpenStore } from '../../engine/store/store.ts'
 import { type VectorSettings, VectorThreads } from '../../engine/vectors/vector-threads.ts'
 import type { Common } from '../../gateway/service.ts'
+import { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import { Retention } from '../../services/streams/retention.ts'
 import type { PartitionSources } from '../../telemetry/node-metrics.ts'
@@ -31,6 +33,8 @@ import { peersOf } from '../api/routing.ts'
 /** The logs and files in which partitions are stored. */
 export type StorageBackend = {
   logs: LogStore
+  /** The NATS or the separate etcd that stores the logs. */
+  logService?: { quorum(): Promise<Quorum>; close(): unknown }
   checkpointer: Checkpointer
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
@@ -102,16 +106,18 @@ export function createStorageHost(
     publish,
   } = options
   const { clock, logger } = base
-  const { logs, checkpointer, diskMetrics, ...files } = backend
+  const { logs, logService, checkpointer, diskMetrics, ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const { vectorThreads = new VectorThreads(clock, options) } = backend
+  const appends = new AppendMeter(clock)
   const host = new PartitionHost({
     ...base,
     ...others,
     ...files,
     node,
     logs,
+    appends,
     checkpointer,
     vectorThreads,
     grace,
@@ -151,6 +157,7 @@ export function createStorageHost(
     await published?.start()
   }
   shutdown.add(() => logs.close())
+  shutdown.add(() => logService?.close())
   shutdown.add(() => checkpointer.close())
   const sources = {
     replicas: () => host.replicas(),
@@ -158,6 +165,7 @@ export function createStorageHost(
     stopped: () => host.stopped(),
     diskFailing: () => host.isDiskFailing,
     leader: (partition: string) => host.leader(partition),
+    appends,
     untrimmed: () => logs.size(),
     checkpoints,
     scrubber: host.scrubber,

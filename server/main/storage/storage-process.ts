@@ -2,12 +2,14 @@
 
 import type { Socket } from 'node:net'
 import { systemClock } from '../../base/clock.ts'
+import { UnreachableError } from '../../base/fatal-error.ts'
 import { untraced } from '../../base/tracer.ts'
 import type { StorageNode } from '../../cluster/rpc/method.ts'
 import { METHODS } from '../../cluster/rpc/methods.ts'
 import { createChildRpcServer } from '../../cluster/rpc/server.ts'
 import { servePipe } from '../../cluster/rpc/server-connection.ts'
 import { InstallationGuard } from '../../cluster/state/installation-guard.ts'
+import { type ProcessProblem, recordProcessProblems } from '../../cluster/state/process-problems.ts'
 import { nodeKey } from '../../cluster/state/records.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import { type Lease, type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
@@ -31,6 +33,7 @@ import {
   type StorageOptions,
   startStorage,
 } from '../storage-node.ts'
+import { whenReachable } from '../waiting.ts'
 import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
 import { cpuMeter } from '../workers/load.ts'
 import { CallCounts } from '../workers/partition-balance.ts'
@@ -42,7 +45,7 @@ type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & Insta
 /** Starts the main process, which starts the others. Errors: FatalError. */
 export async function startStorageNode(options: Options): Promise<RunningStorage> {
   const tls = await readTls(options.tls, options.logger)
-  const etcd = await openMetadata(options, tls)
+  const etcd = await whenReachable(options, () => openMetadata(options, tls))
   const encryption = await openTableKeys({ metadata: etcd, clock: systemClock, logger: options.logger }, options)
   const agent = new RecoveryAgent({ ...options, encryption, openLogs: () => openLogs(options, etcd, tls) })
   await agent.load()
@@ -61,11 +64,31 @@ export async function startStorageNode(options: Options): Promise<RunningStorage
     return startStorageNode(options)
   }
   await rememberInstallation(found.id, options)
-  const backend = await openStorageBackend(options, metadata, tls)
+  const backend = await waitForLog(options, metadata, () => openStorageBackend(options, metadata, tls))
   const childOptions = { ...options, installation: found.id }
   const node = await startStorage({ ...options, tls, childOptions }, { ...backend, metadata, agent })
   member.address = node.address
   return { ...node, superseded: metadata.superseded }
+}
+
+/** A node that waits is not registered yet. It records why, because the status would otherwise only show it as down. */
+async function waitForLog<T>(options: Options, metadata: Metadata, open: () => Promise<T>): Promise<T> {
+  const { node, logger } = options
+  const record = (problems: ProcessProblem[]) =>
+    recordProcessProblems(metadata, node, problems, systemClock.now()).catch(err =>
+      logger.debug({ err }, 'cannot record what this node waits for'),
+    )
+  const opened = await whenReachable(options, () =>
+    open().catch(async error => {
+      if (!(error instanceof UnreachableError)) throw error
+      const what = `${node} is starting, and waits for the log in ${error.service}`
+      const doing = `start a majority of ${error.service}; the node's own log says why it cannot connect`
+      await record([{ reason: 'LogUnreachable', level: 'risk', what, doing, nodes: [node] }])
+      throw error
+    }),
+  )
+  await record([])
+  return opened
 }
 
 /** A node that waits for its metadata refuses every call about a partition. */

@@ -1,6 +1,8 @@
 /** The functions that the main process and its children call on each other. Both always run the same version. */
+
 import type { Socket } from 'node:net'
 import type { Channel } from '../../base/channel.ts'
+import type { Outage } from '../../cluster/controller/causes.ts'
 import type { InsightsEvent, InsightsTarget, InsightsWindow } from '../../cluster/router/contributor-insights.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
@@ -30,6 +32,7 @@ export type MainFunctions = {
   synchronize(): Promise<void>
   metricsText(): Promise<string>
   writeOutput(text: string): Promise<void>
+  outages(): Promise<Outage[]>
   clusterStatus(): Promise<string>
   reportCapacity(member: string, report: string): Promise<void>
   recordInsights(events: InsightsEvent[]): void

@@ -11,7 +11,10 @@ import {
 import { keepAliveClock, systemClock } from '../../base/clock.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { QUORUM_CACHE_MS, type Quorum } from '../../base/quorum.ts'
+import { recent } from '../../base/recent.ts'
 import { retry } from '../../base/retry.ts'
+import { MemberReader } from './members.ts'
 import { nearerMember } from './nearest-member.ts'
 import { RevisionProbe } from './revision-probe.ts'
 import { type EtcdSpace, FREE_ETCD_SPACE, SpaceReader } from './space.ts'
@@ -66,6 +69,8 @@ export class EtcdClient {
     const { header } = await this.once(member => member.kv.range({ key: Buffer.from(key), count_only: true }))
     return Number(header.revision)
   })
+  /** Reports which members are up. It never rejects. */
+  readonly quorum: () => Promise<Quorum>
   readonly #options: EtcdOptions
   readonly #moveListeners = new Set<() => void>()
   readonly #space: SpaceReader
@@ -84,6 +89,8 @@ export class EtcdClient {
     this.timeouts = networkTimeouts(options)
     this.#space = new SpaceReader(options.endpoints, options.tls)
     this.#members = membersOf(options)
+    const reader = new MemberReader(options.endpoints)
+    this.quorum = recent(systemClock, QUORUM_CACHE_MS, () => reader.read(this.#members))
     this.#certificate = options.tls?.certificate
     // A random start spreads clients over the members.
     this.#memberIndex = Math.floor(Math.random() * options.endpoints.length)

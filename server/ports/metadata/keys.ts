@@ -96,6 +96,11 @@ export const DOWN_NODES = key('absences/<node>', 'A node that holds replicas and
 })
 export const DRAINS = key('drains/<node>', 'A node whose replicas must move away.')
 export const RUNNERS = key('runners/<lease>', 'A live API server. Triggers are divided among them.', LEASED)
+export const PROCESS_PROBLEMS = key(
+  'activity/problems/<process>',
+  'The problems that a process has noticed in itself.',
+  { copied: 'no' },
+)
 export const CONTROLLER_ELECTION = key('duty/lifecycle', 'The lease of the API server that is the controller.', LEASED)
 export const CONTROLLER = key('keeper/moves', 'The settings of the controller, for status reports.', LEASED)
 

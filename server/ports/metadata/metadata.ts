@@ -7,6 +7,7 @@
  * INV-M4  Keys bound to a lease are deleted when it ends.
  * INV-M5  Fenced metadata neither reads from nor writes to a store that lacks the fence's key.
  */
+import type { Quorum } from '../../base/quorum.ts'
 import type { EtcdSpace } from '../etcd/space.ts'
 
 export type MetadataEntry = { key: string; value: string; version: number }
@@ -56,6 +57,8 @@ export interface Metadata {
   lease(): Promise<Lease>
   /** Reports how full etcd is, or undefined if it does not answer. Only the etcd adapter has this method. */
   space?(): Promise<EtcdSpace | undefined>
+  /** Reports which members of etcd are up, also without a majority. Only the etcd adapter has this method. */
+  quorum?(): Promise<Quorum | undefined>
   /**
    * Returns a view whose calls throw MetadataLost, and whose watches report nothing, while the fence does not hold.
    * Closing the view leaves this metadata open. Only the etcd adapter has this method, because only its store can be

@@ -36,6 +36,7 @@ export class NatsLink {
     this.#place = place
     this.#clock = clock
     this.#opening = this.#open()
+    // It rejects only after `close`, and callers of `opened` still get that error.
     this.#opening.catch(() => {})
   }
 

@@ -2,6 +2,7 @@
 
 import { readInventory } from '../../cluster/state/inventory.ts'
 import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
+import { DynamoError } from '../../data/model/errors.ts'
 import type { AuthMode } from '../../gateway/access/access-control.ts'
 import type { NamespaceRecord } from '../../gateway/access/accounts.ts'
 import { callerArn } from '../../gateway/access/caller.ts'
@@ -43,7 +44,11 @@ export function adminPages(server: Server, metricsTokenFile: string | undefined)
       administrator: caller!.credential?.identity.isAdministrator ?? mode === 'open',
     }),
   })
-  const cluster = adminPage('DescribeCluster', '/admin/cluster', async () => new JsonText(await group.clusterStatus()))
+  const cluster = adminPage(
+    'DescribeCluster',
+    '/admin/cluster',
+    async () => new JsonText(await group.clusterStatus().catch(showDiagnosis)),
+  )
   return [
     metrics,
     identity,
@@ -55,6 +60,13 @@ export function adminPages(server: Server, metricsTokenFile: string | undefined)
       entries: await (await auth.load()).recentEntries.read(),
     })),
   ]
+}
+
+/** The error may come from another process, so it is recognized by its name. */
+function showDiagnosis(error: Error): never {
+  throw error.name === 'StatusUnavailable'
+    ? new DynamoError('tavola', 'EtcdUnavailable', error.message, undefined, 500)
+    : error
 }
 
 /** Label values cannot imitate a label, because their quotes are escaped. */

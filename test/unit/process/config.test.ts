@@ -183,12 +183,12 @@ test('a process that waits for etcd handles SIGTERM itself', async t => {
   t.deepEqual(await launched.kill(), { code: 143, signal: null })
 })
 
-test('an unreachable etcd is reported with its address, as JSON', async t => {
-  const text = await refusal('server', '--etcd=http://127.0.0.1:1')
+test('an unreachable etcd is reported by a command with its address', async t => {
+  const text = await refusal('status', '--etcd=http://127.0.0.1:1')
   t.true(text.startsWith('1 '))
   t.regex(
-    JSON.parse(text.slice(2)).msg,
-    /^etcd cannot be reached at http:\/\/127.0.0.1:1 .*that --etcd says where\. .*tavola recover`\.$/,
+    text.slice(2),
+    /^tavola: etcd cannot be reached at http:\/\/127.0.0.1:1 .*that --etcd says where\. .*tavola recover`\.$/,
   )
 })
 

@@ -139,7 +139,7 @@ test('each problem names its cause and the action', async t => {
   )
   t.true(
     (await sentences({}, { a: [{ partition: 'p1', state: 'stopped', reason: 'it is damaged.' }] })).includes(
-      'risk: orders/1 has stopped on a: manual action needed: it is damaged.',
+      'risk: orders/1 has stopped on a: keep its file, and run `tavola recover` for the way out: it is damaged.',
     ),
   )
   t.true(
@@ -155,9 +155,7 @@ test('each problem names its cause and the action', async t => {
   const stale = ['p1', 'p2'].map(partition => ({ partition, state: 'stale' as const }))
   t.deepEqual(
     (await sentences({}, { a: stale })).filter(text => text.includes(' a ') || text.includes('orders')),
-    [
-      'risk: a cannot reach the logs of 2 replicas: other replicas serve meanwhile; check its connection to NATS, or to the etcd that stores the logs',
-    ],
+    ['risk: a cannot reach the logs of 2 replicas: check its connection to NATS, or to the etcd that stores the logs'],
   )
   t.true(
     (await sentences({}, { a: [{ partition: 'p1', bytes: 12e9, room: 20e9 }] })).includes(
@@ -174,7 +172,7 @@ test('each problem names its cause and the action', async t => {
       'note: b, d read only older formats than other nodes do: logs and files keep the older format until all nodes are upgraded',
     ),
   )
-  t.regex((await sentences({ [CONTROLLER]: undefined }))[0]!, /^risk: no server is running as controller/)
+  t.regex((await sentences({ [CONTROLLER]: undefined }))[1]!, /^risk: no server is running as controller/)
   t.true(
     (
       await sentences({

@@ -14,29 +14,28 @@ const NO_CONTROLLER: Problem = {
   reason: 'NoController',
   level: 'risk',
   what: 'no server is running as controller: tables cannot be created, and replicas are not repaired',
-  doing: 'start a server with `tavola server`',
+  doing: 'a running server takes over within seconds if it reaches etcd; if none runs, start one with `tavola server`',
 }
 
 /** A shorter publishing delay is not reported. */
 const PUBLISH_LAG_MS = 60_000
 
-const RANK = { down: 0, risk: 1, note: 2 }
-
 export function problemsOf(view: ClusterView, reports: Reports, controller: ControllerRecord | undefined): Problem[] {
   const { nodes, partitions } = view
   const lacksLog = ({ record }: PartitionState) =>
     record.replicas.some(node => reports.get(node)?.get(record.id)?.lacksLog)
-  const problems = [
+  return [
     ...lostLogProblems(partitions.filter(lacksLog)),
     ...(controller ? [] : [NO_CONTROLLER]),
-    ...[...nodes.values()].flatMap(node => nodeProblems(node, view, reports, controller)),
+    ...[...nodes.values()].flatMap(node =>
+      nodeProblems(node, view, reports, controller).map(problem => ({ ...problem, nodes: [node.name] })),
+    ),
     ...homeProblems(view, controller),
     ...formatProblems(view, reports),
     ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
     ...publicPolicyProblems(partitions.map(({ table }) => table)),
   ]
-  return problems.sort(bySeverity)
 }
 
 function homeProblems({ nodes }: ClusterView, controller: ControllerRecord | undefined): Problem[] {
@@ -56,12 +55,8 @@ function lostLogProblems(partitions: PartitionState[]): Problem[] {
     level: 'down',
     table,
     what: `${table} has lost the logs of ${count(own.length, 'partition')}, and serves only eventually consistent reads`,
-    doing: 'put the volumes of NATS back, or run `tavola recover` to continue from the replicas',
+    doing: 'run `tavola recover`, which shows how to continue from the replicas; keep the volumes of the storage nodes',
   }))
-}
-
-export function bySeverity(a: Problem, b: Problem): number {
-  return RANK[a.level] - RANK[b.level]
 }
 
 function nodeProblems(
@@ -83,7 +78,7 @@ function nodeProblems(
     reason: 'NodeUnresponsive',
     level: 'risk',
     what: `${name} does not answer, although it renews its lease; it has ${replicas}`,
-    doing: 'check its network, or restart it; other nodes take over when its lease expires',
+    doing: 'check its CPU and its network, or restart it; other nodes take over when its lease expires',
   }
   const drained: Problem = {
     reason: 'NodeDraining',
@@ -106,7 +101,7 @@ function infrastructureProblems(name: string, replicas: ReplicaReport[]): Proble
     reason: 'LogUnreachable',
     level: 'risk',
     what: `${name} cannot reach the logs of ${count(stale, 'replica')}`,
-    doing: 'other replicas serve meanwhile; check its connection to NATS, or to the etcd that stores the logs',
+    doing: 'check its connection to NATS, or to the etcd that stores the logs',
   }
   const crowded = replicas.find(replica => !hasRoom(replica))
   const full: Problem = {
@@ -124,6 +119,8 @@ function actionForDownNode(
   view: ClusterView,
   controller: ControllerRecord | undefined,
 ): string {
+  const stranded = held.filter(({ record }) => !record.replicas.some(node => view.nodes.get(node)?.live)).length
+  if (stranded > 0) return `start it again: no running node has a replica of ${count(stranded, 'partition')}`
   const nowhere = 'no other node can take them: start it again, or add a node'
   const moving = movingAway(name, held, view)
   if (lost || draining) return moving ?? nowhere
@@ -159,7 +156,8 @@ function partitionProblems(partition: PartitionState, { nodes }: ClusterView, re
     const report = reports.get(node)?.get(record.id)
     // A joining replica is already listed as a move, and a stale one as a problem of its node.
     const isReportedElsewhere = report?.state === 'stale' || (node === record.move?.joining && !failures.has(node))
-    if (report && !healthy.has(node) && !isReportedElsewhere) problems.push(replicaProblem(name, node, report))
+    if (report && !healthy.has(node) && !isReportedElsewhere)
+      problems.push({ ...replicaProblem(name, node, report), nodes: [node] })
   }
   const doubt = leader === undefined ? undefined : reports.get(leader)?.get(record.id)?.doubt
   if (doubt !== undefined) {
@@ -179,7 +177,8 @@ function partitionProblems(partition: PartitionState, { nodes }: ClusterView, re
       doing,
     })
   }
-  return problems
+  const scope = { partition: record.id, ...(partition.table && { table: qualifiedName(partition.table) }) }
+  return problems.map(problem => ({ nodes: record.replicas, ...scope, ...problem }))
 }
 
 /** Describes an unhealthy replica. */
@@ -198,7 +197,9 @@ function replicaProblem(name: string, node: string, { state, received, reason }:
       what: `${name} is far behind on ${node}`,
       doing: 'it is catching up',
     }
-  const doing = received ? `it is being rebuilt from its leader's file: ${reason}` : `manual action needed: ${reason}`
+  const doing = received
+    ? `it is being rebuilt from its leader's file: ${reason}`
+    : `keep its file, and run \`tavola recover\` for the way out: ${reason}`
   return { reason: 'ReplicaStopped', level: 'risk', what: `${name} has stopped on ${node}`, doing }
 }
 

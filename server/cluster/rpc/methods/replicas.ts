@@ -1,11 +1,12 @@
 /** The methods of any replica: eventually consistent reads, and the calls between storage nodes. */
 
+import type { Quorum } from '../../../base/quorum.ts'
 import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/digest.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../../engine/replica/replica-progress.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
-import type { ReplicaReport } from '../../state/replica-reports.ts'
+import type { ReplicaReport, Store } from '../../state/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
 import {
   bytes,
@@ -71,6 +72,9 @@ export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ 
 
 /** Returns the partitions that the node leads and that are in use. Earlier versions lack this method. */
 export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) => node.active())
+
+/** The node's main process answers this itself (main/storage-node.ts). Earlier versions lack this method. */
+export const quorum = nodeMethod('quorum', json<Store>(), json<Quorum | null>(), () => null)
 
 /** Each process answers for the partitions that it leads. Earlier versions lack this method. */
 export const ends = nodeMethod('ends', json<number>(), json<EndsAnswer>(), ({ node }, _, since) => node.ends(since))

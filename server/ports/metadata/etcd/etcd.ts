@@ -9,6 +9,7 @@ import {
   type ITxnRequest,
 } from 'etcd3'
 import type { Clock } from '../../../base/clock.ts'
+import type { Quorum } from '../../../base/quorum.ts'
 import { retry } from '../../../base/retry.ts'
 import { SingleFlight } from '../../../base/single-flight.ts'
 import { EtcdClient, EtcdFull, type EtcdOptions, EtcdUnavailable } from '../../etcd/client.ts'
@@ -122,6 +123,10 @@ export class EtcdMetadata implements Metadata {
 
   space(): Promise<EtcdSpace | undefined> {
     return this.#client.space()
+  }
+
+  quorum(): Promise<Quorum> {
+    return this.#client.quorum()
   }
 
   /** Revokes the leases if etcd is reachable, and closes the client. */

@@ -99,6 +99,7 @@ export class EtcdLease implements Lease {
       if (this.#times.validUntil - now < this.#lifeMs * URGENT_SHARE)
         this.#renewals.renewAnywhere().then(
           until => this.#times.extend(until),
+          // The next round tries again, and the holder reports the expiry if none succeeds.
           () => {},
         )
       this.#times.noteHolder(now)

@@ -91,6 +91,7 @@ class RenewalStream {
 
   close(): void {
     this.isClosed = true
+    // A stream that never opened needs no cancelling, and `renew` has reported why.
     this.#opened.then(stream => stream.cancel()).catch(() => {})
   }
 

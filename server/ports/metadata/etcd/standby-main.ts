@@ -25,6 +25,7 @@ async function cover({ id, lifeMs, times: buffer }: StandbyTask): Promise<void> 
   for (let isFirst = true; !times.hasEnded; isFirst = false) {
     const now = clock.monotonic()
     const isDue = isFirst || times.validUntil - now < lifeMs * LOW_SHARE
+    // A failed renewal extends nothing. The next round tries again, and the holder reports an expiry.
     if (isDue && now - times.holderSeenAt < MAX_PAUSE_MS) times.extend((await renewals.renew().catch(() => 0)) ?? 0)
     await sleep(clock, lifeMs / RENEWALS_PER_LIFE)
   }

@@ -115,7 +115,7 @@ async function answerEntry(
   } catch (error) {
     const refusal = refusalOf(error)
     call.meter.refusedPart(...refusedItem(task), refusal)
-    if (refusal.status === 500) await call.explainFailure?.(refusal, error, call.meter.tables)
+    if (refusal.status === 500) await call.explainFailure?.(refusal, error, call.meter.tables, call.meter.elapsedMs)
     return { text: failure(refusal, table) }
   }
 }

@@ -1,0 +1,133 @@
+/**
+ * The problems that only a process itself can notice. It records them in the metadata while they last, so a healthy
+ * process writes nothing. The record has an expiry time instead of a lease, because a starved process loses its leases.
+ */
+import type { Clock } from '../../base/clock.ts'
+import { LATENESS_WINDOW_MS } from '../../base/event-loop-meter.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Periodic } from '../../base/periodic.ts'
+import type { AppendMeter } from '../../ports/log/append-meter.ts'
+import { PROCESS_PROBLEMS } from '../../ports/metadata/keys.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { LeaseKeeper } from './lease-keeper.ts'
+
+export type ProcessProblem = {
+  reason: 'ProcessStarved' | 'LogSyncSlow' | 'LogUnreachable'
+  level: 'risk'
+  what: string
+  doing: string
+  /** The storage node to which the process belongs. It is empty for an API server. */
+  nodes: string[]
+}
+
+type ProcessRecord = { problems: ProcessProblem[]; expiresAt: number }
+
+/** `name` is unique among the running processes. */
+export type Observed = { name: string; node?: string; appends?: AppendMeter }
+
+type Deps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }
+
+const CHECK_MS = 3000
+const LIFETIME_MS = 30_000
+/** A process is starved if it was late for this share of the time, or so late that it lost its lease. */
+const STARVED_SHARE = 0.5
+const SLOW_SECONDS = 0.25
+/** The log is slow if most appends were slow in this many checks in a row. An election does not last that long. */
+const SLOW_CHECKS = 5
+/** After this many checks without an append, nothing is known about the log. */
+const IDLE_CHECKS = 5
+
+export class ProcessMonitor {
+  readonly #deps: Deps
+  readonly #process: Observed
+  readonly #checks: Periodic
+  #counted = { all: 0, slow: 0 }
+  #slowChecks = 0
+  #idleChecks = 0
+  #reported: ProcessProblem[] = []
+
+  constructor(deps: Deps, process: Observed) {
+    this.#deps = deps
+    this.#process = process
+    const onError = (err: Error) => deps.logger.debug({ err }, 'cannot record the problems of this process; retrying')
+    this.#checks = new Periodic(deps.clock, CHECK_MS, () => this.#check(), onError)
+  }
+
+  start(): void {
+    const { leaseKeeper } = this.#deps
+    // The lease of a single process never expires, and its machine may be a laptop that sleeps.
+    if (leaseKeeper.lease?.validUntil() !== Number.POSITIVE_INFINITY) leaseKeeper.eventLoop.start()
+    this.#checks.start()
+  }
+
+  stop(): void {
+    this.#deps.leaseKeeper.eventLoop.stop()
+    this.#checks.stop()
+  }
+
+  async #check(): Promise<void> {
+    const { metadata, clock, logger } = this.#deps
+    const { name, node } = this.#process
+    const problems = [this.#starvation(), this.#slowLog()].flatMap((found): ProcessProblem[] =>
+      found ? [{ ...found, level: 'risk', nodes: node === undefined ? [] : [node] }] : [],
+    )
+    if (problems.length === 0 && this.#reported.length === 0) return
+    for (const { reason, what, doing } of problems)
+      if (!this.#reported.some(known => known.reason === reason)) logger.warn({ reason }, `${what}; ${doing}`)
+    this.#reported = problems
+    await recordProcessProblems(metadata, name, problems, clock.now())
+  }
+
+  #starvation() {
+    const { leaseKeeper, clock } = this.#deps
+    const lateMs = leaseKeeper.eventLoop.lateMs()
+    const hasLostLease = clock.monotonic() - leaseKeeper.starvedAt < LATENESS_WINDOW_MS && lateMs > 0
+    if (!hasLostLease && lateMs < STARVED_SHARE * LATENESS_WINDOW_MS) return undefined
+    const late = `its event loop was recently ${(lateMs / 1000).toFixed(1)} s late`
+    return {
+      reason: 'ProcessStarved' as const,
+      what: `${this.#process.name} lacks CPU or was suspended: ${late}${hasLostLease ? ', and it lost its lease' : ''}`,
+      doing:
+        'give it more CPU or reduce its load; check its CPU limit, and its machine for competing work and swapping',
+    }
+  }
+
+  #slowLog() {
+    const { name, appends } = this.#process
+    if (!appends) return undefined
+    const before = this.#counted
+    this.#counted = { all: appends.seconds.count, slow: appends.slowerThan(SLOW_SECONDS) }
+    const [all, slow] = [this.#counted.all - before.all, this.#counted.slow - before.slow]
+    this.#idleChecks = all === 0 ? this.#idleChecks + 1 : 0
+    if (slow > all / 2) this.#slowChecks += 1
+    else if (all > 0 || this.#idleChecks >= IDLE_CHECKS) this.#slowChecks = 0
+    if (this.#slowChecks < SLOW_CHECKS) return undefined
+    return {
+      reason: 'LogSyncSlow' as const,
+      what: `most writes of ${name} wait more than ${SLOW_SECONDS * 1000} ms for the log to be synced`,
+      doing:
+        'check the disks that hold the log for competing load and IOPS limits; in a cluster, also the CPU and network of NATS',
+    }
+  }
+}
+
+/** Replaces the problems of a process, and removes the records that ended processes left. Errors: MetadataUnavailable. */
+export async function recordProcessProblems(
+  metadata: Metadata,
+  name: string,
+  problems: ProcessProblem[],
+  now: number,
+): Promise<void> {
+  const key = PROCESS_PROBLEMS + name
+  const value = JSON.stringify({ problems, expiresAt: now + LIFETIME_MS } satisfies ProcessRecord)
+  if (problems.length > 0) return void (await metadata.commit({ guards: [], puts: [{ key, value }] }))
+  for (const { key: other, value, version } of await metadata.list(PROCESS_PROBLEMS))
+    if (other === key || (JSON.parse(value) as ProcessRecord).expiresAt <= now)
+      await metadata.commit({ guards: [{ key: other, version }], deletes: [other] })
+}
+
+/** Errors: MetadataUnavailable. */
+export async function readProcessProblems(metadata: Metadata, now: number): Promise<ProcessProblem[]> {
+  const records = (await metadata.list(PROCESS_PROBLEMS)).map(({ value }) => JSON.parse(value) as ProcessRecord)
+  return records.flatMap(({ problems, expiresAt }) => (expiresAt > now ? problems : []))
+}

@@ -1,0 +1,30 @@
+/** Measures the appends of one process at the log port, so that the figures mean the same for every adapter. */
+import type { Clock } from '../../base/clock.ts'
+import { DURATIONS, Histogram } from '../../base/histogram.ts'
+
+export class AppendMeter {
+  /** The times from the start of an append until its entry was durable. */
+  readonly seconds = new Histogram(DURATIONS)
+  bytes = 0
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns the time to pass to `end` when the entry is durable. */
+  begin(): number {
+    return this.#clock.monotonic()
+  }
+
+  end(begunAt: number, bytes: number): void {
+    this.bytes += bytes
+    this.seconds.observe((this.#clock.monotonic() - begunAt) / 1000)
+  }
+
+  /** Counts the appends that took longer than `seconds`, which must be the bound of a bucket. */
+  slowerThan(seconds: number): number {
+    const { bounds, counts } = this.seconds
+    return counts.slice(bounds.indexOf(seconds) + 1).reduce((sum, count) => sum + count, 0)
+  }
+}
