@@ -18,7 +18,7 @@ const REVISIONS = {
   'renewed logs': 3,
   'global tables': 4,
   'idle archives': 6,
-  /** Logs share streams, and their leaders look for a bypass before they append. */
+  /** Logs share streams. */
   'shared streams': 7,
 }
 

@@ -6,7 +6,6 @@
  * INV-P2  Applying depends only on the state and the entry: no clock, randomness, I/O or expression (apply.ts).
  */
 
-import { hash } from 'node:crypto'
 // This import omits the native addon, which is slower to load and slower for item images.
 import { Packr } from 'msgpackr/pack'
 import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.ts'
@@ -137,11 +136,6 @@ function versionOf(body: EntryBody): number {
 function schemaVersionOf({ table, handing, filling, sealed, base, index }: PartitionSchema): number {
   if (handing !== undefined || filling || sealed || base !== undefined || index) return 4
   return table.stream || table.timeToLive !== undefined ? 3 : 1
-}
-
-/** Returns the hash that the next entry stores as `previous`. */
-export function chainHash(bytes: Uint8Array): string {
-  return hash('sha256', bytes, 'hex').slice(0, 32)
 }
 
 function encodeBody(body: EntryBody): unknown[] {

@@ -8,8 +8,9 @@
 
 import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
+import { chainHash } from '../../ports/log/chain.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts'
-import { chainHash, decodeEntry } from '../partition/entry.ts'
+import { decodeEntry } from '../partition/entry.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier, WaitOptions } from './applier.ts'
 import type { AppliedEnd, TransferredEntry, TransferState } from './replica-progress.ts'

@@ -1,9 +1,10 @@
 /** What a replica does when its log is lost: it keeps serving its file, and supplies the start of a new log. */
 
 import type { Clock } from '../../base/clock.ts'
+import { chainHash } from '../../ports/log/chain.ts'
 import { type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import { Waiters } from '../../ports/log/waiters.ts'
-import { chainHash, encodeEntry } from '../partition/entry.ts'
+import { encodeEntry } from '../partition/entry.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
 import { checkLogMatches } from './log-recovery.ts'

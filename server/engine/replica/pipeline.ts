@@ -6,8 +6,9 @@
 
 import { abortedWhen } from '../../base/signal.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
+import { chainHash } from '../../ports/log/chain.ts'
 import { type PartitionLog, type Position, PositionConflict } from '../../ports/log/log.ts'
-import { chainHash, type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
+import { type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
 import { isDamage, isDiskFailure, isLocked } from '../store/failure.ts'
 import type { Applier, WaitOptions } from './applier.ts'
 import { Interrupted, LoggedNotApplied, NotLeading } from './errors.ts'
@@ -80,7 +81,7 @@ export class Pipeline {
       trace?.proposed(proposal.position)
       const { meter } = this.#hooks
       const begunAt = meter?.begin() ?? 0
-      proposal.appended = this.#log.append(bytes, expected).then(
+      proposal.appended = this.#log.append(bytes, expected, entry.previous).then(
         () => {
           proposal.durable = true
           meter?.end(begunAt, bytes.length)

@@ -7,12 +7,12 @@ import type { Logger } from '../../base/logger.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { QUORUM_CACHE_MS } from '../../base/quorum.ts'
-import { systemRandom } from '../../base/random.ts'
 import { recent } from '../../base/recent.ts'
 import { readPem } from '../../base/text-file.ts'
 import { quorumProblems } from '../../cluster/controller/quorum-status.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
+import { madeLogs } from '../../cluster/state/made-logs.ts'
 import { zoneForLog } from '../../cluster/state/placement.ts'
 import { isKnownToHolders } from '../../cluster/state/protocol.ts'
 import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
@@ -159,7 +159,9 @@ export async function openLogs(
       mayShare: async name =>
         !options.roundTripMs && isKnownToHolders(metadata, partitionOfLog(name), 'shared streams'),
       zoneFor: async name => (replicas > 1 ? zoneForLog(metadata, partitionOfLog(name)) : undefined),
-      bypass: { metadata, zone: options.zone, uuid: () => systemRandom.uuid() },
+      zone: options.zone,
+      claims: metadata,
+      expected: () => madeLogs(metadata),
     })
   } catch (error) {
     if (!(error instanceof LogUnavailable)) throw error

@@ -6,6 +6,7 @@
  * INV-L2  An append that resolved is durable: it is read back, at its position, after any crash.
  * INV-L3  Positions are contiguous: 1, 2, 3 ... A gap is corruption, never skipped.
  */
+import { FatalError } from '../../base/fatal-error.ts'
 import type { EtcdSpace } from '../etcd/space.ts'
 
 /** An entry's place in its partition's log; the first is 1, and 0 stands before it. */
@@ -36,10 +37,11 @@ export interface PartitionLog {
   start(): Position
   /**
    * Appends after `expected`. Appends may be pipelined; if one fails, the later ones fail too. Call `refresh` after a
-   * failure, and after another process has appended.
-   * Errors: PositionConflict; LogUnavailable, after which the entries may or may not be stored.
+   * failure, and after another process has appended. `previous` is the `chainHash` of the entry at `expected`, with which
+   * the JetStream adapter recognizes another history.
+   * Errors: PositionConflict; LogDiverged; LogUnavailable, after which the entries may or may not be stored.
    */
-  append(bytes: Uint8Array, expected: Position): Promise<void>
+  append(bytes: Uint8Array, expected: Position, previous?: string): Promise<void>
   /** Entries after `after`, oldest first, about `maxBytes` of them and at least one, if there is one. */
   read(after: Position, maxBytes: number): Promise<LoggedEntry[]>
   /** Entries up to and including `upTo` are no longer needed. Their space is returned some time later. */
@@ -91,7 +93,10 @@ export class LogUnavailable extends Error {
   override name = 'LogUnavailable'
 }
 
-/** The service answers, but it does not have a log that was created earlier. */
+/** The log has another entry than a replica has applied at the same position. */
+export class LogDiverged extends FatalError {}
+
+/** The service answers, but it lacks a log that was created earlier, or entries that no replica may restore. */
 export class LogLost extends LogUnavailable {
   override name = 'LogLost'
 

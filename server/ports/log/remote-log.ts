@@ -52,6 +52,11 @@ export abstract class RemoteLog {
     return this.#first <= this.#end
   }
 
+  /** Whether a replica of this process leads or follows the log. Other logs are not polled. */
+  get isInUse(): boolean {
+    return this.waiters.size > 0
+  }
+
   start(): Position {
     return this.#first
   }

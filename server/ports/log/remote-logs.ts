@@ -51,16 +51,16 @@ export class RemoteLogs<L extends RemoteLog> {
     await Promise.all([...this.logs.values()].map(log => log.close('the log is closed')))
   }
 
-  /** Polls the logs with waiting readers in turn. */
+  /** Polls the logs that are in use, in turn. */
   protected async pollEach(logs: Iterable<L>): Promise<void> {
-    for (const log of logs) if (log.waiters.size > 0) await this.#paced(log.poll(), () => (log.isSilent = true))
+    for (const log of logs) if (log.isInUse) await this.#paced(log.poll(), () => (log.isSilent = true))
   }
 
   /** Polls one log of each group, and those that are silent or need it. Idle logs therefore cost no requests. */
   async #poll(): Promise<void> {
-    const waiting = [...this.logs.values()].filter(log => log.waiters.size > 0)
-    const due = new Set(waiting.filter(log => log.isSilent || log.needsPoll))
-    const others = waiting.filter(log => !due.has(log))
+    const used = [...this.logs.values()].filter(log => log.isInUse)
+    const due = new Set(used.filter(log => log.isSilent || log.needsPoll))
+    const others = used.filter(log => !due.has(log))
     this.#rounds += 1
     for (const group of Map.groupBy(others, log => log.group).values()) await this.#sample(group)
     await this.pollEach(due)
@@ -75,6 +75,7 @@ export class RemoteLogs<L extends RemoteLog> {
       if (sample.over) return
       if (!(error instanceof LogLost)) for (const log of group) log.isSilent = true
       const pollOthers = () => this.pollEach(others)
+      // If the sample fails in the end, the logs stay silent, and the next round polls each of them.
       void (error instanceof LogLost ? pollOthers() : polled.then(pollOthers, () => {}))
     })
   }

@@ -82,7 +82,7 @@ export const LEADERS = key('leaders/<partition>', 'The leader of a partition, an
 export const NEXT_LEADERS = key('next/<partition>', 'The node that should lead next, after a leader has left.', {
   copied: 'no',
 })
-export const LOG_CLAIMS = key('log-claims/<log>', 'The last process that appended to a log, and its bypass.', {
+export const LOG_CLAIMS = key('log-claims/<log>', 'The bypass of a log in version 0.3. The next leader deletes it.', {
   copied: 'no',
 })
 export const CREATED_FILES = key('made/<partition>/<node>', 'The node has created its file. A missing one is lost.')

@@ -1,4 +1,4 @@
-/** A log whose stream has lost its leader continues in the stream of the appender's zone, on real NATS servers. */
+/** This version takes a log over from version 0.3 in the middle of a bypass, on real NATS servers. */
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
@@ -7,12 +7,15 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { poll } from '../../../server/base/retry.ts'
 import { JetStream } from '../../../server/ports/log/jetstream/connection.ts'
 import { JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
-import { type PartitionLog, PositionConflict } from '../../../server/ports/log/log.ts'
+import { LogLost, type PartitionLog, PositionConflict } from '../../../server/ports/log/log.ts'
 import { LOG_CLAIMS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { startNats, type TestCluster } from '../../helpers/cluster.ts'
 import { onClusters } from '../../helpers/on-clusters.ts'
+import { NO_HISTORY, releasedLogStore } from '../../helpers/released-log.ts'
+import { groupUnless } from '../../helpers/skipping.ts'
 
+const Released = await releasedLogStore()
 let cluster: TestCluster<NatsCluster>
 
 const until = (check: () => Promise<boolean>) => poll(systemClock, { pauseMs: 100, limitMs: 60_000 }, check)
@@ -22,16 +25,16 @@ const textsOf = async (log: PartitionLog) => (await log.read(0, 1e9)).map(({ byt
 async function bypassed(t: ExecutionContext) {
   const prefix = randomUUID()
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const openIn = async (zone: number) => {
+  const openIn = async (zone: number, Store = JetStreamLogStore) => {
     const bypass = { metadata, zone: `zone-${zone}`, uuid: randomUUID }
-    const options = { servers: [cluster.urls[zone - 1]!], prefix, replicas: 3, clock: systemClock }
-    const store = await JetStreamLogStore.open({ ...options, bypass, zoneFor: async () => 'zone-3' })
+    const options = { servers: [cluster.urls[zone - 1]!], prefix, replicas: 3, clock: systemClock, bypass }
+    const store = await Store.open({ ...options, zone: bypass.zone, claims: metadata, zoneFor: async () => 'zone-3' })
     t.teardown(() => store.close())
     return { store, log: await store.open('log', 0) }
   }
   const observer = await JetStream.connect({ servers: [cluster.urls[1]!] })
   t.teardown(() => observer.close())
-  const [leader, follower] = [await openIn(1), await openIn(3)]
+  const [leader, follower] = [await openIn(1, Released), await openIn(3)]
   for (const zone of [1, 3]) {
     const members = () => observer.leadership(`${prefix}-log-r3-0-zone-${zone}`).members()
     t.true(await until(async () => (await members().catch(() => undefined))?.leader === `nats-${zone}`))
@@ -41,26 +44,31 @@ async function bypassed(t: ExecutionContext) {
   await leader.log.append(Buffer.from('1'), 0)
   await cluster.servers[2]!.kill()
   for (const position of [2, 3, 4]) await leader.log.append(Buffer.from(String(position)), position - 1)
-  const isBypassed = async () => (await metadata.get(`${LOG_CLAIMS}log`))!.value.includes('bypass')
+  const isBypassed = async () => (await metadata.get(`${LOG_CLAIMS}log`))?.value.includes('bypass') === true
   t.true(await isBypassed())
   const spareIsEmpty = async () => (await observer.subjects(`${prefix}-log-r3-0-zone-1`)).length === 1
-  return { ...leader, openIn, isBypassed, spareIsEmpty }
+  const loseBypass = () => observer.purge(`${prefix}-log-r3-0-zone-1`, { subject: `${prefix}.log.r3-0-zone-1.-log` })
+  return { ...leader, openIn, loseBypass, isBypassed, spareIsEmpty }
 }
 
-onClusters(() => {
+groupUnless(Released ? undefined : NO_HISTORY, 'the takeover from version 0.3', () => onClusters(declare))
+
+function declare(): void {
   test.before(async () => {
     cluster = await startNats()
   })
   test.afterEach.always(() => cluster.servers[2]!.start())
   test.after.always(() => cluster?.remove())
 
-  test.serial('the leader copies its bypass to the log when the stream is back', async t => {
-    const { openIn, isBypassed, spareIsEmpty, store } = await bypassed(t)
-    t.true(await until(async () => !(await isBypassed()) && spareIsEmpty()))
-    const other = await openIn(2)
-    t.deepEqual(await textsOf(other.log), ['1', '2', '3', '4'])
-    t.deepEqual(other.store.partitions(), ['log'])
-    t.is(store.zoneOf('log'), 'zone-3')
+  test.serial('nothing is appended if NATS has lost the entries of a bypass', async t => {
+    const { openIn, isBypassed, loseBypass, store } = await bypassed(t)
+    await store.close()
+    await loseBypass()
+    const { log } = await openIn(2)
+    await t.throwsAsync(log.append(Buffer.from('new'), log.end()), { instanceOf: LogLost, message: /version 0\.3/ })
+    await log.refresh()
+    t.false((await textsOf(log)).includes('new'))
+    t.true(await isBypassed())
   })
 
   test.serial('the next leader copies the bypass of a dead one before it appends', async t => {
@@ -74,4 +82,4 @@ onClusters(() => {
     t.false(await isBypassed())
     t.true(await until(spareIsEmpty))
   })
-})
+}

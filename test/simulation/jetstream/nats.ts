@@ -66,6 +66,7 @@ export class SimNats {
 
 export class SimConnection implements nats.Streams {
   isClosed = false
+  connection = 0
   /** Until these times, the process cannot append to these streams, although the others can. */
   readonly cutUntil = new Map<string, number>()
   readonly #nats: SimNats

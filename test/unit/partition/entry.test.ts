@@ -1,14 +1,9 @@
 import test from 'ava'
 import { pack, unpack } from 'msgpackr'
 import { FatalError } from '../../../server/base/fatal-error.ts'
-import {
-  chainHash,
-  decodeEntry,
-  type Effect,
-  type EntryBody,
-  encodeEntry,
-} from '../../../server/engine/partition/entry.ts'
+import { decodeEntry, type Effect, type EntryBody, encodeEntry } from '../../../server/engine/partition/entry.ts'
 import type { TransactionStep } from '../../../server/engine/partition/transaction-steps.ts'
+import { chainHash } from '../../../server/ports/log/chain.ts'
 import fc from '../../helpers/fast-check.ts'
 import { INDEXED, partitionSchema } from './fixtures.ts'
 

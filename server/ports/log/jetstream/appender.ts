@@ -15,13 +15,19 @@ import { RETRY_LIMIT_MS, type Unknown } from './streams.ts'
 export type AppendOutcome = { kind: 'stored' } | { kind: 'taken' } | Unknown
 
 export type Transport = {
-  /** Tries to store the entry at exactly this position. It has a short timeout and never rejects. */
-  send(position: Position, bytes: Uint8Array): Promise<AppendOutcome>
+  /** Tries to store the entry at exactly this position. It has a short timeout, and rejects only if no retry can help. */
+  send(position: Position, bytes: Uint8Array, previous?: string): Promise<AppendOutcome>
   /** Returns the entry at the position, or undefined if it cannot be read. It never rejects. */
   stored(position: Position): Promise<Uint8Array | undefined>
 }
 
-type Append = { position: Position; bytes: Uint8Array; resolve: () => void; reject: (error: Error) => void }
+type Append = {
+  position: Position
+  bytes: Uint8Array
+  previous: string | undefined
+  resolve: () => void
+  reject: (error: Error) => void
+}
 
 /** The first pause is short, because a shared stream can refuse an append just after it has acknowledged the last. */
 const RETRIES = { pauseMs: doubling(1, 50), limitMs: RETRY_LIMIT_MS }
@@ -43,9 +49,9 @@ export class Appender {
   }
 
   /** Positions must be consecutive. If an append fails, the queued ones fail too. */
-  append(position: Position, bytes: Uint8Array): Promise<void> {
+  append(position: Position, bytes: Uint8Array, previous?: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ position, bytes, resolve, reject })
+      this.#queue.push({ position, bytes, previous, resolve, reject })
       this.#working ??= this.#work()
     })
   }
@@ -68,12 +74,13 @@ export class Appender {
     this.#working = undefined
   }
 
-  /** Errors: PositionConflict, LogUnavailable. */
-  async #store({ position, bytes }: Append): Promise<void> {
+  /** Errors: PositionConflict; LogUnavailable; those of the transport. */
+  async #store(append: Append): Promise<void> {
+    const { position } = append
     const start = this.#clock.monotonic()
     let retries: Retries | undefined
     while (true) {
-      const outcome = await this.#try(position, bytes)
+      const outcome = await this.#try(append)
       if (outcome.kind === 'stored') return
       if (outcome.kind === 'taken') throw new PositionConflict(`position ${position} was taken by another process`)
       this.#stopping.signal.throwIfAborted()
@@ -83,8 +90,8 @@ export class Appender {
     }
   }
 
-  async #try(position: Position, bytes: Uint8Array): Promise<AppendOutcome> {
-    const outcome = await this.#transport.send(position, bytes)
+  async #try({ position, bytes, previous }: Append): Promise<AppendOutcome> {
+    const outcome = await this.#transport.send(position, bytes, previous)
     if (outcome.kind !== 'taken') return outcome
     const stored = await this.#transport.stored(position)
     if (!stored) return { kind: 'unknown', reason: `the entry at position ${position} can't be read` }

@@ -64,7 +64,9 @@ const NO_PEERS = 10_005
 type Stored = { seq: number; data: Uint8Array; header: MsgHdrs | undefined }
 
 export class JetStream implements Streams {
+  connection = 0
   readonly #nats: NatsConnection
+  readonly #reconnectListeners: (() => void)[] = []
   readonly #manager: JetStreamManager
   readonly #requests: Requests
   readonly #requestMs: number
@@ -106,7 +108,16 @@ export class JetStream implements Streams {
     this.#roundTripMs = distance.roundTripMs ?? 0
     this.#requestMs = networkTimeouts(distance).natsRequestMs
     this.#requests = new Requests(nats, this.#requestMs)
-    this.onReconnect(() => this.#requests.abandon('the connection was lost'))
+    void this.#followStatus()
+  }
+
+  async #followStatus(): Promise<void> {
+    for await (const { type } of this.#nats.status()) {
+      if (type === 'disconnect' || type === 'reconnect') this.connection += 1
+      if (type !== 'reconnect') continue
+      this.#requests.abandon('the connection was lost')
+      for (const listener of this.#reconnectListeners) listener()
+    }
   }
 
   get isClosed(): boolean {
@@ -250,10 +261,7 @@ export class JetStream implements Streams {
   }
 
   onReconnect(listener: () => void): void {
-    const watch = async () => {
-      for await (const { type } of this.#nats.status()) if (type === 'reconnect') listener()
-    }
-    void watch()
+    this.#reconnectListeners.push(listener)
   }
 
   async close(): Promise<void> {

@@ -8,11 +8,11 @@ import { LogLost, type LogStore, type Position } from '../log.ts'
 import type { Extent } from '../remote-log.ts'
 import { RemoteLogs } from '../remote-logs.ts'
 import { AppendGroups } from './append-groups.ts'
-import { type BypassOptions, Claims } from './bypass/claims.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { NoticeSchedule } from './notices.ts'
+import { type ClaimStore, OldBypasses } from './old-bypass.ts'
 import { JetStreamLog, type LogDeps } from './partition.ts'
-import { Directory, type DirectoryOptions, type Home, inZone, OWN, zoneOf } from './places/directory.ts'
+import { Directory, type DirectoryOptions, type Home, OWN, zoneOf } from './places/directory.ts'
 import { LogPlace } from './places/place.ts'
 import { type Streams, untilAnswered } from './streams.ts'
 
@@ -21,12 +21,16 @@ export type StoreOptions = DirectoryOptions & {
   logger?: Logger
   /** Reports whether a log was created before. Such a log is never created again. */
   made?: (partition: string) => Promise<boolean>
+  /** Lists the logs that were created and are still needed. No log is created in a NATS that has none of them. */
+  expected?: () => Promise<string[]>
   /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
   mayShare?: (partition: string) => Promise<boolean>
-  /** Returns the zone that should lead the stream of a new log. Only logs with a zone can be bypassed. */
+  /** Returns the zone that should lead the stream of a new log. */
   zoneFor?: (partition: string) => Promise<string | undefined>
-  /** Appending to a log with a zone requires these options. */
-  bypass?: BypassOptions
+  /** The zone of this process, which keeps the leaders of that zone's streams there. */
+  zone?: string
+  /** The metadata in which version 0.3 has recorded its bypasses. */
+  claims?: ClaimStore
 }
 
 export type JetStreamLogOptions = NatsOptions & StoreOptions
@@ -48,8 +52,6 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   readonly #tasks: Periodic[]
   /** These logs were not found in time, so later attempts look only once. */
   readonly #gone = new Set<string>()
-  /** These streams of this zone are known to exist. */
-  readonly #ensured = new Set<Home>()
   /** Until this monotonic time other lookups do not wait either, because all logs may be lost. */
   #hurriesUntil = Number.NEGATIVE_INFINITY
 
@@ -73,24 +75,21 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   private constructor(streams: Streams, directory: Directory, options: StoreOptions, partitions: string[]) {
     const { clock } = options
     super(clock, partitions)
-    const claims = options.bypass && new Claims(streams, directory, options.bypass)
-    this.#deps = { streams, clock, claims, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
+    const bypasses = options.claims && new OldBypasses(streams, directory, options.claims)
+    this.#deps = { streams, clock, bypasses, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
     this.#directory = directory
     this.#options = options
     const remind = () => {
-      for (const log of this.logs.values()) {
-        log.endBypass()
-        log.remind()
-      }
+      for (const log of this.logs.values()) log.remind()
     }
     this.#tasks = [
       this.polling,
       new Periodic(clock, UPKEEP_MS, remind),
       new Periodic(clock, UPKEEP_MS, () => this.move()),
-      new Periodic(clock, ZONE_CHECK_MS, () => this.#keepOwnStreams()),
+      new Periodic(clock, ZONE_CHECK_MS, () => this.#pullLeaders()),
     ]
     for (const task of this.#tasks) task.start()
-    // Notices were missed meanwhile.
+    // Notices were missed meanwhile, and NATS may have started on other volumes.
     streams.onReconnect(() => void this.pollEach(this.logs.values()))
   }
 
@@ -105,7 +104,10 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       const opened = this.add(partition, () => new JetStreamLog(partition, place, subject, this.#deps))
       if (isNew) opened.found(first, end)
       const hasCaughtUp = () => opened.end() >= base
-      if (!hasCaughtUp()) await poll(this.#deps.clock, CATCH_UP, () => opened.poll().then(hasCaughtUp))
+      if (!hasCaughtUp()) {
+        await this.#ask(async () => this.#deps.bypasses?.end(partition, place))
+        await poll(this.#deps.clock, CATCH_UP, () => opened.poll().then(hasCaughtUp))
+      }
       if (isNew && opened.resume(opened.end())) return opened
       log = opened
     }
@@ -118,7 +120,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     this.#gone.delete(partition)
     await this.#ask(() => this.#deps.streams.delete(this.#directory.address(OWN, partition).stream))
     await this.#ask(() => this.#directory.remove(partition))
-    await this.#ask(async () => this.#deps.claims?.remove(partition))
+    await this.#ask(async () => this.#deps.bypasses?.forget(partition))
   }
 
   zoneOf(partition: string): string | undefined {
@@ -130,7 +132,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     const { logger } = this.#options
     for (const [partition, log] of this.logs) {
       try {
-        const home = log.isMovable ? await this.#chooseHome(partition) : OWN
+        const home = log.isMovable && !log.isSilent ? await this.#chooseHome(partition) : OWN
         if (home !== OWN && (await log.move(home)))
           logger?.info({ partition, stream: log.group }, 'a log was moved to a shared stream')
       } catch (err) {
@@ -140,20 +142,16 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     }
   }
 
-  /** Creates this zone's streams, which also take its bypasses, and keeps their leaders in it. */
-  async #keepOwnStreams(): Promise<void> {
-    const { bypass, logger } = this.#options
-    if (!bypass) return
-    // Nothing is created in a NATS that has lost the logs.
-    const homes = new Set([...this.logs.values()].flatMap(({ home, isSilent }) => (isSilent ? [] : home)))
-    for (const home of new Set([...homes].flatMap(each => (zoneOf(each) && inZone(each, bypass.zone)) ?? []))) {
+  /** Keeps the leaders of this zone's streams in it, which spreads the leaders over the servers. */
+  async #pullLeaders(): Promise<void> {
+    const { zone, logger } = this.#options
+    if (zone === undefined) return
+    const own = [...this.logs.values()].filter(({ home, isSilent }) => !isSilent && zoneOf(home) === zone)
+    for (const stream of new Set(own.map(({ group }) => group))) {
       try {
-        if (!this.#ensured.has(home)) await this.#directory.ensure(home)
-        this.#ensured.add(home)
-        await this.#deps.streams.leadFrom(this.#directory.address(home, '*').stream, bypass.zone)
+        await this.#deps.streams.leadFrom(stream, zone)
       } catch (err) {
-        this.#ensured.delete(home)
-        logger?.debug({ err, home }, "cannot check the leader of this zone's stream")
+        logger?.debug({ err, stream }, "cannot check the leader of this zone's stream")
       }
     }
   }
@@ -181,10 +179,28 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       this.#gone.add(partition)
       throw new LogLost(`the log of partition ${partition} is gone from NATS`)
     }
+    if (!isRenewal) await this.#checkHasOtherLogs()
     const home = await this.#chooseHome(partition)
     await this.#ask(() => place.create(base, home, replicas))
     // Other NATS servers may not know a new stream yet.
     return (await this.#find(partition, place, false, true)) ?? this.#ask(() => place.locate())
+  }
+
+  /** The writes to a log in an emptied NATS would disappear when its volumes are put back. Errors: LogLost. */
+  async #checkHasOtherLogs(): Promise<void> {
+    const sample = [...this.logs.values()].find(log => log.isInUse && !log.isSilent)
+    try {
+      if (sample) return void (await sample.storedEnd())
+    } catch (error) {
+      if (!(error instanceof LogLost)) throw error
+    }
+    // The metadata is read before and after NATS, so that a log that is created or dropped meanwhile does not count.
+    const { expected = async () => [] } = this.#options
+    const before = new Set(await expected())
+    if (before.size === 0) return
+    const present = await this.#ask(() => this.#directory.logs())
+    if (!present.some(log => before.has(log)) && (await expected()).some(log => before.has(log)))
+      throw new LogLost('no log is created, because NATS has none of the existing ones')
   }
 
   /** With `waits`, the lookup is retried, because a restarted server may not know the log yet. */

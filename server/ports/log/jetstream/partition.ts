@@ -5,15 +5,13 @@ import { poll } from '../../../base/retry.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
 import { NOWHERE, RemoteLog } from '../remote-log.ts'
-import type { AppendGroups } from './append-groups.ts'
-import { Appender, type Transport } from './appender.ts'
-import type { Claims } from './bypass/claims.ts'
-import { Tenure } from './bypass/tenure.ts'
+import { AppendGuard, type GuardDeps } from './append-guard.ts'
+import { Appender } from './appender.ts'
 import { decodeNotice, encodeNotice, type NoticedEntry, type NoticeSchedule, noticeOf } from './notices.ts'
 import type { Home } from './places/directory.ts'
 import type { LogPlace } from './places/place.ts'
 import { ReceivedEntries } from './received-entries.ts'
-import { type Streams, untilAnswered } from './streams.ts'
+import { untilAnswered } from './streams.ts'
 
 const RETRY_MS = 50
 /**
@@ -27,21 +25,13 @@ const TRIES = 40
 /** A notice is sent at once at this many entries, so that a leadership transfer can carry all that a follower lacks. */
 const MAX_UNANNOUNCED = 4
 
-export type LogDeps = {
-  streams: Streams
-  groups: AppendGroups
-  notices: NoticeSchedule
-  claims: Claims | undefined
-  clock: Clock
-}
+export type LogDeps = GuardDeps & { notices: NoticeSchedule; clock: Clock }
 
 export class JetStreamLog extends RemoteLog implements PartitionLog {
   readonly #place: LogPlace
   readonly #noticeSubject: string
   readonly #deps: LogDeps
   readonly #appender: Appender
-  readonly #newTenure: () => Tenure
-  #tenure: Tenure
   readonly #received = new ReceivedEntries()
   #unannounced: NoticedEntry[] = []
   /** The first position after the last purge of this process. */
@@ -55,15 +45,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#place = place
     this.#noticeSubject = noticeSubject
     this.#deps = deps
-    const send: Transport['send'] = (position, bytes) =>
-      deps.groups.join(place.stream, () => place.send(position, bytes))
-    this.#newTenure = () => new Tenure({ log, home: () => place.home, send, claims: deps.claims, clock: deps.clock })
-    this.#tenure = this.#newTenure()
-    const transport: Transport = {
-      send: (position, bytes) => this.#tenure.send(position, bytes),
-      stored: position => place.stored(position),
-    }
-    this.#appender = new Appender(transport, deps.clock)
+    this.#appender = new Appender(new AppendGuard(log, place, deps), deps.clock)
   }
 
   override get group(): string {
@@ -79,27 +61,27 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     return false
   }
 
+  override get isInUse(): boolean {
+    return this.#isAppender || super.isInUse
+  }
+
   /** Whether this process leads a log that is still in a stream of its own. */
   get isMovable(): boolean {
     return this.#isAppender && !this.#place.isShared && !this.over
   }
 
-  async append(bytes: Uint8Array, expected: Position): Promise<void> {
+  async append(bytes: Uint8Array, expected: Position, previous?: string): Promise<void> {
     if (this.over) throw this.over
-    if (expected !== this.tail)
-      throw new PositionConflict(`${this.#place.stream}: expected ${expected}, the log ends at ${this.end()}`)
+    if (expected !== this.tail) {
+      const state = expected === this.end() ? 'an earlier append is pending or has failed' : `it ends at ${this.end()}`
+      throw new PositionConflict(`${this.#place.stream}: the log cannot continue after ${expected}, because ${state}`)
+    }
     const position = ++this.tail
-    await this.#tenure.durable(position, bytes, this.#store(position, bytes))
-    this.appended(position, bytes.length)
-  }
-
-  /** Stores an entry in the stream. Followers hear of it only then, even if it was acknowledged from a bypass. */
-  async #store(position: Position, bytes: Uint8Array): Promise<void> {
     this.#deps.notices.appendStarted()
     try {
-      await this.#appender.append(position, bytes)
+      await this.#appender.append(position, bytes, previous)
       this.#isAppender = true
-      this.reaches(position)
+      this.appended(position, bytes.length)
       this.#queueNotice(position, bytes)
     } catch (error) {
       // New appends need a `refresh`.
@@ -131,18 +113,6 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#deps.streams.notify(this.#noticeSubject, encodeNotice(notice))
   }
 
-  /** Completes a bypass whose end has failed, for example because the stream was away for too long. */
-  endBypass(): void {
-    const tenure = this.#tenure
-    tenure.clean()
-    if (this.#appender.isBusy || this.over) return
-    for (const { position, bytes } of tenure.bypassed)
-      this.#store(position, bytes).then(
-        () => tenure.reached(position),
-        () => {},
-      )
-  }
-
   /** Announces the end again while the log has entries. It is trimmed to its end once all followers have them. */
   remind(): void {
     const position = this.end()
@@ -165,7 +135,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   #listen(): void {
     if (this.#unlisten || this.over) return
     this.#unlisten = this.#deps.streams.listen(this.#noticeSubject, data => this.#onNotice(data))
-    // Notices are missed until the subscription has reached all servers.
+    // Notices are missed until the subscription has reached all servers. A failure marks the log as silent.
     void this.poll().catch(() => {})
   }
 
@@ -218,21 +188,15 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#received.clear()
     await this.poll()
     // Pending appends keep their expected positions; the stream refuses them if those are wrong.
-    if (!this.#appender.isBusy) this.#continueAfter(this.end())
+    if (!this.#appender.isBusy) this.tail = this.end()
   }
 
   resume(end: Position): boolean {
     if (this.over || this.#appender.isBusy) return false
     this.reaches(end)
     if (this.end() !== end) return false
-    this.#continueAfter(end)
-    return true
-  }
-
-  /** Other processes may have appended up to `end`, so an earlier claim no longer fences them (INV-L5). */
-  #continueAfter(end: Position): void {
     this.tail = end
-    this.#tenure = this.#newTenure()
+    return true
   }
 
   override async wait(after: Position, signal?: AbortSignal): Promise<void> {
@@ -244,11 +208,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
 
   /** Updates the cached extent. Errors: LogLost; LogUnavailable. */
   async poll(): Promise<void> {
-    const { first } = await this.find(async () => {
-      const bypassed = this.#tenure.bypassed.at(-1)?.position ?? 0
-      const { first, end } = await this.#ask(() => this.#place.extent())
-      return { first, end: Math.max(end, bypassed) }
-    })
+    const { first } = await this.find(() => this.#ask(() => this.#place.extent()))
     this.#place.trimmed(first)
   }
 
@@ -273,6 +233,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
       let page: LoggedEntry[] | undefined
       const paged = this.#ask(() => this.#place.page(first, maxBytes)).then(found => (page = found))
       const isShort = this.end() - first < FEW_ENTRIES
+      // An error of the read is thrown below, unless the stream's leader has the entry.
       await (isShort ? withTimeout(this.#deps.clock, PAGE_MS, paged).catch(() => {}) : paged)
       // The replica that was asked may be lagging, damaged or dead, so ask the stream's leader.
       const bytes = page?.[0]?.position === first ? undefined : await this.#place.stored(first)

@@ -27,6 +27,8 @@ export type StreamShape = Address & { replicas: number; first?: number; keepsOnl
 
 export interface Streams {
   readonly isClosed: boolean
+  /** This number changes whenever the connection is lost or established. */
+  readonly connection: number
   /** Lists the streams that store a matching subject. */
   names(subject: string): Promise<string[]>
   /** Returns undefined if the stream does not exist. */

@@ -1,10 +1,11 @@
 /** A segment is an object with consecutive log entries, each preceded by its length. */
 
 import { setImmediate } from 'node:timers/promises'
-import { chainHash, decodeEntry, type Entry } from '../../../engine/partition/entry.ts'
+import { decodeEntry, type Entry } from '../../../engine/partition/entry.ts'
 import { FORMAT } from '../../../engine/store/format.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
+import { chainHash } from '../../../ports/log/chain.ts'
 import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { Damaged, getVerified, type ObjectRef } from './verified-objects.ts'

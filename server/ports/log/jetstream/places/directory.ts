@@ -31,7 +31,7 @@ export function zoneOf(home: Home): string | undefined {
 }
 
 /** Returns a zone's stream with the same number, unless the zone cannot be part of a name. */
-export function inZone(home: Home, zone: string): Home | undefined {
+function inZone(home: Home, zone: string): Home | undefined {
   const other = `${ZONED.exec(home)?.[1] ?? home}-${zone}`
   return ZONED.test(other) ? other : undefined
 }
@@ -54,7 +54,7 @@ export class Directory {
     return { stream: `${prefix}-log-${home}`, subject: `${prefix}.log.${home}.${log}` }
   }
 
-  /** Returns where a log's entries wait during a bypass. */
+  /** Returns where version 0.3 kept a log's entries during a bypass. */
   spareAddress(home: Home, log: string): Address {
     return this.address(home, KEEPER + log)
   }
@@ -90,7 +90,7 @@ export class Directory {
   async remove(log: string): Promise<void> {
     const home = await this.find(log)
     if (home === undefined) return
-    if (zoneOf(home) !== undefined) await this.#purgeSpares(home, log).catch(() => {})
+    if (zoneOf(home) !== undefined) await this.#purgeSpares(home, log)
     for (const each of home === OWN ? [DIRECTORY] : [home, DIRECTORY]) {
       const { stream, subject } = this.address(each, log)
       await this.#streams.purge(stream, { subject })
@@ -98,12 +98,13 @@ export class Directory {
     this.#withRoom.clear()
   }
 
-  /** A crash can leave copies of entries there. */
+  /** A crash of version 0.3 can have left copies of entries there. */
   async #purgeSpares(home: Home, log: string): Promise<void> {
     for (const other of await this.#shared()) {
       if (other === home || inZone(other, zoneOf(home)!) !== home) continue
       const address = this.spareAddress(other, log)
-      if (await this.#streams.last(address)) await this.#streams.purge(address.stream, { subject: address.subject })
+      if (await this.#streams.last(address).catch(unlessLost))
+        await this.#streams.purge(address.stream, { subject: address.subject })
     }
   }
 

@@ -71,6 +71,7 @@ export class LogPlace implements Transport {
       await this.extent()
     }
     const moving = move()
+    // Appends only wait for the move. Its error goes to the caller.
     this.#moving = moving.catch(() => {}).finally(() => (this.#moving = undefined))
     await moving
   }
@@ -104,7 +105,7 @@ export class LogPlace implements Transport {
     return outcome
   }
 
-  /** Finds out in the background whether another process has moved the log. */
+  /** Finds out in the background whether another process has moved the log. Each failed request calls it again. */
   lookForMove(): void {
     if (this.#shared || this.#isLooking) return
     this.#isLooking = true
@@ -113,8 +114,14 @@ export class LogPlace implements Transport {
       .finally(() => (this.#isLooking = false))
   }
 
+  /** Returns undefined if the log has no entry at the position. */
+  entry(position: Position): Promise<Uint8Array | undefined> {
+    return this.#at(position, part => part.entry(position))
+  }
+
+  /** Also returns undefined if NATS does not answer. Its callers try again, and report a lasting failure. */
   stored(position: Position): Promise<Uint8Array | undefined> {
-    return this.#at(position, part => part.entry(position)).catch(() => undefined)
+    return this.entry(position).catch(() => undefined)
   }
 
   async page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {

@@ -1,0 +1,20 @@
+import { writeFile } from 'node:fs/promises'
+import { pathToFileURL } from 'node:url'
+import type { JetStreamLogStore } from '../../server/ports/log/jetstream/jetstream.ts'
+import { ofCommit } from '../campaigns/upgrade/builds.ts'
+
+export const NO_HISTORY = 'The git history lacks the released commit edcc1d84.'
+
+/** Loads the JetStream adapter of version 0.3. It throws this version's errors, so that tests can recognize them. */
+export async function releasedLogStore(): Promise<typeof JetStreamLogStore | undefined> {
+  const build = await ofCommit('edcc1d84').catch(() => undefined)
+  if (!build) return undefined
+  const { main, remove } = build
+  const port = new URL('../server/ports/log/', pathToFileURL(main))
+  try {
+    await writeFile(new URL('log.ts', port), `export * from '${import.meta.resolve('../../server/ports/log/log.ts')}'`)
+    return (await import(new URL('jetstream/jetstream.ts', port).href)).JetStreamLogStore
+  } finally {
+    await remove()
+  }
+}
