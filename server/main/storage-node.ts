@@ -79,7 +79,8 @@ export async function startStorage(
     shutdown.add(() => agent?.copy.stop())
     await agent?.opening()
     const watchPartitions = agent?.copy.watchPartitions.bind(agent.copy)
-    const storage = await buildStorage(base, { ...options, watchPartitions }, backend, shutdown)
+    const hasCrashed = () => agent?.hasCrashed === true
+    const storage = await buildStorage(base, { ...options, watchPartitions, hasCrashed }, backend, shutdown)
     const onCrash = () => agent && (agent.hasCrashed = true)
     const pool = new StoragePool(base, storage.host, { ...options, onCrash })
     const stores = { metadata, log: backend.logService }
@@ -120,7 +121,7 @@ export async function startStorage(
     logger.info({ node, zone, address }, 'this storage node serves')
     const close = async () => {
       isClosing = true
-      const hadLogs = storage.host.isReady && !storage.host.replicas().some(({ isDetached }) => isDetached)
+      const hadLogs = storage.host.isReady && !storage.host.report().some(each => each.lacksLog || each.isAheadOfLog)
       await shutdown.run()
       await agent?.closed(hadLogs)
     }
@@ -155,7 +156,7 @@ export type Storage = {
 /** Builds what every process of a storage node has. */
 export async function buildStorage(
   base: Common,
-  options: StorageOptions & Pick<StorageHostOptions, 'watchPartitions'>,
+  options: StorageOptions & Pick<StorageHostOptions, 'watchPartitions' | 'hasCrashed'>,
   backend: StorageBackend,
   shutdown: Shutdown,
 ): Promise<Storage> {
@@ -179,6 +180,7 @@ export async function buildStorage(
     childNumber,
     roundTripMs,
     watchPartitions: options.watchPartitions,
+    hasCrashed: options.hasCrashed,
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   const name = childNumber ? `${node} (process ${childNumber})` : node

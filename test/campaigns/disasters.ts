@@ -1,15 +1,19 @@
 /**
  * `npm run campaign -- disasters`; `--only etcd,nats` chooses disasters, `--from b98f5b0` begins with a rolling upgrade
  * from that commit, `--tables 500` adds idle tables, `--megabytes 100` adds data, and `--log etcd` uses no NATS.
- * `--folder PATH` keeps the cluster, so that the next run need not create those tables and data again.
+ * `--folder PATH` keeps the cluster, so that the next run need not create those tables and data again. `--rollbacks` runs
+ * the stores that go back in time instead, and `--rounds 20` repeats the list.
  */
 import { parseArgs } from 'node:util'
 import { runDisasters } from './disasters/campaign.ts'
 import { DISASTERS } from './disasters/disasters.ts'
+import { ROLLBACKS } from './disasters/rollbacks.ts'
 
 const { values } = parseArgs({
   options: {
-    only: { type: 'string', default: Object.keys(DISASTERS).join() },
+    only: { type: 'string' },
+    rollbacks: { type: 'boolean', default: false },
+    rounds: { type: 'string', default: '1' },
     from: { type: 'string' },
     folder: { type: 'string' },
     tables: { type: 'string', default: '0' },
@@ -19,8 +23,9 @@ const { values } = parseArgs({
     uninterrupted: { type: 'boolean', default: false },
   },
 })
+const names = values.only?.split(',') ?? Object.keys(values.rollbacks ? ROLLBACKS : DISASTERS)
 await runDisasters({
-  names: values.only.split(','),
+  names: Array.from({ length: Number(values.rounds) }, () => names).flat(),
   from: values.from,
   folder: values.folder,
   tables: Number(values.tables),

@@ -57,6 +57,8 @@ export type NodesOptions = {
   maxFormat?: (node: string) => number
   converter?: (node: string) => Converter
   fileSystem?: FileSystem
+  /** Whether a node's files may lack their last entries. */
+  hasCrashed?: (node: string) => boolean
   /** These settings enable the rebalancer. */
   keeping?: { repairAfterMs: number }
 }
@@ -101,6 +103,7 @@ export class StorageNode {
       isLed: partition => nodes.leader(partition) !== undefined,
       nodeClient: nodes.nodeClient,
       tracer: untraced,
+      hasCrashed: () => options.hasCrashed?.(name) ?? false,
       grace: options.grace,
       copyRate: 1e12,
       scrubbing: options.scrubbing,

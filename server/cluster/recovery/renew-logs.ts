@@ -16,7 +16,7 @@ import { isKnownEverywhere } from '../state/protocol.ts'
 import * as records from '../state/records.ts'
 import { withVersionForAll } from '../state/schema-versions.ts'
 import { partitionIds } from '../state/table-partitions.ts'
-import { type Damage, examine, findDamage, type Remnant } from './lost-logs.ts'
+import { type Damage, doubtAbout, examine, findDamage, type Remnant } from './lost-logs.ts'
 import { NOTHING, type Plan, type PlannedTable } from './plan.ts'
 import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
 import { planRepairs, type Repairs } from './torn-transactions.ts'
@@ -31,6 +31,10 @@ const ROUNDS = 5
 /** Consumers may have seen sequence numbers of lost entries, so later records skip this many positions. */
 const SKIPPED_POSITIONS = 2 ** 24
 
+const FORKED =
+  'Where replicas disagree, the history that most of them share is kept. To keep the other one, stop the nodes that ' +
+  'do not have it, and name them with --without.'
+
 /** Returns undefined if no log is lost. Errors: FatalError; MetadataUnavailable. */
 export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Promise<Plan | undefined> {
   const damage = await findDamage(deps, options)
@@ -40,10 +44,11 @@ export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Pr
   const lost = damage.tables.flatMap(({ remnants }) => remnants).filter(({ isLost }) => isLost)
   const causes = [...new Set(lost.flatMap(remnant => doubtsOf(remnant, damage)))].sort()
   return {
-    finding: `The logs of ${lost.length} partitions are lost. Each continues from its most advanced replica.`,
+    finding: `The logs of ${lost.length} partitions are lost or unusable. Each continues from its most advanced replica.`,
     tables: shown.map(table => plannedTable(table, decide(table, deps), repairs)),
     notes: [
       ...(causes.length > 0 ? [`Acknowledged writes may be lost, because ${causes.join(', and ')}.`] : []),
+      ...(lost.some(({ dissenters }) => dissenters.length > 0) ? [FORKED] : []),
       ...repairs.notes,
     ],
     silent: damage.silent,
@@ -62,14 +67,8 @@ async function assess(damage: Damage, deps: RecoveryDeps): Promise<Repairs> {
   return planRepairs(damage, frozen, deps)
 }
 
-function doubtsOf({ record, replicas, isSure }: Remnant, { survivors }: Damage): string[] {
-  if (isSure) return []
-  return record.replicas.flatMap(node => {
-    const facts = replicas.get(node)
-    if (!facts) return `${node} does not answer`
-    if (facts.state !== 'open' || facts.hasRolledBack) return `${node} lacks intact files`
-    return facts.isDetached && survivors.get(node)!.hasCrashed ? `${node} has crashed` : []
-  })
+function doubtsOf(remnant: Remnant, damage: Damage): string[] {
+  return remnant.record.replicas.flatMap(node => doubtAbout(node, remnant, damage) ?? [])
 }
 
 function plannedTable(
@@ -187,7 +186,7 @@ async function renewTable(damaged: DamagedTable, damage: Damage, repairs: Repair
   const archived: Record<string, Position> = archive ? JSON.parse(archive.value).archived : {}
 
   for (const remnant of lost.filter(({ record }) => kept.has(record.id))) {
-    const { record, version, best, replicas } = remnant
+    const { record, version, best, replicas, dissenters } = remnant
     const live = record.replicas.filter(node => replicas.has(node))
     const source = best?.node ?? live[0] ?? [...damage.survivors.keys()][0]!
     // The log starts early enough for all who read it, so that nothing has to be copied.
@@ -204,14 +203,19 @@ async function renewTable(damaged: DamagedTable, damage: Damage, repairs: Repair
     while (!(await client.ask(damage.survivors.get(source)!.address, renew, record.id, log)));
 
     const key = records.partitionKey(record.id)
-    const { move: _, lead: __, ...current } = puts.has(key) ? records.parsePartition(puts.get(key)!) : record
+    const {
+      move: _,
+      lead: __,
+      halted: ___,
+      ...current
+    } = puts.has(key) ? records.parsePartition(puts.get(key)!) : record
     puts.set(key, JSON.stringify({ ...current, replicas: live.length > 0 ? live : [source], log: log.name }))
     // This saves a race, and the transfer of leadership that would follow it.
-    if (live.length > 1) puts.set(records.nextKey(record.id), live[0]!)
+    if (live.length > 1) puts.set(records.nextKey(record.id), dissenters.length > 0 ? source : live[0]!)
     changes.guards.push({ key, version }, { key: records.leaderKey(record.id), version: 0 })
     const continues = (node: string) => {
       const facts = replicas.get(node)
-      return facts?.state === 'open' && facts.position >= base
+      return facts?.state === 'open' && facts.position >= base && !dissenters.includes(node)
     }
     // A file without its mark is set aside before it is replaced.
     for (const node of records.holdersOf(record)) if (!continues(node)) deletes.push(records.madeKey(record.id, node))

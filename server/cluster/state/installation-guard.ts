@@ -30,6 +30,7 @@ import {
   readInstallationRecord,
   readStrangers,
   type Stranger,
+  suspension,
 } from './installation.ts'
 
 export type InstallationGuardDeps = { metadata: Metadata; clock: Clock; logger: Logger }
@@ -51,7 +52,7 @@ const CHECK_MS = 60_000
 export class InstallationGuard implements Metadata {
   /** Resolves when etcd has matched for the first time. */
   readonly found: Promise<Installation>
-  /** Resolves when etcd holds a later generation. This guard then stays closed. */
+  /** Resolves when etcd holds a later generation, or is itself again after a snapshot. This guard then stays closed. */
   readonly superseded: Promise<void>
   readonly #found = Promise.withResolvers<Installation>()
   readonly #superseded = Promise.withResolvers<void>()
@@ -61,6 +62,8 @@ export class InstallationGuard implements Metadata {
   readonly #leases = new Set<Lease>()
   #own: (Installation & { view: Metadata }) | undefined
   #isLost = false
+  /** The process has met a snapshot of its own metadata, which its caches may have followed. */
+  #hasMetSnapshot = false
   #noteLease: Lease | undefined
   #unwatch = () => {}
 
@@ -143,8 +146,10 @@ export class InstallationGuard implements Metadata {
     const record = await readInstallationRecord(metadata)
     const actual = record?.id
     const isOtherGeneration = this.#own !== undefined && this.#own.generation !== record?.generation
+    const isSuspended = record?.isSuspended === true
+    this.#hasMetSnapshot ||= this.#own !== undefined && actual === expected && !isOtherGeneration && isSuspended
     const isStranger =
-      expected === undefined || actual !== expected || isOtherGeneration || record?.isSuspended === true
+      expected === undefined || actual !== expected || isOtherGeneration || isSuspended || this.#hasMetSnapshot
     const isLost = isStranger || (await this.#isImpostor())
     if (isLost && !this.#isLost) logger.error({ expected, actual }, new MetadataLost().message)
     if (!isLost && this.#isLost) logger.info({ installation: actual }, 'etcd holds the metadata again')
@@ -153,19 +158,35 @@ export class InstallationGuard implements Metadata {
     // A lease can outlive the keys that it protected, and a leader must not go on serving by it.
     else await Promise.allSettled([...this.#leases].map(lease => lease.revoke()))
     if (record && this.#isSupersededBy(record)) return this.#superseded.resolve()
+    if (isOtherGeneration && this.#member.isStorage) await this.#suspendEarlierGeneration()
     await (isStranger ? this.#leaveNote() : this.#removeNote())
   }
 
   #accept({ id, generation }: Installation): void {
     const { metadata } = this.#deps
-    const fence = { key: fenceKey(id, generation), isClosed: () => this.#isLost }
+    // A storage node must see an older etcd in order to suspend it (INV-D2).
+    const fence = { key: fenceKey(id, generation), isClosed: () => this.#isLost, refusesOlder: !this.#member.isStorage }
     this.#own ??= { id, generation, view: metadata.fenced?.(fence) ?? metadata }
     this.#found.resolve({ id, generation })
   }
 
   #isSupersededBy({ id, generation = 0, isSuspended, replaces }: InstallationRecord): boolean {
     const own = this.#own
-    return own !== undefined && !isSuspended && [id, replaces].includes(own.id) && generation > (own.generation ?? 0)
+    if (own === undefined || isSuspended || ![id, replaces].includes(own.id)) return false
+    const ownGeneration = own.generation ?? 0
+    return generation > ownGeneration || (generation === ownGeneration && this.#hasMetSnapshot)
+  }
+
+  /** The volumes from before a recovery look intact to a starting API server, which would serve their keys and policies. */
+  async #suspendEarlierGeneration(): Promise<void> {
+    const { metadata } = this.#deps
+    const entry = await metadata.get(INSTALLATION)
+    if (!entry || !this.#own) return
+    const record = JSON.parse(entry.value) as InstallationRecord
+    if (record.id !== this.#own.id || record.isSuspended || (record.generation ?? 0) >= (this.#own.generation ?? 0))
+      return
+    const guards = [{ key: INSTALLATION, version: entry.version }]
+    await metadata.commit({ ...suspension({ ...record, witness: this.#member.name }), guards })
   }
 
   /**

@@ -165,8 +165,8 @@ export function spread(
 }
 
 /**
- * Returns the zone that should lead the stream of a partition's new log: the one after its preferred leader's. The two
- * leaders are then not lost together. Errors: MetadataUnavailable.
+ * Returns the zone that should lead the stream of a partition's new log: the one after its preferred leader's. This
+ * spreads the streams over the zones. Errors: MetadataUnavailable.
  */
 export async function zoneForLog(metadata: Metadata, partition: string): Promise<string | undefined> {
   const [nodes, entry] = await Promise.all([listNodes(metadata), metadata.get(partitionKey(partition))])
@@ -234,6 +234,12 @@ function isKnown(schema: PartitionSchema | undefined, known: { schema?: Partitio
 }
 
 /** Returns the members that placement, rebalancing and recovery own. */
-function whereOf({ replicas, log, move, lead }: PartitionRecord): Omit<PartitionRecord, 'id' | 'tableId' | 'schema'> {
-  return { replicas, ...(log && { log }), ...(move && { move }), ...(lead && { lead }) }
+function whereOf({
+  replicas,
+  log,
+  halted,
+  move,
+  lead,
+}: PartitionRecord): Omit<PartitionRecord, 'id' | 'tableId' | 'schema'> {
+  return { replicas, ...(log && { log }), ...(halted && { halted }), ...(move && { move }), ...(lead && { lead }) }
 }

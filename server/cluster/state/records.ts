@@ -91,6 +91,8 @@ export type PartitionRecord = {
   replicas: string[]
   /** The name of the log that recovery has put in the place of a lost one. */
   log?: string
+  /** Why no replica serves until recovery has chosen one history (INV-R10). */
+  halted?: string
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }

@@ -29,10 +29,15 @@ export type NodeFacts = {
   hasCrashed: boolean
 }
 
+/** `isDetached` means that the file has not followed a complete log since the process started. */
+export type OpenFacts = { state: 'open'; lacksLog: boolean; isDetached: boolean; hasRolledBack: boolean } & Salvage
+
 export type ReplicaFacts =
-  /** `empty` means that the node has no data of the partition, and `stopped` that its file cannot be trusted. */
-  | { state: 'opening' | 'empty' | 'stopped' }
-  | ({ state: 'open'; lacksLog: boolean; isDetached: boolean; hasRolledBack: boolean } & Salvage)
+  /** `stopped` means that the file cannot be trusted. */
+  | { state: 'opening' | 'stopped' }
+  /** The node has no data of the partition. With `isNew`, it has not lost a file, but has not applied an entry yet. */
+  | { state: 'empty'; isNew?: boolean }
+  | OpenFacts
 
 export type NewLog = { name: string; base: Position; repair?: Repair }
 

@@ -31,6 +31,10 @@ export type ReplicaReport = {
   reason?: string
   /** The log's service answers, but does not have the partition's log. */
   lacksLog?: boolean
+  /** The log ends before the applied entries. It is about to be restored, unless `lacksLog` is set. */
+  isAheadOfLog?: boolean
+  /** The log exists, but lacks entries that may not be restored. `reason` says why, and `lacksLog` is set too. */
+  refusesLog?: boolean
   /** The zone that leads the stream of the partition's log. */
   logZone?: string
   /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */

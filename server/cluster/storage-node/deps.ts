@@ -14,6 +14,8 @@ export type HostedDeps = OpenReplicaDeps & {
   leaseKeeper: LeaseKeeper
   /** It is set in an additional process of a node, which hosts only the partitions that it adopts. */
   childNumber?: number
+  /** Whether a process of this node has ended without closing its files. */
+  hasCrashed?: () => boolean
   disk: DiskHealth
   turns: Turns
   idleFiles: Pick<IdleFiles, 'makeRoom'>

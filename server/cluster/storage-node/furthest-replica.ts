@@ -3,7 +3,6 @@ import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { ReplicaProgress } from '../../engine/replica/replica-progress.ts'
-import type { Position } from '../../ports/log/log.ts'
 
 export type AskingDeps = Distance & { node: string; nodeClient: NodeClient; clock: Clock }
 
@@ -12,36 +11,16 @@ export function inTime<T>(deps: AskingDeps, answer: Promise<T>): Promise<T> {
   return withTimeout(deps.clock, networkTimeouts(deps).replicaAnswerMs, answer)
 }
 
-/** The reachable replicas that have applied more than a given position. */
-export type Further = {
-  /** The running replicas, furthest first. */
-  nodes: string[]
-  /** The stopped replicas, furthest first. */
-  stopped: string[]
-  /** Whether all other replicas answered. */
-  allAnswered: boolean
-}
+export type Standing = ReplicaProgress & { node: string }
 
-/** Asks the other replicas which of them are beyond `applied`. */
-export async function furthest(
-  partition: string,
-  replicas: string[],
-  deps: AskingDeps,
-  applied: Position,
-): Promise<Further> {
-  const { node, nodeClient } = deps
-  const others = replicas.filter(other => other !== node)
-  const standings = await Promise.all(
-    others.map(other =>
-      inTime(deps, nodeClient.standings(other, [partition])).catch(() => new Map<string, ReplicaProgress>()),
-    ),
-  )
-  const answers = others.flatMap((node, i) => {
-    const standing = standings[i]!.get(partition)
+/** Returns the progress of the other replicas, furthest first. Those that do not answer or are not open are left out. */
+export async function standingsOf(partition: string, replicas: string[], deps: AskingDeps): Promise<Standing[]> {
+  const ask = async (node: string) => {
+    const standing = (await inTime(deps, deps.nodeClient.standings(node, [partition]))).get(partition)
     return standing && !standing.isComing ? [{ node, ...standing }] : []
-  })
-  const further = answers.filter(there => there.applied > applied).sort((a, b) => b.applied - a.applied)
-  const named = (isStopped: boolean) =>
-    further.filter(there => (there.isStopped ?? false) === isStopped).map(({ node }) => node)
-  return { nodes: named(false), stopped: named(true), allAnswered: answers.length === others.length }
+  }
+  const answers = await Promise.allSettled(replicas.filter(node => node !== deps.node).map(ask))
+  return answers
+    .flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
+    .sort((a, b) => b.applied - a.applied)
 }

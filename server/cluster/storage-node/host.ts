@@ -34,13 +34,15 @@ import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
 import { type HostedPartition, RETRY_MS } from './hosted-partition.ts'
 import { IdleFiles, type IdleLimits } from './idle-files.ts'
+import { isDivergence } from './log-history.ts'
+import { logWatch } from './log-watch.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
 import { COPY_RATE } from './rate-limit.ts'
 import { Reencryption } from './reencryption.ts'
 import { replicaRecovery } from './replica-recovery.ts'
-import { reportOf } from './replica-report.ts'
+import { reportOf, standingOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 import { Turns } from './turns.ts'
@@ -85,6 +87,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
 export class PartitionHost {
   readonly scrubber: Scrubber
   readonly recovery: ReplicaRecovery
+  readonly logWatch: Periodic
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
   readonly reencryption: Reencryption | undefined
@@ -153,7 +156,8 @@ export class PartitionHost {
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
-    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs)
+    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, files)
+    this.logWatch = logWatch(hosted, deps)
     this.followerProgress = followers
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
@@ -188,7 +192,7 @@ export class PartitionHost {
     for (const record of own) await this.#hosted.dropMissed(record)
     const alone = [...this.#hosted].filter(({ isAlone }) => isAlone)
     await Promise.all(alone.map(({ settled }) => settled))
-    for (const { id, failure } of alone) if (failure && preventsStart(failure)) throw failureOf(id, failure)
+    for (const { id, failure } of alone) if (failure && preventsStart(failure, this.#deps)) throw failureOf(id, failure)
     this.#started = true
   }
 
@@ -248,8 +252,8 @@ export class PartitionHost {
   standings(partitions: string[]): Map<string, ReplicaProgress> {
     return new Map(
       partitions.flatMap(id => {
-        const { replica, isStopped } = this.#hosted.get(id) ?? {}
-        if (replica) return [[id, { ...replica.progress, ...(isStopped && { isStopped }) }] as const]
+        const hosted = this.#hosted.get(id)
+        if (hosted?.replica) return [[id, standingOf(hosted, hosted.replica)] as const]
         const durable = this.#deps.copies.needed(id)
         return durable === undefined ? [] : [[id, { applied: 0, durable, isComing: true }] as const]
       }),
@@ -264,7 +268,7 @@ export class PartitionHost {
       const [doubt, publishLagMs] = [this.scrubber.disagreement(hosted.id), this.#publishLag?.(hosted.id)]
       const encryption = hosted.replica?.encryptionProgress
       const conversion = this.conversion?.report(hosted)
-      const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log) })
+      const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log.name) })
       return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }) }
     })
   }
@@ -366,10 +370,10 @@ export class PartitionHost {
 
   /** Logs a failure, unless `start` is going to throw it. */
   #logFailure({ id, isAlone, isStopped, isLockedOut }: FailedPartition, failure: Error): void {
-    if (isAlone && !this.#started && preventsStart(failure)) return
+    if (isAlone && !this.#started && preventsStart(failure, this.#deps)) return
     const { logger, disk } = this.#deps
-    // A failing disk and an inaccessible key are logged once for all partitions.
-    if ((disk.isFailing && !isStopped) || isLockedOut) return
+    // A failing disk, an inaccessible key and lost logs are logged once for all partitions.
+    if ((disk.isFailing && !isStopped) || isLockedOut || failure instanceof LogLost) return
     const fields = { err: failure, partition: id }
     const remedy = isAlone
       ? 'it is the only one, so repair the disk and restart, or restore the table from a backup'
@@ -405,8 +409,8 @@ export class PartitionHost {
 }
 
 /** An unreadable page or an unavailable key concerns one table, so the process serves the others. Recovery needs it too. */
-function preventsStart(failure: Error): boolean {
-  if (failure instanceof LogLost) return false
+function preventsStart(failure: Error, { logs }: HostedDeps): boolean {
+  if (failure instanceof LogLost || (logs.isShared && isDivergence(failure))) return false
   return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadablePage(failure)
 }
 

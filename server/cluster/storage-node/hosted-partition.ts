@@ -14,11 +14,13 @@ import { isUnreadablePage } from '../../engine/store/failure.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
-import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
+import { holdersOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
 import { ElectionDelay } from './election-delay.ts'
 import { Leadership } from './leadership.ts'
 import { IncomingTransfer } from './leadership-transfer.ts'
+import { approveRepair, examineShortLog, haltUnlessConfirmed, isDivergence } from './log-history.ts'
+import { LogState } from './log-state.ts'
 import { openReplica } from './open-replica.ts'
 import { removePartition } from './orphan-cleanup.ts'
 import { NoRoom } from './partition-files.ts'
@@ -34,14 +36,10 @@ const RACE_RETRY_MS = 20
 const REPAIR_MS = 3000
 /** The interval between checks whether the other replicas are back. */
 const CHECK_MS = 100
-/** The interval between searches for a lost log. It grows with the partitions, whose searches would slow a recovery. */
-const FIND_LOG_MS = 5000
-const FIND_LOG_MS_PER_PARTITION = 100
-/** An interrupted recovery keeps a replica out of elections for this long. */
-const HOLD_MS = 300_000
 
 export class HostedPartition {
   readonly id: string
+  readonly log: LogState
   readonly arrival = new IncomingTransfer()
   /** The number of copies of the file that are being sent to other nodes or compacted. */
   outgoingCopies = 0
@@ -62,15 +60,11 @@ export class HostedPartition {
   #isDropping = false
   /** Whether a reconciliation is queued. */
   #isDue = false
-  /** The name of the log that the condition refers to. */
-  #log: string
-  /** The monotonic time until which recovery holds the replica. */
-  #heldUntil = Number.NEGATIVE_INFINITY
 
   constructor(record: PartitionRecord, deps: HostedDeps) {
     this.id = record.id
     this.#record = record
-    this.#log = logOf(record)
+    this.log = new LogState(record, deps)
     this.#deps = deps
     this.#electionDelay = new ElectionDelay(deps.node, deps.clock, deps)
     this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
@@ -79,6 +73,7 @@ export class HostedPartition {
       lost: error => void this.#tasks.add(() => Promise.reject(error)),
       deposed: () => this.trigger(),
       interrupted: () => this.#later(RETRY_MS),
+      approveRepair: () => approveRepair(this.#record, this.log, deps),
       leads: () => this.arrival.end(),
     })
   }
@@ -118,7 +113,7 @@ export class HostedPartition {
 
   /** Whether the partition's log is lost, as far as this process knows. */
   get lacksLog(): boolean {
-    return this.#replica ? this.#replica.lacksLog : this.#failure instanceof LogLost
+    return this.#replica ? this.#replica.log.isMissing || this.log.isRefused : this.#failure instanceof LogLost
   }
 
   /** The nodes that may lead the partition. */
@@ -127,11 +122,6 @@ export class HostedPartition {
   }
 
   /** The nodes that have the partition's file or are copying it. */
-  /** The name of the partition's log. */
-  get log(): string {
-    return this.#log
-  }
-
   get holders(): string[] {
     return holdersOf(this.#record)
   }
@@ -158,7 +148,7 @@ export class HostedPartition {
 
   /** Whether this replica can accept a leadership transfer. */
   get isAble(): boolean {
-    const isWell = this.#condition === 'open' && !this.#replica!.isStale && !this.#isHeld
+    const isWell = this.#condition === 'open' && !this.#replica!.isStale && !this.log.isHeld
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
   }
 
@@ -197,14 +187,10 @@ export class HostedPartition {
 
   /** Steps down and stays out of elections until the record names a new log. */
   hold(): Promise<void> {
-    this.#heldUntil = this.#deps.clock.monotonic() + HOLD_MS
+    this.log.hold()
     this.#replica?.stepDown('the log is lost')
     this.trigger()
     return this.settled
-  }
-
-  get #isHeld(): boolean {
-    return this.#heldUntil > Number.NEGATIVE_INFINITY && this.#deps.clock.monotonic() < this.#heldUntil
   }
 
   /** Stops competing for leadership. A current leader serves until `handOver`. */
@@ -321,15 +307,17 @@ export class HostedPartition {
   async #reconcile(): Promise<void> {
     if (this.#hasEnded || (this.#tenure === 'leaving' && (this.leader || !this.#replica))) return
     this.#tasks.cancel()
-    if (this.#log !== logOf(this.#record)) await this.#startOver()
+    if (this.log.differsFrom(this.#record)) await this.#startOver()
     if (this.isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
     if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
     if (this.#condition === 'unopened') this.#setReplica(await this.#open())
     const replica = this.#replica!
-    if (this.#isHeld || replica.isDetached || (replica.lacksLog && !replica.leader)) return this.#awaitLog(replica)
+    if (this.log.isHeld || replica.log.isDetached || (replica.log.isMissing && !replica.leader))
+      return this.#awaitLog(replica)
     const { lease } = this.#deps.leaseKeeper
     if (!lease) return this.#leadership.follow(this.#replica, 'there is no lease')
     const holder = await this.#leadership.key.holder(lease)
+    if (replica.log.isShort) await examineShortLog(replica, holder, this.#deps)
     this.#isLedElsewhere = holder.kind === 'other'
     if (holder.kind !== 'free') this.#electionDelay.reset()
     if (holder.kind !== 'other') this.#leadership.forgetTransfer()
@@ -351,10 +339,9 @@ export class HostedPartition {
     this.#leadership.follow(replica, 'the log is lost')
     this.#isLedElsewhere = false
     await this.#leadership.giveUp()
-    if (!this.#isHeld) await replica.findLog()
-    const pauseMs = Math.max(FIND_LOG_MS, this.#deps.partitionCount() * FIND_LOG_MS_PER_PARTITION)
-    if (this.#isHeld || replica.lacksLog) return this.#later(pauseMs)
-    if (replica.isDetached) await this.#startOver()
+    if (!this.log.isHeld) await replica.log.find()
+    if (this.log.isHeld || replica.log.isMissing) return this.#later(this.log.searchPauseMs)
+    if (replica.log.isDetached) await this.#startOver()
     this.#later(0)
   }
 
@@ -363,8 +350,7 @@ export class HostedPartition {
     const replica = this.#replica
     this.#setReplica(undefined)
     this.#condition = after(CONDITION, this.#condition, 'resume')
-    this.#log = logOf(this.#record)
-    this.#heldUntil = Number.NEGATIVE_INFINITY
+    this.log.reset(this.#record)
     this.#failure = undefined
     await replica?.close('it gets a log').catch(() => {})
   }
@@ -377,7 +363,7 @@ export class HostedPartition {
     if (!isOwnTurn || replica.leader) this.#leadership.follow(this.#replica, 'nobody leads')
     if (waitMs > 0) this.#later(waitMs)
     if (!isOwnTurn) return false
-    const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.furthest(-1)).allAnswered
+    const isUnsure = this.#electionDelay.isUnsure && !(await this.#leadership.allAnswer())
     const isTaken = !isUnsure && (await this.#leadership.key.take(lease, next))
     // Otherwise the other replicas are not back yet, or one of them was faster.
     if (isTaken) this.#electionDelay.reset()
@@ -392,6 +378,7 @@ export class HostedPartition {
     if (room) await room
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
     this.#failure = undefined
+    this.log.opened(replica)
     replica.onDamage = error => void this.#tasks.add(() => Promise.reject(error))
     if (replica.progress.applied > 0) this.#electionDelay.opened()
     return replica
@@ -401,7 +388,9 @@ export class HostedPartition {
   #leaderFailed(error: Error): void {
     const { logger } = this.#deps
     if (this.#replica?.damage) return
-    if (error instanceof PositionConflict) {
+    if (isDivergence(error)) {
+      void this.#tasks.add(() => Promise.reject(error))
+    } else if (error instanceof PositionConflict) {
       logger.warn({ err: error, partition: this.id }, 'another leader has appended: this one has stepped down')
     } else {
       this.#deps.disk.reportError(error)
@@ -428,11 +417,13 @@ export class HostedPartition {
     if (this.isStopped) this.#replica?.stepDown(error.message)
     // A leader keeps serving while its lease lasts.
     if (!this.leader) {
-      if (this.#replica && !isLate) this.#electionDelay.backOff(RETRY_MS)
+      if (this.#replica && !isLate) this.#electionDelay.backOff(this.log.isRefused ? this.log.searchPauseMs : RETRY_MS)
+      if (error instanceof LogLost && this.#replica?.log.isMissing === false) this.log.refuse()
       // On a failing disk, a follower would fail again immediately.
       if (!this.isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
       if (!isLate) await this.#leadership.giveUp()
     }
+    if (isDivergence(error)) return this.#later(0)
     this.#later(this.isStopped || (!this.#replica && this.lacksLog) ? REPAIR_MS : isLate ? RACE_RETRY_MS : RETRY_MS)
   }
 
@@ -440,6 +431,8 @@ export class HostedPartition {
   async #repair(): Promise<void> {
     const { lease } = this.#deps.leaseKeeper
     if (!lease) return
+    const mayHalt = isDivergence(this.#failure) && this.#deps.logs.isShared
+    if (mayHalt && (await haltUnlessConfirmed(this.#record, this.#replica, this.#deps))) return this.#later(REPAIR_MS)
     if (this.isAlone && isUnreadablePage(this.#failure)) await this.#allowDeletion()
     if (this.isAlone) return
     this.#later(REPAIR_MS)

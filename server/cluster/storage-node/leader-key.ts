@@ -7,7 +7,10 @@ import type { Commit, Lease, Metadata, MetadataEntry } from '../../ports/metadat
 import { type LeaderRecord, leaderKey, nextKey } from '../state/records.ts'
 
 /** The owner of the key. `next` is the node that should take a free key first. */
-export type Holder = { kind: 'free'; next: string | undefined } | { kind: 'own' } | { kind: 'other'; node: string }
+export type Holder =
+  | { kind: 'free'; next: string | undefined }
+  | { kind: 'own' }
+  | { kind: 'other'; node: string; isServing: boolean }
 
 export type Report = Pick<LeaderRecord, 'epoch' | 'schemaVersion' | 'built' | 'closed'>
 
@@ -32,7 +35,9 @@ export class LeaderKey {
     const entry = await this.#metadata.get(this.#key)
     if (!entry) return { kind: 'free', next: (await this.#metadata.get(nextKey(this.#partition)))?.value }
     const record = recordOf(entry)
-    return record.lease === lease.id ? { kind: 'own' } : { kind: 'other', node: record.node }
+    return record.lease === lease.id
+      ? { kind: 'own' }
+      : { kind: 'other', node: record.node, isServing: record.epoch > 0 }
   }
 
   /** Takes the key if it is free, and returns whether it did. Errors: LeaseLost. */

@@ -4,11 +4,11 @@ import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { TransferState } from '../../engine/replica/replica-progress.ts'
-import type { Position } from '../../ports/log/log.ts'
+import { LogLost } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
-import { furthest, inTime } from './furthest-replica.ts'
+import { inTime, type Standing, standingsOf } from './furthest-replica.ts'
 import { LeaderKey } from './leader-key.ts'
 import { LeadershipTransfer, type TransferTarget } from './leadership-transfer.ts'
 import { PreferredLeader } from './preferred-leader.ts'
@@ -25,6 +25,8 @@ export type LeadershipHooks = {
   deposed(): void
   /** Background work of the leader failed, so `serve` must be called again later. */
   interrupted(): void
+  /** Rejects if the entries that the log has lost must not be restored. */
+  approveRepair(): Promise<void>
   /** This node has become the leader. */
   leads(): void
 }
@@ -56,23 +58,38 @@ export class Leadership {
     this.#record = record
   }
 
-  /** Asks the other replicas which of them are beyond `applied`. */
-  furthest(applied: Position): ReturnType<typeof furthest> {
-    return furthest(this.#record.id, this.#record.replicas, this.#deps, applied)
+  #standings(): Promise<Standing[]> {
+    return standingsOf(this.#record.id, this.#record.replicas, this.#deps)
+  }
+
+  /** Whether all other replicas are open and answer. */
+  async allAnswer(): Promise<boolean> {
+    const others = this.#record.replicas.filter(node => node !== this.#deps.node)
+    return (await this.#standings()).length === others.length
   }
 
   /** Starts or continues leading. This node must hold the key. Errors: those of `Replica.lead`. */
   async serve(replica: Replica, lease: Lease): Promise<void> {
     if (replica.leader && this.#adoption?.lease !== lease) replica.stepDown('the lease is another one')
     if (!replica.leader) {
-      await replica.prepare()
-      const { nodes, stopped } = await this.furthest(replica.progress.applied)
-      const [ahead] = [...nodes, ...stopped]
-      if (ahead) return this.#giveBack(replica, lease, ahead, nodes.length === 0)
+      const ahead = await this.#catchUp(replica)
+      if (ahead?.lacksLog) throw new LogLost(`the log has lost entries that ${ahead.node} has applied`)
+      if (ahead) return this.#giveBack(replica, lease, ahead.node, ahead.isStopped === true)
       await this.#lead(replica, lease)
     }
     this.#deps.followers.watch(this.#record.id, holdersOf(this.#record), () => replica.progress.applied)
     await this.#adoption!.perform(this.#record.schema)
+  }
+
+  /** Applies the log to its end. Returns a replica that is still further, preferably a running one. */
+  async #catchUp(replica: Replica): Promise<Standing | undefined> {
+    const prepare = () => replica.prepare(undefined, [], this.#hooks.approveRepair)
+    await prepare()
+    const standings = await this.#standings()
+    const ahead = () => standings.filter(({ applied }) => applied > replica.progress.applied)
+    // The former leader's last append may have arrived meanwhile.
+    if (ahead().length > 0) await prepare()
+    return ahead().find(({ isStopped }) => !isStopped) ?? ahead()[0]
   }
 
   /** Takes over from a leader that has stepped down for a transfer. */
@@ -83,7 +100,7 @@ export class Leadership {
     })
     // `#lead` awaits this promise and handles its error.
     held.catch(() => {})
-    await replica.prepare(applied, entries)
+    await replica.prepare(applied, entries, this.#hooks.approveRepair)
     // A replica that lacks acknowledged writes must not lead.
     if (replica.progress.applied < applied.position) throw new NotLeading('the log has lost entries')
     await this.#lead(replica, lease, held)
@@ -156,7 +173,7 @@ export class Leadership {
   }
 
   async #findTarget(): Promise<TransferTarget | undefined> {
-    for (const node of (await this.furthest(-1)).nodes) {
+    for (const { node } of (await this.#standings()).filter(({ isStopped }) => !isStopped)) {
       const target = await this.#announceTo(node)
       if (target) return target
     }

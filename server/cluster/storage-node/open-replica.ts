@@ -8,10 +8,11 @@ import { type NodeClient, noOtherNodes } from '../../engine/replica/node-client.
 import { Replica } from '../../engine/replica/replica.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
+import { LogLost } from '../../ports/log/log.ts'
 import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
 import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
-import { furthest } from './furthest-replica.ts'
+import { standingsOf } from './furthest-replica.ts'
 import type { PartitionFiles } from './partition-files.ts'
 import { receiveSnapshot } from './snapshot-transfer.ts'
 
@@ -30,6 +31,10 @@ export type OpenReplicaDeps = ReplicaDeps &
 
 /** In a cluster every replica keeps this much of its recent entries, even a sole one, to repair the log with. */
 const TAIL_BYTES = 64 * 1024 * 1024
+
+const NO_SOURCE =
+  'this replica needs a newer file, and no other replica can be reached to copy its file; start the other storage ' +
+  'nodes on their current volumes'
 
 /**
  * Opens a replica. A new partition starts empty; an existing one must survive in its file, its log or another replica.
@@ -59,6 +64,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     const path = await files.setAside(id, deps.clock.now())
     deps.logger.warn({ partition: id, path }, 'a file from before a recovery is replaced, and kept under this name')
   }
+  if (record.halted && (await files.isAbsent(id))) throw new LogLost(record.halted)
   await files.begin(id)
   if (!replicas.includes(node)) await join(record, deps, signal)
   else if ((await files.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
@@ -68,6 +74,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
   const options = {
     log: record.log,
+    halted: record.halted,
     savedPosition: hasLocalLog ? await files.savedPosition(id) : 0,
     savePosition: hasLocalLog ? (position: number) => files.savePosition(id, position) : undefined,
     tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
@@ -105,8 +112,8 @@ async function join(
 async function copy(partition: string, replicas: string[], deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
   const { files, copies, logger } = deps
   await copies.turn(signal, async () => {
-    const [node] = (await furthest(partition, replicas, deps, -1)).nodes
-    if (!node) throw new Error('no other replica can be reached to copy its file')
+    const node = (await standingsOf(partition, replicas, deps)).find(({ isStopped }) => !isStopped)?.node
+    if (!node) throw new Error(NO_SOURCE)
     logger.warn({ partition, node }, 'this replica copies the file of another one')
     await receiveSnapshot(partition, copies.from(node, partition, signal), files)
   })

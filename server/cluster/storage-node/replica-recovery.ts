@@ -3,10 +3,12 @@
 import type { LogStore } from '../../ports/log/log.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { HostedPartition } from './hosted-partition.ts'
+import type { PartitionFiles } from './partition-files.ts'
 
 export function replicaRecovery(
   find: (partition: string) => HostedPartition | undefined,
   logs: LogStore,
+  files: PartitionFiles,
 ): ReplicaRecovery {
   const openReplica = (partition: string) => {
     const { replica, isStopped } = find(partition) ?? {}
@@ -20,12 +22,17 @@ export function replicaRecovery(
   return {
     async inspect(partition, holds) {
       const hosted = find(partition)
-      if (holds) await openReplica(partition)?.findLog()
-      if (holds && openReplica(partition)?.lacksLog) await hosted!.hold()
+      if (!hosted) return { state: 'opening' }
+      if (holds) await openReplica(partition)?.log.find()
+      if (holds && openReplica(partition) && hosted.lacksLog) await hosted.hold()
       const replica = openReplica(partition)
-      if (!replica) return { state: hosted?.isStopped ? 'stopped' : hosted?.lacksLog ? 'empty' : 'opening' }
-      const { lacksLog, isDetached, hasRolledBack, salvager } = replica
-      return { state: 'open', lacksLog, isDetached, hasRolledBack, ...salvager.facts }
+      const { isStopped, lacksLog, log } = hosted
+      if (replica) {
+        const isDetached = (replica.log.isDetached || log.isRefused) && !log.hasAdvanced
+        return { state: 'open', lacksLog, isDetached, hasRolledBack: log.hasRolledBack, ...replica.salvager.facts }
+      }
+      if (isStopped) return { state: 'stopped' }
+      return lacksLog ? { state: 'empty', isNew: !(await files.isMissing(partition)) } : { state: 'opening' }
     },
 
     async renew(partition, { name, base, repair }) {

@@ -1,4 +1,6 @@
-/** Builds the report about one replica for the controller. */
+/** Describes one replica to the controller and to other nodes. */
+import type { Replica } from '../../engine/replica/replica.ts'
+import type { ReplicaProgress } from '../../engine/replica/replica-progress.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 import type { PartitionFiles } from './partition-files.ts'
@@ -21,8 +23,19 @@ export function reportOf(
     ...(publishLagMs !== undefined && { publishLagMs }),
     ...(failure && { reason: failure.message }),
     ...(hosted.lacksLog && { lacksLog: true }),
+    ...(replica?.log.isShort && { isAheadOfLog: true }),
+    ...(hosted.log.isRefused && { refusesLog: true }),
     ...(logZone !== undefined && { logZone }),
     ...(doubt !== undefined && { doubt }),
+  }
+}
+
+export function standingOf({ isStopped, lacksLog, log }: HostedPartition, replica: Replica): ReplicaProgress {
+  return {
+    ...replica.progress,
+    ...(isStopped && { isStopped }),
+    ...(lacksLog && { lacksLog }),
+    ...(log.mayLackEntries && { mayLackEntries: true }),
   }
 }
 

@@ -15,6 +15,7 @@ export type ProcessTasks = {
 export function storageNodeTasks(host: PartitionHost, others?: ProcessTasks): BackgroundTask[] {
   return [
     host.followerProgress,
+    host.logWatch,
     host.scrubber,
     host.formatUpgrade,
     host.diskUsage,

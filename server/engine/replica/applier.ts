@@ -37,6 +37,9 @@ const LOCK_RETRY_MS = 10
 /** This is below the RPC deadline of ten seconds, so that logged writes are answered before their callers give up. */
 const LOCK_TIMEOUT_MS = 5000
 
+/** An entry names another predecessor than the one that was applied. */
+export class BrokenChain extends InvariantViolation {}
+
 export class Applier {
   readonly guard: CommitGuard
   /** Is called when the open transaction should be committed. Otherwise entries soon have to wait for a commit. */
@@ -223,7 +226,8 @@ export class Applier {
     let { position: last, chain } = this.#state
     for (const { position, bytes, entry } of entries) {
       invariant(position === last + 1, `${path}: entry ${position} came after ${last}`)
-      invariant(entry.previous === chain, `${path}: entry ${position} does not continue what is applied`)
+      if (entry.previous !== chain)
+        throw new BrokenChain(`${path}: entry ${position} does not continue what is applied`)
       last = position
       chain = chainHash(bytes)
     }

@@ -34,6 +34,8 @@ export type ReplicaDeps = {
 export type ReplicaOptions = {
   /** The name of the log, if it is not the partition's ID. */
   log?: string
+  /** Why the partition is halted. The file is then opened without its log, and serves nothing. */
+  halted?: string
   /** The bytes of recent entries to keep for repairing the log. It is 0 for a local log. */
   tailBytes?: number
   /** The format in which the file is created if it does not exist. By default, it is the newest one. */

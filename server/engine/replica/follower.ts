@@ -6,7 +6,7 @@ import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortable } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
-import type { LoggedEntry, PartitionLog } from '../../ports/log/log.ts'
+import { type LoggedEntry, LogLost, type PartitionLog } from '../../ports/log/log.ts'
 import { isDamage, isDiskFailure } from '../store/failure.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
@@ -69,9 +69,13 @@ export class Follower {
         if (signal.aborted) return
         if (isFinal(error)) return onFailure(error as Error)
         this.#lacksKey = error instanceof KeyUnavailable
-        logger.warn({ err: error, partition }, 'a follower cannot read or apply its log; retrying')
+        // The log of a deleted partition can disappear before its replicas close. The host reports a lasting loss.
+        logger[error instanceof LogLost ? 'debug' : 'warn'](
+          { err: error, partition },
+          'a follower cannot read or apply its log; retrying',
+        )
         await sleep(clock, RETRY_MS, signal)
-        // A fully trimmed log returns no entries, so only a refresh reveals its new start.
+        // A fully trimmed log returns no entries, so only a refresh reveals its new start. A failure marks it silent.
         if (!signal.aborted) await log.refresh().catch(() => {})
       }
     }
@@ -83,9 +87,10 @@ export class Follower {
     this.#waiting = waiting
     await log.wait(applier.state.position, waiting.signal)
     this.#waiting = undefined
+    // A failed commit can move the state back during the read. That does not mean that the log lacks entries.
+    const { position } = applier.state
     const entries = await this.#read()
     if (signal.aborted) return
-    const { position } = applier.state
     const [first] = entries
     if (!first) await log.refresh()
     const start = first?.position ?? log.start()

@@ -9,72 +9,80 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import { chainHash } from '../../ports/log/chain.ts'
-import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts'
+import { LogDiverged, type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import { decodeEntry } from '../partition/entry.ts'
 import type { Store } from '../store/store.ts'
-import type { Applier, WaitOptions } from './applier.ts'
+import { type Applier, BrokenChain, type WaitOptions } from './applier.ts'
 import type { AppliedEnd, TransferredEntry, TransferState } from './replica-progress.ts'
 
 const REPLAY_BYTES = 4 * 1024 * 1024
 
-const RESTORE_FOLDER = 'Restore the data folder from a backup'
-const REPLACE_LOG = 'If no replica can repair the log, follow docs/operate/disaster-recovery.md'
-
 /** The log no longer has this replica's next entry, so the replica needs a copy of another one's file. */
 export class Behind extends FatalError {}
 
-/** Call this after opening or refreshing the log. Errors: Behind; FatalError. */
+/** Call this after opening or refreshing the log. A cluster's log may be shorter. Errors: Behind; LogDiverged. */
 export async function checkLogMatches(store: Store, log: PartitionLog, { state }: Applier): Promise<void> {
-  const { path, tail } = store
   checkStart(store, log.start(), state.position)
   if (log.end() < state.position) {
-    if (!tail) throw disagreement(path, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
-    return checkBeginning(store, log)
+    if (store.tail) return checkBeginning(store, log)
+    throw disagreement(store, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
   }
   const last = await entryAt(log, state.position)
   if (last && chainHash(last.bytes) !== state.chain)
-    throw disagreement(path, `entry ${state.position} is not the one that was applied`)
+    throw disagreement(store, `entry ${state.position} is not the one that was applied`)
 }
 
 /** Errors: Behind. */
-export function checkStart({ path }: Store, start: Position, applied: Position): void {
+export function checkStart({ path, tail }: Store, start: Position, applied: Position): void {
   if (start <= applied + 1) return
+  const what = `the file has applied entry ${applied}, the log begins at ${start}`
+  // In a cluster, this is the ordinary state of a replica that was away for long.
+  if (tail) throw new Behind(`The partition file ${path} must be replaced with a newer one: ${what}.`)
   throw new Behind(
-    `The partition file ${path} and its log disagree: the file has applied entry ${applied}, ` +
-      `the log begins at ${start}. The file is outdated and lacks acknowledged writes. If no other replica exists, ` +
-      'put the current file back, or restore the whole data folder from one backup; nothing was changed.',
+    `The partition file ${path} and its log disagree: ${what}. The file is outdated and lacks acknowledged writes. ` +
+      'Put the current file back, or restore the whole data folder from one backup; nothing was changed.',
   )
 }
 
-/** Checks that a shortened log is a prefix of the applied entries, so that `repairLog` can restore the rest. */
-async function checkBeginning({ path, tail }: Store, log: PartitionLog): Promise<void> {
+/** Checks that a shortened log is a prefix of the applied entries, as far as the file can still tell. */
+async function checkBeginning(store: Store, log: PartitionLog): Promise<void> {
   const end = log.end()
   const last = await entryAt(log, end)
-  const [own] = last ? tail!.read(end - 1, 1) : []
-  if (last && own?.position !== end)
-    throw disagreement(path, `the log ends at ${end}, long before what the file has applied`, REPLACE_LOG)
-  if (last && own && !Buffer.from(own.bytes).equals(last.bytes))
-    throw disagreement(path, `the log ends at ${end}, and that entry is not the one that was applied`)
+  const own = last && keptHash(end, store)
+  if (last && own && chainHash(last.bytes) !== own)
+    throw disagreement(store, `the log ends at ${end}, and that entry is not the one that was applied`)
+}
+
+/** Whether the log tail reaches back to the log's end. */
+export function isRestorable({ tail }: Store, log: PartitionLog): boolean {
+  return tail?.first !== undefined && tail.first <= log.end() + 1
 }
 
 /**
- * Restores applied entries that the log has lost, before this replica leads, and returns their number.
- * Errors: FatalError if the log tail lacks one; PositionConflict; LogUnavailable.
+ * Restores applied entries that the log has lost, before this replica leads, and returns their number. `approve` rejects
+ * if that could hide a loss. Errors: LogLost if the log tail lacks one; those of `approve` and of the log.
  */
-export async function repairLog({ path, tail }: Store, log: PartitionLog, { state }: Applier): Promise<number> {
+export async function repairLog(
+  store: Store,
+  log: PartitionLog,
+  { state }: Applier,
+  approve?: () => Promise<void>,
+): Promise<number> {
   const lost = state.position - log.end()
   if (lost <= 0) return 0
-  if (!tail) throw disagreement(path, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
+  const tooOld = () => new LogLost(`the log has lost entry ${log.end() + 1}, and the file does not keep it any more`)
+  const { tail } = store
+  if (!tail || !isRestorable(store, log)) throw tooOld()
+  await approve?.()
   await tail.load(log.end(), state.position)
   while (log.end() < state.position) {
     const entries = tail.read(log.end(), REPLAY_BYTES)
-    if (entries[0]?.position !== log.end() + 1)
-      throw disagreement(
-        path,
-        `the log has lost entry ${log.end() + 1}, and the file does not keep it any more`,
-        REPLACE_LOG,
-      )
-    for (const { position, bytes } of entries) await log.append(bytes, position - 1)
+    if (entries[0]?.position !== log.end() + 1) throw tooOld()
+    let previous = keptHash(log.end(), store)
+    for (const { position, bytes } of entries) {
+      await log.append(bytes, position - 1, previous)
+      previous = chainHash(bytes)
+    }
   }
   return lost
 }
@@ -83,13 +91,16 @@ export async function repairLog({ path, tail }: Store, log: PartitionLog, { stat
 export async function replay(store: Store, log: PartitionLog, applier: Applier, options?: WaitOptions): Promise<void> {
   try {
     while (applier.state.position < log.end()) {
-      const entries = await log.read(applier.state.position, REPLAY_BYTES)
-      checkStart(store, entries[0]?.position ?? log.start(), applier.state.position)
+      // A failed commit can move the state back during the read. That does not mean that the log lacks entries.
+      const { position } = applier.state
+      const entries = await log.read(position, REPLAY_BYTES)
+      checkStart(store, entries[0]?.position ?? log.start(), position)
       await applier.replayNext(entries, options)
     }
   } catch (error) {
     if (!(error instanceof InvariantViolation)) throw error
-    throw new FatalError(`The log of the partition file ${store.path} is damaged: ${error.message}.`)
+    const message = `The log of the partition file ${store.path} is damaged: ${error.message}.`
+    throw error instanceof BrokenChain ? new LogDiverged(message) : new FatalError(message)
   }
 }
 
@@ -149,12 +160,12 @@ export function applyTransfer(
 }
 
 /** Returns the hash of an applied entry, or undefined if it is no longer known. */
-export function hashAt(
-  position: Position,
-  { tail, maxFormat, encryption }: Store,
-  { state }: Applier,
-): string | undefined {
+export function hashAt(position: Position, store: Store, { state }: Applier): string | undefined {
   if (position >= state.position) return position === state.position ? state.chain : undefined
+  return keptHash(position, store)
+}
+
+function keptHash(position: Position, { tail, maxFormat, encryption }: Store): string | undefined {
   const [entry] = tail?.read(position - 1, 1) ?? []
   if (entry?.position === position) return chainHash(entry.bytes)
   // The following entry names the hash too.
@@ -168,6 +179,7 @@ async function entryAt(log: PartitionLog, position: Position): Promise<LoggedEnt
   return entry?.position === position ? entry : undefined
 }
 
-function disagreement(path: string, what: string, remedy = RESTORE_FOLDER): FatalError {
-  return new FatalError(`The partition file ${path} and its log disagree: ${what}. ${remedy}; nothing was changed.`)
+function disagreement({ path, tail }: Store, what: string): LogDiverged {
+  const remedy = tail ? 'Nothing was changed' : 'Restore the data folder from a backup; nothing was changed'
+  return new LogDiverged(`The partition file ${path} and its log disagree: ${what}. ${remedy}.`)
 }

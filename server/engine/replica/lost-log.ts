@@ -43,6 +43,9 @@ export class MissingLog implements PartitionLog {
 /** What a replica's file can contribute to a new log. */
 export type Salvage = {
   position: Position
+  /** The hash and the leader's epoch at that position. Version 0.3 reports neither. */
+  chain?: string
+  epoch?: number
   /** The file keeps the entries after this position. */
   keptAfter: Position
   /** The size of the tail has forced out entries that an index may still need. */
@@ -73,10 +76,18 @@ export class Salvager {
   get facts(): Salvage {
     const { tail, reader } = this.#store
     const { state, schema } = this.#applier
-    const { position } = state
+    const { position, chain, epoch } = state
     const keptAfter = tail?.first === undefined ? position : tail.first - 1
     const isTailFull = tail?.isFull ?? true
-    return { position, keptAfter, isTailFull, consumed: reader.allConsumed(), isSealed: schema?.sealed === true }
+    return {
+      position,
+      chain,
+      epoch,
+      keptAfter,
+      isTailFull,
+      consumed: reader.allConsumed(),
+      isSealed: schema?.sealed === true,
+    }
   }
 
   recentWrites(): Promise<RecentWrites> {

@@ -8,6 +8,10 @@ export type ReplicaProgress = {
   durable: Position
   /** The replica has stopped, but may hold the only copy of some entries. */
   isStopped?: boolean
+  /** The file may have lost its last entries in a crash or a failed commit. */
+  mayLackEntries?: boolean
+  /** The replica has found that its log cannot be continued. */
+  lacksLog?: boolean
   /** The replica is still being copied. The copy will contain at least the entries up to `durable`. */
   isComing?: boolean
 }

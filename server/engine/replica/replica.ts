@@ -27,12 +27,14 @@ import {
 } from './log-recovery.ts'
 import { MissingLog, Salvager } from './lost-log.ts'
 import { checkServing } from './read-guard.ts'
+import { ReplicaLog } from './replica-log.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
 import { ReplicaVectors } from './vectors/replica-vectors.ts'
 
 export class Replica {
   readonly partition: string
   readonly checkpoints: ReplicaCheckpoint
+  readonly log: ReplicaLog
   /** Is called once if the file turns out to be damaged. The replica serves nothing from then on. */
   onDamage: (error: Error) => void = () => {}
   readonly #store: Store
@@ -67,7 +69,10 @@ export class Replica {
     try {
       const applier = new Applier(store, deps.clock, deps.checkpointer)
       const { position } = applier.state
-      const openLog = () => deps.logs.open(options.log ?? partition, Math.max(position, options.savedPosition ?? 0))
+      const openLog = async () => {
+        if (options.halted) throw new LogLost(options.halted)
+        return deps.logs.open(options.log ?? partition, Math.max(position, options.savedPosition ?? 0))
+      }
       let log: PartitionLog
       try {
         log = await openLog()
@@ -94,6 +99,7 @@ export class Replica {
   ) {
     this.partition = partition
     this.checkpoints = new ReplicaCheckpoint(store, applier, deps.checkpointer, deps.clock, log.start() - 1)
+    this.log = new ReplicaLog(store, log, applier)
     this.#store = store
     this.#log = log
     this.#applier = applier
@@ -166,21 +172,6 @@ export class Replica {
     return !this.#leader && (this.#log.isSilent || this.#applier.isStalled || this.#follower?.lacksKey === true)
   }
 
-  /** Whether the log was missing when it was last asked for. */
-  get lacksLog(): boolean {
-    return this.#log.isMissing === true
-  }
-
-  /** Whether the file was opened without its log. */
-  get isDetached(): boolean {
-    return this.#log instanceof MissingLog
-  }
-
-  /** Asks for the log again, which updates `lacksLog`. */
-  async findLog(): Promise<void> {
-    await this.#log.refresh().catch(() => {})
-  }
-
   /** Whether a failed commit has undone entries. */
   get hasRolledBack(): boolean {
     return this.#losses > 0
@@ -219,23 +210,27 @@ export class Replica {
 
   /**
    * Applies the log to its current end and restores entries that it has lost (INV-R8). In a leadership transfer, the
-   * former leader's state and entries make reading the log unnecessary.
+   * former leader's state and entries make reading the log unnecessary. `approve` is awaited before a restoration.
    * Errors: Behind; FatalError if the log does not match; LogUnavailable; PositionConflict.
    */
-  async prepare(known?: AppliedEnd, transferred: TransferredEntry[] = []): Promise<void> {
+  async prepare(
+    known?: AppliedEnd,
+    transferred: TransferredEntry[] = [],
+    approve?: () => Promise<void>,
+  ): Promise<void> {
     await this.#store.items.beforeLeading().catch(() => {})
     await this.#follower?.stop()
     this.#follower = undefined
     if (!known || !applyTransfer(known, transferred, this.#log, this.#applier)) {
       await this.#log.refresh()
-      if (!known || !(await replaysTo(known, this.#store, this.#log, this.#applier))) await this.#catchUp()
+      if (!known || !(await replaysTo(known, this.#store, this.#log, this.#applier))) await this.#catchUp(approve)
     }
     this.#isPrepared = true
   }
 
-  async #catchUp(): Promise<void> {
+  async #catchUp(approve?: () => Promise<void>): Promise<void> {
     await checkLogMatches(this.#store, this.#log, this.#applier)
-    const restored = await repairLog(this.#store, this.#log, this.#applier)
+    const restored = await repairLog(this.#store, this.#log, this.#applier, approve)
     if (restored > 0)
       this.#deps.logger.error(
         { partition: this.partition, entries: restored },
@@ -306,6 +301,7 @@ export class Replica {
   #checkReadable(): void {
     const { position } = this.#applier.state
     if (this.closed) throw new NotLeading('the replica is closed')
+    if (this.#options.halted) throw new NotLeading('the partition is halted')
     if (position < this.#seen) throw new NotLeading('the replica is catching up')
     const isStill = this.isStale || !(this.#leader || this.#follower)
     if (isStill && this.#options.isLed?.()) throw new NotLeading('the replica is not following its log')

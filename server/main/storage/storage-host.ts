@@ -77,6 +77,7 @@ export type StorageHostOptions = VectorSettings &
     /** The additional processes of a node are numbered from 1. */
     childNumber?: number
     watchPartitions?: HostDeps['watchPartitions']
+    hasCrashed?: HostDeps['hasCrashed']
   }
 
 const SWEEP_MS = 5000
@@ -128,6 +129,7 @@ export function createStorageHost(
     idleLimits: options.idleLimits,
     roundTripMs: options.roundTripMs,
     watchPartitions: options.watchPartitions,
+    hasCrashed: options.hasCrashed,
     publishLag: partition => published?.publishing.lag(partition),
     // Without a lease, this node's view of the leaders may be outdated.
     isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,

@@ -36,7 +36,12 @@ export interface Lease {
 }
 
 /** Ties a view of the metadata to the store that holds `key`. While `isClosed` is true, the view refuses that one too. */
-export type Fence = { key: string; isClosed(): boolean }
+export type Fence = {
+  key: string
+  isClosed(): boolean
+  /** The view also refuses a store whose revision is below one that it has seen, as after the restore of a snapshot. */
+  refusesOlder?: boolean
+}
 
 export interface Metadata {
   get(key: string): Promise<MetadataEntry | undefined>

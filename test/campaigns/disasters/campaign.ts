@@ -12,6 +12,7 @@ import { randomOf } from '../random.ts'
 import { ofCommit, own } from '../upgrade/builds.ts'
 import { DISASTERS } from './disasters.ts'
 import { Load } from './load.ts'
+import { ROLLBACKS } from './rollbacks.ts'
 import { Site, type SiteOptions } from './site.ts'
 import { makeTable, secondsSince, until } from './tables.ts'
 
@@ -84,7 +85,7 @@ export async function runDisasters(options: DisasterOptions): Promise<void> {
     for (const name of names) {
       await load.progress(150)
       report(`${name}:`)
-      const allowance = await DISASTERS[name]!(site)
+      const allowance = await (DISASTERS[name] ?? ROLLBACKS[name]!)(site)
       await writeIdle()
       if (megabytes > 0) await until('large serves', () => docs.put({ TableName: 'large', Item: { id: 'one' } }))
       if (tables + megabytes > 0)

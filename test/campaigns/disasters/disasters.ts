@@ -4,19 +4,11 @@ import { cp, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import type { Allowance } from './load.ts'
+import { type Allowance, LAST_MOMENTS_MS, NO_LOSS, tornIn } from './load.ts'
 import type { Site } from './site.ts'
 import { makeTable, until } from './tables.ts'
 
-const NO_LOSS: Allowance = { after: Number.POSITIVE_INFINITY, torn: 0 }
-/** A killed process loses its open transaction, and a follower lags. Both take far less, even on a busy machine. */
-const LAST_MOMENTS_MS = 5000
 const ARCHIVE_LOSS_MS = 30_000
-
-const tornIn = (plan: string) => new Set(plan.match(/transaction \S+ of/g)).size
-
-const untilStatus = (site: Site, problem: RegExp) =>
-  until(`the status shows ${problem}`, async () => assert.match(await site.succeeds('status'), problem))
 
 async function etcd(site: Site): Promise<Allowance> {
   await site.replaceEtcd()
@@ -24,7 +16,7 @@ async function etcd(site: Site): Promise<Allowance> {
   const [node] = site.cluster.storage
   await node!.stop()
   node!.launch()
-  await untilStatus(site, /tavola recover/)
+  await site.untilStatus(/tavola recover/)
   assert.doesNotMatch(await site.recover(), /the last writes/)
   return NO_LOSS
 }
@@ -44,7 +36,7 @@ async function snapshot(site: Site): Promise<Allowance> {
     assert.rejects(db.describeTable({ TableName: 'deleted' }), { name: 'ResourceNotFoundException' })
   await until('the table is deleted', isDeleted)
   await site.replaceEtcd(folder => cp(saved, folder, { recursive: true }))
-  await untilStatus(site, /tavola recover/)
+  await site.untilStatus(/tavola recover/)
   assert.match(await site.recover(), /etcd is older than/)
   await until('the later table serves', async () => assert.deepEqual(await site.load.scan('later'), [{ id: 'kept' }]))
   await isDeleted()
@@ -53,7 +45,7 @@ async function snapshot(site: Site): Promise<Allowance> {
 
 async function nats(site: Site): Promise<Allowance> {
   await site.replaceLogs()
-  await untilStatus(site, /tavola recover/)
+  await site.untilStatus(/tavola recover/)
   assert.doesNotMatch(await site.recover(), /may be lost/)
   return NO_LOSS
 }
@@ -66,7 +58,7 @@ async function natsAndRestart(site: Site): Promise<Allowance> {
   await reads()
   await Promise.all(cluster.storage.map(node => node.stop().then(() => node.start())))
   await reads()
-  await untilStatus(site, /tavola recover/)
+  await site.untilStatus(/tavola recover/)
   assert.doesNotMatch(await site.recover(), /may be lost/)
   return NO_LOSS
 }
@@ -94,13 +86,7 @@ async function zones(site: Site): Promise<Allowance> {
 
   // The old volumes return against the advice. Their files are kept, and replaced with the survivor's.
   await Promise.all(lost.map(node => node.start()))
-  await until('the nodes hold replicas again', async () => {
-    const { tables } = JSON.parse(await site.succeeds('status', '--json')) as {
-      tables: { replicas: { healthy: number } }[]
-    }
-    await sleep(2000)
-    return tables.every(({ replicas }) => replicas.healthy === 3)
-  })
+  await site.untilWhole()
   assert.ok((await readdir(join(folder, 'storage-2/partitions'))).some(file => file.includes('.db.replaced-')))
   return { after, torn: tornIn(plan) }
 }
@@ -127,7 +113,7 @@ async function everything(site: Site): Promise<Allowance> {
   environment.TAVOLA_BACKUP_STORE = store
   await cluster.start()
   await assert.rejects(makeTable(load.api.db, 'orders'), /tavola recover/)
-  await untilStatus(site, /tavola recover/)
+  await site.untilStatus(/tavola recover/)
   await sleep(Math.max(0, struck + ARCHIVE_LOSS_MS - Date.now()))
   await site.recover()
   assert.deepEqual(await load.scan('orders'), rehearsed)

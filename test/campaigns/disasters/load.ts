@@ -1,4 +1,4 @@
-/** Writes orders and transfers without a pause, remembers which were acknowledged, and compares the tables with that. */
+/** Writes orders, transfers and deletions without a pause, remembers which were acknowledged, and compares the tables with that. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NativeAttributeValue } from '@aws-sdk/lib-dynamodb'
@@ -7,21 +7,35 @@ import type { Random } from '../random.ts'
 import { connect, makeTable, until } from './tables.ts'
 
 const ACCOUNTS = Array.from({ length: 12 }, (_, i) => `account-${i}`)
+const TABLES = ['orders', 'bank', 'ledger', 'carts']
 const PAUSE_MS = 30
+/** A cart is deleted when this many later ones exist, so that every older copy of a store has deleted items. */
+const CARTS = 10
 
-/** Writes that were acknowledged after `after` may be missing. `torn` transactions may be incomplete. */
-export type Allowance = { after: number; torn: number; hasNewStream?: boolean }
+/** Writes that were acknowledged between `after` and `before` may be missing. `torn` transactions may be incomplete. */
+export type Allowance = { after: number; before?: number; torn: number; hasNewStream?: boolean }
+
+export const NO_LOSS: Allowance = { after: Number.POSITIVE_INFINITY, torn: 0 }
+/** A killed process loses its open transaction, and a follower lags. Both take far less, even on a busy machine. */
+export const LAST_MOMENTS_MS = 5000
+
+export const tornIn = (plan: string) => new Set(plan.match(/transaction \S+ of/g)).size
 
 type Plain = Record<string, NativeAttributeValue>
 
 export class Load {
   readonly api: ReturnType<typeof connect>
+  /** The time at which the latest of the acknowledged writes was sent. */
+  lastAcknowledgedSentAt = 0
   readonly #endpoint: string
   readonly #choices: Random
   /** The times of the acknowledgements, by item ID. */
   readonly #acknowledged = new Map<string, number>()
   /** The sum of the transfers that the ledger does not explain, after transactions were reported as incomplete. */
   readonly #offsets = new Map<string, number>()
+  /** The carts that are not deleted yet, oldest first, and the times at which the others were. */
+  readonly #carts: string[] = []
+  readonly #deleted = new Map<string, number>()
   readonly #excused = new Set<string>()
   #receiver: Receiver | undefined
   #count = 0
@@ -37,7 +51,7 @@ export class Load {
   /** Replaces the tables of an earlier run. */
   async create(): Promise<void> {
     const { db, docs } = this.api
-    for (const TableName of ['orders', 'bank', 'ledger']) {
+    for (const TableName of TABLES) {
       const isGone = (error: Error) => error.name === 'ResourceNotFoundException'
       await until(`${TableName} is absent`, () => db.deleteTable({ TableName }).then(() => false, isGone))
     }
@@ -54,9 +68,9 @@ export class Load {
       StreamSpecification,
       Tags: [{ Key: 'team', Value: 'shop' }],
     })
-    for (const name of ['bank', 'ledger']) await makeTable(db, name)
+    for (const name of TABLES.slice(1)) await makeTable(db, name)
     for (const id of ACCOUNTS) await docs.put({ TableName: 'bank', Item: { id, balance: 0 } })
-    for (const TableName of ['orders', 'bank', 'ledger']) {
+    for (const TableName of TABLES) {
       const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
       await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification })
     }
@@ -74,13 +88,17 @@ export class Load {
     const writer = async (write: (id: string) => Promise<unknown>) => {
       for (; this.#isRunning; await sleep(PAUSE_MS)) {
         const id = `item-${this.#count++}`
-        await write(id).then(
-          () => this.#acknowledged.set(id, Date.now()),
-          () => sleep(300),
-        )
+        const sentAt = Date.now()
+        try {
+          await write(id)
+          this.lastAcknowledgedSentAt = Math.max(this.lastAcknowledgedSentAt, sentAt)
+          if (write !== this.#replaceCart) this.#acknowledged.set(id, Date.now())
+        } catch {
+          await sleep(300)
+        }
       }
     }
-    this.#writers = [this.#order, this.#order, this.#transfer, this.#transfer].map(writer)
+    this.#writers = [this.#order, this.#order, this.#transfer, this.#transfer, this.#replaceCart].map(writer)
   }
 
   /** Resolves when this many more writes have been acknowledged. */
@@ -96,6 +114,14 @@ export class Load {
 
   readonly #order = (id: string) =>
     this.api.docs.put({ TableName: 'orders', Item: { id, owner: this.#choices.pick(ACCOUNTS) } }, limited())
+
+  readonly #replaceCart = async (id: string) => {
+    await this.api.docs.put({ TableName: 'carts', Item: { id } }, limited())
+    if (this.#carts.push(id) <= CARTS) return
+    const oldest = this.#carts.shift()!
+    await this.api.docs.delete({ TableName: 'carts', Key: { id: oldest } }, limited())
+    this.#deleted.set(oldest, Date.now())
+  }
 
   readonly #transfer = (id: string) => {
     const first = this.#choices.below(ACCOUNTS.length)
@@ -132,12 +158,17 @@ export class Load {
     })
     const present = new Set([...orders, ...ledger].map(({ id }) => id))
     const lost = [...this.#acknowledged].filter(([id]) => !present.has(id))
-    assert.deepEqual(
-      lost.filter(([, time]) => time <= allowance.after),
-      [],
-      'acknowledged writes are lost',
-    )
-    const summary = `${this.#acknowledged.size} acknowledged writes compared, ${lost.length} lost`
+    const isOwed = ([, time]: [string, number]) => time <= allowance.after || time > (allowance.before ?? Infinity)
+    assert.deepEqual(lost.filter(isOwed), [], 'acknowledged writes are lost')
+    const carts = new Set<string>()
+    await until('the carts are read', async () => {
+      for (const { id } of await this.scan('carts')) carts.add(id)
+    })
+    const returned = [...this.#deleted].filter(([id]) => carts.has(id))
+    assert.deepEqual(returned.filter(isOwed), [], 'deleted items have returned')
+    const compared = `${this.#acknowledged.size} acknowledged writes and ${this.#deleted.size} deletions compared`
+    const summary = `${compared}, ${lost.length + returned.length} lost`
+    for (const [id] of returned) this.#deleted.delete(id)
     for (const [id] of lost) this.#acknowledged.delete(id)
 
     const ids = (items: Plain[]) => items.map(({ id }) => id as string).sort()

@@ -5,14 +5,18 @@ import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { keepAliveClock } from '../../../server/base/clock.ts'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { own } from '../upgrade/builds.ts'
 import type { Load } from './load.ts'
-import { secondsSince } from './tables.ts'
+import { secondsSince, until } from './tables.ts'
 
 export type SiteOptions = { interrupts: boolean; report(line: string): void }
+
+const STATUS_PAUSE_MS = 2000
 
 export class Site {
   readonly cluster: TavolaCluster
@@ -45,6 +49,24 @@ export class Site {
     const { code, output } = await this.tavola(words)
     assert.equal(code, 0, output)
     return output
+  }
+
+  /** Each run of the command is a new process, so the pauses leave the processor to the cluster. */
+  async untilStatus(problem: RegExp): Promise<void> {
+    await until(`the status shows ${problem}`, async () => {
+      await sleep(STATUS_PAUSE_MS)
+      assert.match(await this.succeeds('status'), problem)
+    })
+  }
+
+  /** Whether every partition has a leader, its log and three healthy replicas. */
+  async isWhole(): Promise<boolean> {
+    const { tables, problems } = JSON.parse(await this.succeeds('status', '--json')) as ClusterStatus
+    return tables.every(({ replicas }) => replicas.healthy === 3) && problems.every(({ level }) => level !== 'down')
+  }
+
+  async untilWhole(): Promise<void> {
+    await until('all replicas are healthy', () => sleep(STATUS_PAUSE_MS).then(() => this.isWhole()))
   }
 
   /** Prints the plan, kills the command at its first change, repeats it, and returns all that it has printed. */

@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Page } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
@@ -153,6 +154,41 @@ test.serial('a shortened log is repaired from the furthest replica', async t => 
   }
 })
 
+const reportsOf = (nodes: Nodes, id: string) =>
+  [...nodes.running.values()].flatMap(({ host }) => host.report().filter(({ partition }) => partition === id))
+
+async function isHalted(t: ExecutionContext, nodes: Nodes, id: string): Promise<void> {
+  await until(() => reportsOf(nodes, id).every(({ lacksLog }) => lacksLog), PATIENCE_MS)
+  t.regex(parsePartition((await nodes.metadata.get(partitionKey(id)))!.value).halted!, /and the log disagree/)
+  t.is(nodes.leader(id), undefined)
+  for (const name of nodes.running.keys())
+    await t.throwsAsync(async () => nodes.reader(name, id).get(Buffer.alloc(8)), { message: /halted/ })
+}
+
+test.serial('a shortened log is not continued while a replica is away or has crashed', async t => {
+  let hasCrashed = true
+  const { nodes } = await onDisk(t, { hasCrashed: node => node === 'n2' && hasCrashed })
+  const table = await nodes.table('T')
+  const { id } = table.partitions[0]!
+  await fill(nodes, table, 20)
+  await allHave(t, nodes, table, 20)
+  for (const name of ['n0', 'n1']) await nodes.stop(name)
+  await fill(nodes, table, 5, 20)
+  await nodes.stop('n2')
+  nodes.logs = await shortened(nodes, id, 15)
+  const log = await nodes.logs.open(id, 0)
+  const end = log.end()
+  const allRefuse = (why: RegExp) =>
+    until(() => reportsOf(nodes, id).every(({ refusesLog, reason }) => refusesLog && why.test(reason!)), PATIENCE_MS)
+  for (const name of ['n0', 'n1']) await nodes.run(name)
+  await allRefuse(/n2, which may have the last ones, does not answer/)
+  await nodes.run('n2')
+  await allRefuse(/n2 may have lost its last ones too/)
+  t.is(log.end(), end)
+  hasCrashed = false
+  await allHave(t, nodes, table, 25)
+})
+
 test.serial('a log with different entries stops its partition and no other', async t => {
   const { nodes } = await onDisk(t)
   const [table, other] = [await nodes.table('T'), await nodes.table('Other')]
@@ -170,12 +206,7 @@ test.serial('a log with different entries stops its partition and no other', asy
   for (const { position, bytes } of await kept.read(0, 1e9)) await copy.append(bytes, position - 1)
   nodes.logs = logs
   for (const name of names) await nodes.run(name)
-  for (const { host } of nodes.running.values()) {
-    await until(() => host.stopped().length > 0, PATIENCE_MS)
-    t.is(host.stopped().length, 1)
-    t.regex(host.stopped()[0]!.reason, /and its log disagree/)
-  }
-  t.is(nodes.leader(id), undefined)
+  await isHalted(t, nodes, id)
   await request(nodes, other, 'a', { kind: 'put', value: 'still' })
   t.deepEqual(await request(nodes, other, 'a', { kind: 'get' }), { kind: 'value', value: 'still' })
 })
@@ -249,7 +280,7 @@ test.serial('a replica whose file is damaged is rebuilt from the leader, and its
   }
 })
 
-test.serial('a replica with the only copy of lost entries is left unchanged', async t => {
+test.serial('a replica with the only copy of lost entries halts the partition, and is left unchanged', async t => {
   const { nodes, wipe, root } = await onDisk(t)
   const table = await nodes.table('T')
   const { id } = table.partitions[0]!
@@ -267,19 +298,11 @@ test.serial('a replica with the only copy of lost entries is left unchanged', as
   for (let i = 0; i < 20; i++) await request(nodes, table, `other${i}`, { kind: 'put', value: 'v' })
   const path = fileOf(kept, root, id)
   await nodes.run(kept)
-  const { host } = nodes.node(kept)
-  await until(() => host.stopped().length === 1, PATIENCE_MS)
-  // Each attempt to rebuild the replica asks the leader for a hash. When the second begins, the first has ended.
-  let attempts = 0
-  const { chain } = nodes.nodeClient
-  nodes.nodeClient.chain = (...question) => {
-    attempts += 1
-    return chain(...question)
-  }
-  await until(() => attempts >= 2, PATIENCE_MS)
-  t.regex(host.stopped()[0]!.reason, /disagree/)
-  // The attempts lock the file while they open and close it.
+  await isHalted(t, nodes, id)
   await nodes.stop(kept)
+  await nodes.stop(others[0]!)
+  await nodes.run(others[0]!)
+  await isHalted(t, nodes, id)
   t.false(existsSync(`${path}.stopped`))
   const rows = new Store(path, id)
   t.is(rows.reader.state().items, 20)

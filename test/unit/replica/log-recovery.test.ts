@@ -12,7 +12,7 @@ import { TailRetention } from '../../../server/engine/replica/tail-retention.ts'
 import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
-import type { LogStore, PartitionLog } from '../../../server/ports/log/log.ts'
+import { LogLost, type LogStore, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -90,13 +90,14 @@ test('a changed last entry is noticed', async t => {
 
 test('a loss longer than the log tail is not repaired', async t => {
   const { path, begun } = await given(t, 3000)
-  const { logs } = await begun(5)
-  await t.throwsAsync(open(path, logs, 3000), disagrees(/the log ends at 5, long before/))
-  const trimmed = await begun(5, 5)
-  const replica = await open(path, trimmed.logs, 3000)
-  await t.throwsAsync(replica.prepare(), disagrees(/has lost entry 6, and the file does not keep it any more/))
-  t.is(trimmed.log.end(), 5)
-  await replica.close('done')
+  for (const trimmed of [0, 5]) {
+    const { logs, log } = await begun(5, trimmed)
+    const replica = await open(path, logs, 3000)
+    const message = /has lost entry 6, and the file does not keep it any more/
+    await t.throwsAsync(replica.prepare(), { instanceOf: LogLost, message })
+    t.is(log.end(), 5)
+    await replica.close('done')
+  }
 })
 
 test('entries of another leader are not overwritten, and the replica stops', async t => {
@@ -227,6 +228,30 @@ test('a follower reapplies entries after a failed commit, even if the log does n
   t.is(replica.progress.applied, 0)
   Reflect.deleteProperty(writer, 'commit')
   await until(() => replica.progress.applied === entries.length)
+  await replica.close('done')
+})
+
+test('a commit that fails during a read is not taken for a trimmed log', async t => {
+  const { entries, begun } = await given(t)
+  const { logs, log } = await begun(10)
+  let store: Store | undefined
+  const openStore = (path: string, partition: string, tailBytes: number) =>
+    (store = new Store(path, partition, tailBytes))
+  const replica = await open(join(await tempFolder(t), 'q.db'), logs, 1e9, { openStore })
+  replica.follow('it does not lead', error => t.fail(error.message))
+  const { writer } = store!
+  log.read = (after, maxBytes) => {
+    Reflect.deleteProperty(log, 'read')
+    writer.commit = () =>
+      writer.transaction(() => {
+        throw new Error('database or disk is full')
+      })
+    t.throws(() => replica.commit(), { message: /full/ })
+    Reflect.deleteProperty(writer, 'commit')
+    return log.read(after, maxBytes)
+  }
+  await log.append(entries[10]!.bytes, 10)
+  await until(() => replica.progress.applied === 11)
   await replica.close('done')
 })
 

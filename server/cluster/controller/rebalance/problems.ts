@@ -25,7 +25,7 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
   const lacksLog = ({ record }: PartitionState) =>
     record.replicas.some(node => reports.get(node)?.get(record.id)?.lacksLog)
   return [
-    ...lostLogProblems(partitions.filter(lacksLog)),
+    ...lostLogProblems(partitions.filter(lacksLog), reports),
     ...(controller ? [] : [NO_CONTROLLER]),
     ...[...nodes.values()].flatMap(node =>
       nodeProblems(node, view, reports, controller).map(problem => ({ ...problem, nodes: [node.name] })),
@@ -48,15 +48,31 @@ function homeProblems({ nodes }: ClusterView, controller: ControllerRecord | und
 }
 
 /** Reports each table whose partitions have lost their logs. */
-function lostLogProblems(partitions: PartitionState[]): Problem[] {
+function lostLogProblems(partitions: PartitionState[], reports: Reports): Problem[] {
   const byTable = Map.groupBy(partitions, ({ table, name }) => (table ? qualifiedName(table) : name))
   return [...byTable].map(([table, own]) => ({
     reason: 'LogLost',
     level: 'down',
     table,
-    what: `${table} has lost the logs of ${count(own.length, 'partition')}, and serves only eventually consistent reads`,
-    doing: 'run `tavola recover`, which shows how to continue from the replicas; keep the volumes of the storage nodes',
+    ...lossOf(table, own, reports),
   }))
+}
+
+function lossOf(table: string, partitions: PartitionState[], reports: Reports): Pick<Problem, 'what' | 'doing'> {
+  const records = partitions.map(({ record }) => record)
+  const halted = records.flatMap(({ halted }) => halted ?? [])
+  if (halted.length > 0)
+    return {
+      what: `${table} has ${count(halted.length, 'halted partition')}, because ${halted[0]}`,
+      doing: 'run `tavola recover`, which shows the history that it would keep; all files are preserved',
+    }
+  const replicas = records.flatMap(({ id, replicas }) => replicas.flatMap(node => reports.get(node)?.get(id) ?? []))
+  const refusal = replicas.find(({ refusesLog }) => refusesLog)?.reason?.split(';')[0]
+  const loss = `${table} has lost the logs of ${count(records.length, 'partition')}, and serves only eventually consistent reads`
+  return {
+    what: refusal ? `${loss}: ${refusal}` : loss,
+    doing: 'put the current volumes of NATS back, or run `tavola recover`; keep the volumes of the storage nodes',
+  }
 }
 
 function nodeProblems(

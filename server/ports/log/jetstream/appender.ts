@@ -37,7 +37,9 @@ export class Appender {
   readonly #clock: Clock
   #queue: Append[] = []
   #working: Promise<void> | undefined
-  readonly #stopping = new AbortController()
+  #sending: Position | undefined
+  /** The pending appends are not retried, and fail with this error. */
+  #interruption: LogUnavailable | undefined
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport
@@ -46,6 +48,11 @@ export class Appender {
 
   get isBusy(): boolean {
     return this.#working !== undefined
+  }
+
+  /** The position of the append that is in flight. */
+  get sending(): Position | undefined {
+    return this.#sending
   }
 
   /** Positions must be consecutive. If an append fails, the queued ones fail too. */
@@ -58,12 +65,13 @@ export class Appender {
 
   /** Waits for pending appends. Those that would need a retry fail with `error`. */
   async stop(error: LogUnavailable): Promise<void> {
-    this.#stopping.abort(error)
+    if (this.#working) this.#interruption ??= error
     await this.#working
   }
 
   async #work(): Promise<void> {
     for (let append = this.#queue.shift(); append; append = this.#queue.shift()) {
+      this.#sending = append.position
       try {
         await this.#store(append)
         append.resolve()
@@ -72,6 +80,8 @@ export class Appender {
       }
     }
     this.#working = undefined
+    this.#sending = undefined
+    this.#interruption = undefined
   }
 
   /** Errors: PositionConflict; LogUnavailable; those of the transport. */
@@ -83,7 +93,7 @@ export class Appender {
       const outcome = await this.#try(append)
       if (outcome.kind === 'stored') return
       if (outcome.kind === 'taken') throw new PositionConflict(`position ${position} was taken by another process`)
-      this.#stopping.signal.throwIfAborted()
+      if (this.#interruption) throw this.#interruption
       retries ??= new Retries(this.#clock, RETRIES, start)
       if (outcome.final || !retries.allowAnother()) throw new LogUnavailable(outcome.reason)
       await retries.pause()

@@ -187,6 +187,8 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     // The buffer may contain entries that the stream has since lost.
     this.#received.clear()
     await this.poll()
+    if ((this.#appender.sending ?? 0) > this.end() + 1)
+      await this.#appender.stop(new LogUnavailable(`the log ends at ${this.end()}`))
     // Pending appends keep their expected positions; the stream refuses them if those are wrong.
     if (!this.#appender.isBusy) this.tail = this.end()
   }

@@ -53,6 +53,8 @@ export class EtcdMetadata implements Metadata {
   readonly #leases = new Set<EtcdLease>()
   /** Many watches see the same deletions, and each must verify the fence afterwards. */
   readonly #fenceChecks = new SingleFlight(() => this.#verifyFence())
+  /** The highest revision that etcd has answered with. */
+  #revision = 0
 
   /** Only `fenced` passes `view`. */
   constructor(options: EtcdMetadataOptions, view?: { client: EtcdClient; standby: Standby; fence: Fence }) {
@@ -86,16 +88,19 @@ export class EtcdMetadata implements Metadata {
     const retryIf = (error: Error) => error instanceof EtcdUnavailable && error.unsent
     const policy = { pauseMs: RETRY_MS, limitMs: COMMIT_RETRY_LIMIT_MS, retryIf }
     const send = () => this.#client.once(member => member.kv.txn(request))
-    const { succeeded, responses } = await retry(this.#clock, policy, send).catch(error => {
+    const known = this.#revision
+    const { succeeded, header, responses } = await retry(this.#clock, policy, send).catch(error => {
       if (error instanceof EtcdLeaseInvalidError) throw new LeaseLost(error.message)
       throw error instanceof EtcdUnavailable ? toPortError(error) : error
     })
     if (!succeeded && this.#fence && responses[0]!.response_range.kvs.length === 0) throw new MetadataLost()
+    this.#checkRevision(Number(header.revision), known)
     return succeeded
   }
 
   async watch(prefix: string, listener: (changes: MetadataChange[], revision: number) => void): Promise<() => void> {
-    const onChanges = (changes: KeyChange[], revision: number) =>
+    const onChanges = (changes: KeyChange[], revision: number) => {
+      this.#revision = Math.max(this.#revision, revision)
       listener(
         changes.map(({ key, entry }) => ({
           key: key.slice(this.#prefix.length),
@@ -103,6 +108,7 @@ export class EtcdMetadata implements Metadata {
         })),
         revision,
       )
+    }
     const fence = this.#fence && { read: this.#read, verify: () => this.#fenceChecks.run() }
     const watch = await available(PrefixWatch.begin(this.#client, this.#prefix + prefix, onChanges, fence))
     this.#watches.add(watch)
@@ -145,9 +151,17 @@ export class EtcdMetadata implements Metadata {
   /** INV-M5  The fence is compared in the same transaction as the read. */
   async #readFenced(request: IRangeRequest): Promise<IRangeResponse> {
     const txn = { compare: this.#fenceConditions(), success: [{ request_range: request }], failure: [] }
+    const known = this.#revision
     const { succeeded, header, responses } = await this.#client.repeat(member => member.kv.txn(txn))
     if (!succeeded) throw new MetadataLost()
+    this.#checkRevision(Number(header.revision), known)
     return { ...responses[0]!.response_range, header }
+  }
+
+  /** Requests are linearizable, so only a restored snapshot answers with less than was `known` before the request. */
+  #checkRevision(revision: number, known: number): void {
+    if (revision < known && this.#fence?.refusesOlder) throw new MetadataLost()
+    this.#revision = Math.max(this.#revision, revision)
   }
 
   /** Errors: MetadataLost, if the fence is closed. */
