@@ -16,6 +16,8 @@ export type Regions = {
   regions: Region[]
   /** Cuts a region off from all others, and returns a function that reconnects it. */
   isolate(region: Region): () => void
+  /** Stops a region, and starts it again after `meanwhile`. The region's object gets the new clients. */
+  restart(region: Region, meanwhile: () => Promise<unknown>): Promise<void>
   close(): Promise<void>
 }
 
@@ -49,21 +51,27 @@ export async function startRegions(count: number, { timing, node }: RegionsOptio
         }),
     ),
   )
-  const regions = await Promise.all(
-    names.map(async (name): Promise<Region> => {
-      const peers = ways
-        .filter(({ from }) => from === name)
-        .map(({ to, proxy }) => ({ region: to, endpoint: `http://127.0.0.1:${proxy.port}`, ...keyOf(name, to) }))
-      const peersFile = join(folder.path, `${name}.json`)
-      await writeFile(peersFile, JSON.stringify({ peers }))
-      const options = { region: name, peers: peersFile, replicationTiming: { ...QUICK, ...timing } }
-      const started = await startTestNode({ inMemory: true, ...options, ...node?.(name) })
-      targets.get(name)!.port = Number(new URL(started.endpoint).port)
-      return { name, peersFile, node: started, ...connect(started.endpoint, name) }
-    }),
-  )
+  const start = async (name: string): Promise<Region> => {
+    const peers = ways
+      .filter(({ from }) => from === name)
+      .map(({ to, proxy }) => ({ region: to, endpoint: `http://127.0.0.1:${proxy.port}`, ...keyOf(name, to) }))
+    const peersFile = join(folder.path, `${name}.json`)
+    await writeFile(peersFile, JSON.stringify({ peers }))
+    const options = { region: name, peers: peersFile, replicationTiming: { ...QUICK, ...timing } }
+    const started = await startTestNode({ inMemory: true, ...options, ...node?.(name) })
+    targets.get(name)!.port = Number(new URL(started.endpoint).port)
+    return { name, peersFile, node: started, ...connect(started.endpoint, name) }
+  }
+  const regions = await Promise.all(names.map(start))
   return {
     regions,
+    async restart(region, meanwhile) {
+      await region.node.close()
+      await meanwhile()
+      const { db } = region
+      Object.assign(region, await start(region.name))
+      db.destroy()
+    },
     isolate({ name }) {
       const links = ways
         .filter(({ from, to }) => from === name || to === name)

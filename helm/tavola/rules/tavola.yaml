@@ -736,6 +736,17 @@ groups:
             has, delete the table, and add the replica again; see docs/operate/global-tables.md. The alert ends with the
             table, or after 7 days.
 
+      - alert: TavolaRegionOutdated
+        expr: max(tavola_problems{reason="RegionOutdated"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          problem: RegionOutdated
+          summary: 'This region runs from an older copy of a global table, and refuses its reads and writes.'
+          action: >-
+            Send its clients to another region. The status says whether the table is repairing itself. If it is not,
+            put the latest data back, or remove the replica and add it again; see docs/operate/global-tables.md.
+
       - alert: TavolaReplicaIncomplete
         expr: max(tavola_problems{reason="ReplicaIncomplete"}) > 0
         labels:

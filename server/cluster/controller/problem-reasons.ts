@@ -7,6 +7,7 @@ export const REPLICATION_REASONS = [
   'ReplicaCreationFailed',
   'ReplicaRemoved',
   'ReplicaIncomplete',
+  'RegionOutdated',
 ] as const
 
 /** The names of all problems that the cluster status reports. Alerts depend on them, so they never change. */
@@ -50,6 +51,7 @@ export const PROBLEM_REASONS = [
   'EncryptionInProgress',
   'EncryptionWaiting',
   ...REPLICATION_REASONS,
+  'RegionRepaired',
 ] as const
 
 export type ProblemReason = (typeof PROBLEM_REASONS)[number]

@@ -1,9 +1,9 @@
 /** Derives the state and the problems of global tables from their progress records. It is pure. */
 
 import { qualifiedName } from '../../data/model/account.ts'
-import { peersOf, selfOf } from '../../data/model/replication-group.ts'
+import { outdatedOf, peersOf, selfOf } from '../../data/model/replication-group.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import type { ReplicaProgress } from '../state/regions.ts'
+import type { PeerProgress, ReplicaProgress } from '../state/regions.ts'
 import type { Problem } from './problem-reasons.ts'
 import { duration } from './rebalance/problems.ts'
 
@@ -20,6 +20,9 @@ export type PeerStatus = {
   /** For how long calls to the peer have been failing. */
   awayMs?: number
   error?: string
+  loss?: PeerProgress['loss']
+  /** The table in this region is incomplete or outdated, and would stay so without this peer. */
+  isNeeded?: boolean
 }
 
 const FAILING_MS = 30_000
@@ -30,23 +33,31 @@ const ENDING_SHOWN_MS = 7 * DAY_MS
 const GUIDE = 'docs/operate/global-tables.md'
 
 export function peerStatuses(table: TableRecord, progress: ReplicaProgress | undefined): PeerStatus[] {
+  const sources = peersOf(table).filter(({ status }) => status !== 'CREATING')
   return peersOf(table).map(({ id, region, status }) => {
     const { inbox: _, ...figures } = progress?.peers[id] ?? {}
-    return { table: qualifiedName(table), region, status, ...figures }
+    const isOnlySource = table.filling !== undefined && sources.every(source => source.id === id)
+    const isNeeded = isOnlySource || table.group!.outdated?.[id] !== undefined
+    return { table: qualifiedName(table), region, status, ...figures, ...(isNeeded && { isNeeded }) }
   })
 }
 
 /** `progress` is the record of the table's current or last replica ID. */
 export function replicationProblems(table: TableRecord, progress: ReplicaProgress | undefined, now: number): Problem[] {
-  if (!table.group || !progress) return []
+  const refusal = outdated(table)
+  if (!table.group || !progress) return refusal
   const isFilling = selfOf(table.group).status === 'CREATING'
   const ofPeers = peerStatuses(table, progress).flatMap(peer => [
-    failure(peer) ?? (isFilling ? undefined : lateness(peer)),
+    loss(peer) ?? failure(peer) ?? (isFilling ? undefined : lateness(peer)),
     clockOffset(peer),
   ])
   const own =
-    table.status === 'DELETING' ? [] : [settings(progress), creation(table, progress, now), end(progress, now)]
-  return [...ofPeers, ...own].flatMap(problem => (problem ? { ...problem, table: qualifiedName(table) } : []))
+    table.status === 'DELETING'
+      ? []
+      : [settings(progress), creation(table, progress, now), repair(progress, now), end(progress, now)]
+  return [...refusal, ...ofPeers, ...own].flatMap(problem =>
+    problem ? { ...problem, table: qualifiedName(table) } : [],
+  )
 }
 
 /** Lags are mostly below a second. */
@@ -56,6 +67,36 @@ export function lagText(ms: number): string {
 
 export function offsetText(ms: number): string {
   return ms === 0 ? 'none' : `${lagText(Math.abs(ms))} ${ms > 0 ? 'ahead' : 'behind'}`
+}
+
+function outdated(record: TableRecord): Problem[] {
+  const found = outdatedOf(record)
+  if (!found) return []
+  const table = qualifiedName(record)
+  const what = `this region runs from an older copy of the global table ${table}, and refuses its reads and writes`
+  const doing =
+    found.kind === 'behind'
+      ? `it is fetching the missing writes from ${found.region}, and then serves again; send clients there meanwhile`
+      : `the copy may hold deleted items, so it cannot rejoin; ${wayOut(table, selfOf(record.group!).region, found.region)}`
+  return [{ reason: 'RegionOutdated', level: 'down', what, doing, table }]
+}
+
+function loss({ table, region, loss }: PeerStatus): Problem | undefined {
+  if (loss === undefined) return undefined
+  const cause = loss === 'missing' ? 'has lost its replica' : 'runs from an older copy'
+  const what = `${region} ${cause} of the global table ${table}, so no writes are exchanged with it`
+  return { reason: 'ReplicationFailing', level: 'risk', what, doing: wayOut(table, region, 'this region') }
+}
+
+function wayOut(table: string, lost: string, intact: string): string {
+  return `put the latest data of ${lost} back, or run \`tavola remove-replica ${lost} ${table}\` in ${intact} and fail back as ${GUIDE} describes`
+}
+
+function repair({ table, repairedAt }: ReplicaProgress, now: number): Problem | undefined {
+  if (repairedAt === undefined || now - repairedAt > DAY_MS) return undefined
+  const what = `this region ran from an older copy of the global table ${table}, and has fetched the missing writes`
+  const doing = 'check its regional tables, which no other region can repair'
+  return { reason: 'RegionRepaired', level: 'note', what, doing }
 }
 
 function failure({ table, region, error, lagMs = 0, awayMs = 0 }: PeerStatus): Problem | undefined {

@@ -1,4 +1,5 @@
 /** The other installations with which tables can be replicated, and the records of that replication. */
+import type { OutboxMark } from '../../engine/partition/versions.ts'
 import { REPLICATION } from '../../ports/metadata/keys.ts'
 
 /** The regions of `--peers`. */
@@ -26,6 +27,9 @@ export class PeerError extends Error {
 export const PEER_TARGET = 'TavolaReplication'
 export const REPLICA_ADMIN_TARGET = 'TavolaGlobalTables'
 
+/** The error code with which a region refuses calls because it runs from a copy that is too old. */
+export const OUTDATED_REPLICA = 'OutdatedReplicaException'
+
 export function unlistedRegion(region: string): PeerError {
   return new PeerError(`The region ${region} is not listed in --peers.`)
 }
@@ -41,6 +45,11 @@ export type Cursor = {
   from: number
   to: number
   next?: number
+  /** The last writes that a pull and a comparison have seen. The peer checks that it still has them. */
+  mark?: OutboxMark
+  compared?: OutboxMark
+  /** The successors that the peer has listed. */
+  heirs?: string[]
   /** The partition takes no more writes, and all of them have arrived. */
   isFinal?: boolean
   /** It is also retired, and its successors have cursors. */
@@ -58,6 +67,8 @@ export type Inbox = {
   ranges: PendingRange[]
   /** The number of departed members that `ranges` accounts for. */
   departures: number
+  /** The last comparison that was added to `ranges` because this replica was outdated. */
+  comparison?: string
   /** The next key of the periodic comparison, and when its last pass ended. */
   repairFrom?: string
   repairedAt: number
@@ -76,6 +87,8 @@ export type PeerProgress = {
   awayMs: number
   /** The cause of the current failure, which may also lie in this region. */
   error?: string
+  /** The peer answers, but has no such replica, or a copy of it that is too old. */
+  loss?: 'missing' | 'too-old'
 }
 
 /** This replica has every write that the members in `members` had acknowledged at the time `at`. */
@@ -93,6 +106,8 @@ export type ReplicaProgress = {
   /** Why the settings of the group cannot be applied here, or why the last new replica could not be created. */
   settingsError?: string
   creationError?: string
+  /** When the replica last got back writes that it had lost. */
+  repairedAt?: number
   /** When the replica left its group. The record stays for a while, so that peers can still learn of that. */
   endedAt?: number
   /** It was removed by force, or lost its last peer while it was being filled. */

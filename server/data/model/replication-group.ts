@@ -22,7 +22,15 @@ export type ReplicationGroup = SharedState & {
   self: string
   /** DisassociationProtectionEnabled was set to false for this replica. */
   mayDisassociate?: boolean
+  /** The peers, by ID, that have shown that this replica went back in time. It serves no items while there is one. */
+  outdated?: Record<string, Outdated>
 }
+
+/**
+ * A replica that is `behind` lacks writes of its own that the peer has, and gets them back with the named comparison.
+ * One that is `too-old` may hold items whose tombstones the peer has removed, so no comparison can repair it.
+ */
+export type Outdated = { kind: 'behind'; comparison: string } | { kind: 'too-old' }
 
 export type Peer = Member & { id: string }
 
@@ -48,6 +56,21 @@ export function peersOf({ group }: Grouped): Peer[] {
 /** A table keeps its last group after it has become regional again. */
 export function isGlobal(table: Grouped): boolean {
   return peersOf(table).length > 0
+}
+
+/** Returns the worst finding of a peer that is still a member, with that peer's region. */
+export function outdatedOf(table: Grouped): (Outdated & { region: string }) | undefined {
+  const outdated = table.group?.outdated
+  if (!outdated) return undefined
+  const findings = peersOf(table).flatMap(({ id, region }) => (outdated[id] ? { ...outdated[id], region } : []))
+  return findings.find(({ kind }) => kind === 'too-old') ?? findings[0]
+}
+
+/** Sets or removes the finding of one peer. */
+export function withOutdated(group: ReplicationGroup, peer: string, finding: Outdated | undefined): ReplicationGroup {
+  const { [peer]: _, ...outdated } = group.outdated ?? {}
+  if (finding) outdated[peer] = finding
+  return { ...group, outdated: Object.keys(outdated).length > 0 ? outdated : undefined }
 }
 
 export function departedOf({ members }: SharedState): string[] {

@@ -45,8 +45,17 @@ export function digestOf(key: Buffer, { time, origin }: Stamp): string {
 /** Every call names the replica, and how many members of its group the caller knows to be gone. */
 export type ReplicaFence = { id: string; departures: number }
 
+/** An outbox number and the time of its write. A partition that went back in time uses the number at another time. */
+export type OutboxMark = { number: number; time: number }
+
 /** Asks for the versions that this region wrote after the outbox number `after`, and waits up to `waitMs` for one. */
-export type PullRequest = { replica: ReplicaFence; after: number | undefined; waitMs: number }
+export type PullRequest = {
+  replica: ReplicaFence
+  after: number | undefined
+  waitMs: number
+  /** The latest writes that the caller has received. */
+  marks?: OutboxMark[]
+}
 
 export type PullPage = {
   versions: Version[]
@@ -55,6 +64,10 @@ export type PullPage = {
   head: number
   /** The outbox does not have the keys after `after`. The caller must compare the partition's rows instead. */
   isLost: boolean
+  /** The caller has received writes that the partition no longer has. `isLost` is then set too. */
+  isRewound?: boolean
+  /** Identifies the write with the number `next`. */
+  mark?: OutboxMark
   /** The partition takes no more writes, and this page has the last of them. */
   isFinal: boolean
   /** How long the call waited, and the age of the oldest write in the page. */

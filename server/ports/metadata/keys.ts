@@ -151,6 +151,11 @@ export const CHECKPOINTS = key('checkpoints/<trigger>/<shard>', 'How far a shard
 export const REPLICATION = key('replication/<replica ID>', 'How far a replica has received the writes of its peers.', {
   copied: 'no',
 })
+export const REPLICATION_EPOCHS = key(
+  'replication-epochs/<replica ID>/<peer ID>',
+  'Reveals an older copy of a region.',
+  { copied: 'lazily' },
+)
 
 // Scaling, usage and activity
 export const SCALABLE_TARGETS = key('scalable-targets/<account>/<region>/<target>', 'A target of auto scaling.')

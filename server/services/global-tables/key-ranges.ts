@@ -8,11 +8,13 @@ export function callFirstOwner<T>(
   routes: LeaderClient,
   table: TableRecord,
   { from, to }: KeyRange,
-  call: (leader: PartitionLeader, range: KeyRange) => Promise<T>,
+  call: (leader: PartitionLeader, range: KeyRange, partition: string) => Promise<T>,
 ): Promise<T> {
   return routes.retryAfterSplit(table, current => {
     const slice = sliceOf(current.partitions, from)
     const end = hashRange(slice.from, slice.to).to
-    return routes.call(slice.id, current, leader => call(leader, { from, to: end.compare(to) < 0 ? end : to }))
+    return routes.call(slice.id, current, leader =>
+      call(leader, { from, to: end.compare(to) < 0 ? end : to }, slice.id),
+    )
   })
 }

@@ -50,7 +50,9 @@ const regions = { fromRegion: required(region), toRegion: required(region) }
 const name = { account: required(string({ pattern: '\\d{12}' })), table: required(bareTableName) }
 const table = { ...regions, ...name }
 const shared = { ...name, from: required(replica), to: required(replica) }
-const replicas = { ...regions, ...shared }
+/** `epoch` is the caller's; see epochs.ts. Version 0.3 neither sends nor reads epochs and marks. */
+const replicas = { ...regions, ...shared, epoch: count }
+const mark = structure({ number: required(count), time: required(milliseconds) })
 const waitMs = required(long({ min: 0, max: 5000 }))
 
 /** One Watch call names at most this many partitions. */
@@ -100,6 +102,8 @@ export const MESSAGES = {
       /** The status of the caller or of the callee, if either is gone. Nothing else is returned then. */
       callerIs: enumeration(['LEFT', 'REMOVED']),
       hasLeft: boolean(),
+      /** A caller whose epoch is too old gets only this. */
+      epoch: count,
       state: sharedState,
       isProtected: boolean(),
       /** The table is being deleted, so its partitions are the last ones. */
@@ -114,6 +118,7 @@ export const MESSAGES = {
       ...replicas,
       partition: required(partition),
       after: count,
+      marks: list(mark, { max: 2 }),
       waitMs,
     }),
     answer: structure({
@@ -125,6 +130,7 @@ export const MESSAGES = {
       waitedMs: required(milliseconds),
       ageMs: required(milliseconds),
       end: count,
+      mark,
     }),
   },
   /**
@@ -150,7 +156,7 @@ export const MESSAGES = {
       known: required(list(string({ max: 16 }), { max: 10_000 })),
       departed: required(list(replica, { max: 10_000 })),
     }),
-    answer: structure({ versions: required(versions), until: required(key) }),
+    answer: structure({ versions: required(versions), until: required(key), partition, mark }),
   },
 }
 

@@ -8,6 +8,7 @@ import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'
 import { REPLICATION, TABLES } from '../../ports/metadata/keys.ts'
 import type { CheckDeps } from './checks.ts'
+import { Epochs } from './epochs.ts'
 import { replicationMetrics } from './metrics.ts'
 import { replicasPage } from './replicas-page.ts'
 import type { Replicator } from './run/replicator.ts'
@@ -34,11 +35,16 @@ export function globalTables(server: Server, options: GlobalTableOptions): Start
     },
   }
   const ends = new PartitionEnds(server)
+  const epochs = new Epochs(server.metadata)
   let replicator: Replicator | undefined
   const load = async () => (replicator ??= new (await import('./run/replicator.ts')).Replicator(server, timing))
   return {
     apis: [
-      api({ protocol: peerProtocol, operations: peerOperations, callOf: context => ({ server, ends, context }) }),
+      api({
+        protocol: peerProtocol,
+        operations: peerOperations,
+        callOf: context => ({ server, ends, epochs, context }),
+      }),
       api({
         protocol: awsJson10(REPLICA_ADMIN_TARGET, 'dynamodb'),
         operations: async () => [(await import('./RemoveLostReplica.ts')).removeLostReplica],

@@ -38,6 +38,11 @@ function beforeAdding(change: (effect: Effect, batches: Batches) => void): () =>
 }
 
 export const REGION_PLANTS: Record<string, Plant<Theme>> = {
+  'trust-any-cursor': {
+    does: 'a pull does not check that its partition still has the writes that the caller has received',
+    often: 'rewind',
+    plant: () => around(Replication.prototype, 'pull', (_, pull, request) => pull({ ...request, marks: [] })),
+  },
   'keep-a-silent-write': {
     does: 'a write that changes nothing gets a stamp, but is not sent (INV-W2)',
     often: 'plain',

@@ -6,12 +6,12 @@ import { runRegions } from './run.ts'
 import { drawRegions } from './script.ts'
 
 test.serial('three regions converge in one run of each theme', async t => {
-  for (let seed = 1; seed <= 9; seed++)
+  for (let seed = 1; seed <= 10; seed++)
     t.deepEqual((await runRegions(drawRegions(seed))).failures, [], `npm run simulate -- --regions --seed ${seed}`)
 })
 
 test.serial('the same seed is the same run', async t => {
-  const script = drawRegions(10)
+  const script = drawRegions(11)
   t.is((await runRegions(script)).hash, (await runRegions(script)).hash)
 })
 

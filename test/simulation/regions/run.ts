@@ -21,11 +21,13 @@ import { type Json, World } from '../world.ts'
 import { RegionClients } from './clients.ts'
 import { possibleValues } from './model.ts'
 import { WideNetwork } from './network.ts'
+import { forbidOutdated, hasOldCopy, Rewind } from './rewind.ts'
 import { KEYS, REGIONS, type RegionsScript, type Theme } from './script.ts'
 
 const TIMING = { exchangeMs: 1000, busyMs: 100, waitMs: 1000, pullMs: 20, idlePulls: 1, timeoutMs: 2000 }
 const THEME_TIMING: Partial<Record<Theme, Partial<Timing>>> = {
   collect: { exchangeMs: 500, waitMs: 500, windowMs: 1000, collectMs: 500, outboxMs: 1500 },
+  rewind: { exchangeMs: 500, idleExchangeMs: 500, waitMs: 500, collectMs: 500, idleCollectMs: 500 },
   repair: { repairMs: 2000 },
 }
 const POLL_MS = 200
@@ -34,6 +36,8 @@ export async function runRegions(script: RegionsScript, options: RunOptions = {}
   const prepare = (folder: string) => {
     const network = new WideNetwork(randomOf(script.seed, 1))
     const shared = { time: new VirtualTime(), timing: { ...TIMING, ...THEME_TIMING[script.theme] } }
+    if (script.theme === 'rewind' && hasOldCopy(script.seed))
+      Object.assign(shared.timing, { windowMs: 1500, repairMs: 2000 })
     for (const [i, { clockOffsetMs, ...setup }] of script.setups.entries()) {
       const name = REGIONS[i]!
       const region = { ...shared, name, clockOffsetMs, regionsOf: network.regionsOf.bind(network, i) }
@@ -65,6 +69,7 @@ class RegionsRun {
   }
 
   whole(): void {
+    const stopWatching = this.#drivers.map(({ world }) => forbidOutdated(world))
     this.#boot()
     this.#work()
     const drivers = this.#staying.map(region => this.#drivers[region]!)
@@ -87,6 +92,8 @@ class RegionsRun {
       checkIndexes(driver)
       if (driver.world.options.replicas > 1) checkReplicas(driver.world, driver)
     }
+    for (const stop of stopWatching) stop()
+    if (this.#script.theme === 'rewind') new Rewind(this.#network, drivers, this.#script).run()
   }
 
   #boot(): void {

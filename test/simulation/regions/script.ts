@@ -13,8 +13,20 @@ export const KEYS = Array.from({ length: 12 }, (_, i) => `k${i}`)
  * - `collect`: tombstones and outbox rows are removed within seconds.
  * - `repair`: pulls lose their versions, which only the periodic comparison can find.
  * - `delete`, `disassociate` and `lose`: one region leaves the group.
+ * - `rewind`: after the work, one region runs from an older copy, and then its original returns.
  */
-const THEMES = ['plain', 'split', 'transact', 'expire', 'collect', 'repair', 'delete', 'disassociate', 'lose'] as const
+const THEMES = [
+  'plain',
+  'split',
+  'transact',
+  'expire',
+  'collect',
+  'repair',
+  'delete',
+  'disassociate',
+  'lose',
+  'rewind',
+] as const
 export type Theme = (typeof THEMES)[number]
 
 /** `repeat` puts the value that the region has, and `expire` puts one that expires within a second. */

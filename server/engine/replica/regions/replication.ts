@@ -12,6 +12,7 @@ import {
   type MergeAnswer,
   type MergeRequest,
   OLDEST,
+  type OutboxMark,
   PAGE_BYTES,
   PAGE_KEYS,
   type PullPage,
@@ -20,7 +21,7 @@ import {
   type Version,
   type VersionsPage,
 } from '../../partition/versions.ts'
-import type { Obsolete } from '../../store/stamps.ts'
+import type { Obsolete, OutboxRow } from '../../store/stamps.ts'
 import type { Store } from '../../store/store.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
@@ -54,12 +55,47 @@ const COLLECT_MS = 3000
 /** Every method may throw NotLeading, and may be repeated. */
 export class Replication {
   readonly #deps: ReplicationDeps
+  /** Most pulls bring the mark of the last page, which saves reading it. It is valid for one replica ID. */
+  #lastMark: OutboxMark | undefined
+  #markedReplica = ''
 
   constructor(deps: ReplicationDeps) {
     this.#deps = deps
   }
 
-  async pull({ replica, after, waitMs }: PullRequest): Promise<PullPage> {
+  async pull(request: PullRequest): Promise<PullPage> {
+    const isRewound = await this.#isRewound(request)
+    const page = await this.#nextPage(isRewound ? { ...request, after: undefined } : request)
+    return { ...page, isRewound, mark: page.mark ?? (await this.#markAt(page.next)) }
+  }
+
+  /** A leader has every write that an earlier one has offered, unless the partition went back in time. */
+  async #isRewound({ replica, after = 0, marks = [] }: PullRequest): Promise<boolean> {
+    this.#check(replica)
+    if (this.#markedReplica !== replica.id) this.#lastMark = undefined
+    this.#markedReplica = replica.id
+    if (Math.max(after, ...marks.map(({ number }) => number)) > this.#deps.store.stamps.head()) return true
+    for (const { number, time } of marks) {
+      const own = await this.#markAt(number)
+      if (own && own.time !== time) return true
+    }
+    return false
+  }
+
+  /** Returns undefined if the outbox no longer has that number. */
+  async #markAt(number: number): Promise<OutboxMark | undefined> {
+    if (number === 0) return undefined
+    if (this.#lastMark?.number === number) return this.#lastMark
+    return this.#markIn(await this.#deps.store.stamps.outbox(number - 1, 1), number)
+  }
+
+  #markIn(rows: OutboxRow[], number: number): OutboxMark | undefined {
+    const row = rows.findLast(({ first }) => first <= number)
+    this.#lastMark = row && { number, time: row.time }
+    return this.#lastMark
+  }
+
+  async #nextPage({ replica, after, waitMs }: PullRequest): Promise<PullPage> {
     const { store, applier, clock, grown } = this.#deps
     const start = clock.monotonic()
     const waited = () => clock.monotonic() - start
@@ -71,7 +107,7 @@ export class Replication {
     const [head, hasEnded] = [store.stamps.head(), this.#hasEnded()]
     const page = { versions: [], next: head, head, isLost: false, isFinal: hasEnded, waitedMs: waited(), ageMs: 0 }
     if (after === head) return { ...page, end: applier.state.position }
-    const rows = after === undefined || after > head ? [] : await store.stamps.outbox(after, PAGE_KEYS)
+    const rows = after === undefined ? [] : await store.stamps.outbox(after, PAGE_KEYS)
     const [oldest] = rows
     if (!oldest || oldest.first > after! + 1) return { ...page, isLost: true }
     const keys = rows.flatMap(row => row.keys).slice(after! + 1 - oldest.first, after! + 1 - oldest.first + PAGE_KEYS)
@@ -79,7 +115,8 @@ export class Replication {
     const { versions, count } = await this.#read(keys, replica.id)
     const next = after! + count
     const ageMs = Math.max(0, clock.now() - oldest.time)
-    return { ...page, versions, next, head: Math.max(head, next), isFinal: hasEnded && next >= head, ageMs }
+    const mark = this.#markIn(rows, next)
+    return { ...page, versions, next, mark, head: Math.max(head, next), isFinal: hasEnded && next >= head, ageMs }
   }
 
   async digests(request: KeysRequest): Promise<DigestsPage> {

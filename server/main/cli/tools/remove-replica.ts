@@ -13,8 +13,13 @@ export type RemovalOptions = Owner & { lostRegion: string; tables: string[]; yes
 export async function removeReplica(options: RemovalOptions, source: Source): Promise<string> {
   const { lostRegion: region, yes } = options
   const { replication = [] } = await source.readStatus()
-  const chosen = choose(replication, options, await accountOf(options, source))
-  const plan = planText(region, chosen)
+  const matching = choose(replication, options, await accountOf(options, source))
+  // A table that would serve incomplete data must be named, because --all --yes is typed without reading a plan.
+  const isNamed = options.tables.length > 0
+  const chosen = matching.filter(({ isNeeded }) => isNamed || !isNeeded)
+  const warning = incompleteText(region, matching, isNamed)
+  if (chosen.length === 0) throw new FatalError(warning.trim())
+  const plan = planText(region, chosen) + warning
   if (!yes) return `${plan}\nNothing was changed. Add --yes to remove these replicas.\n`
   const failures: string[] = []
   for (const { table } of chosen) {
@@ -26,7 +31,7 @@ export async function removeReplica(options: RemovalOptions, source: Source): Pr
         failures.push(`${table}: ${error.message}`)
       })
   }
-  const outcome = `${region} was removed from ${chosen.length - failures.length} of ${chosen.length} tables.`
+  const outcome = `${region} was removed from ${chosen.length - failures.length} of ${matching.length} tables.`
   if (failures.length > 0) throw new FatalError([`${outcome} These have failed:`, ...failures].join('\n'))
   return `${plan}\n${outcome} The remaining regions learn of that from this one.\n`
 }
@@ -48,6 +53,14 @@ function choose(all: PeerStatus[], { lostRegion, tables }: RemovalOptions, accou
     if (!found) throw new FatalError(`There is no table ${name} with a replica in ${lostRegion}. See tavola status.`)
     return found
   })
+}
+
+function incompleteText(region: string, peers: PeerStatus[], isNamed: boolean): string {
+  const names = peers.flatMap(({ table, isNeeded }) => (isNeeded ? table : []))
+  if (names.length === 0) return ''
+  const cause = `Warning: this region has only an incomplete or older copy of ${names.join(', ')}.`
+  const effect = `Without ${region}, that copy is served as it is, and items of any age may be missing.`
+  return `${cause}\n${effect}\n${isNamed ? '' : '--all leaves such tables out. To accept the loss, name them instead.\n'}`
 }
 
 function planText(region: string, peers: PeerStatus[]): string {

@@ -1,7 +1,8 @@
 /** Looks up the table that a request names. */
 
 import { dataTableName, tableName } from '../../../data/model/arn.ts'
-import { dynamo, resourceNotFound } from '../../../data/model/errors.ts'
+import { dynamo, internalServerError, resourceNotFound } from '../../../data/model/errors.ts'
+import { outdatedOf } from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
@@ -9,7 +10,8 @@ import { checkKeyAccess } from './encryption.ts'
 
 /**
  * Finds a table by name or ARN for an item operation.
- * Errors: ResourceNotFoundException if it is missing, CREATING or DELETING; those of `tableName`.
+ * Errors: ResourceNotFoundException if it is missing, CREATING or DELETING; InternalServerError if it is an outdated
+ * replica of a global table; those of `tableName`.
  */
 export function findForData(call: Call, given: string): TableRecord {
   // Table names contain no colon, so the first lookup never matches an ARN.
@@ -18,7 +20,18 @@ export function findForData(call: Call, given: string): TableRecord {
     throw maybeStale(tableName(call, given), resourceNotFound())
   call.meter.touched(table)
   checkKeyAccess(table, call)
+  if (table.group?.outdated) checkCurrent(table)
   return table
+}
+
+/** The error is a server error, so that clients retry or fail over to another region. */
+function checkCurrent(table: TableRecord): void {
+  const outdated = outdatedOf(table)
+  if (!outdated) return
+  const next = outdated.kind === 'behind' ? 'It is fetching the missing writes' : '`tavola status` shows the next step'
+  throw internalServerError(
+    `This region runs from an older copy of the global table ${table.name}. ${next}. Use ${outdated.region} meanwhile.`,
+  )
 }
 
 /** Finds a table in any status. Errors: ResourceNotFoundException; those of `tableName`. */

@@ -4,17 +4,24 @@ import { departedOf, replicaOf } from '../../../data/model/replication-group.ts'
 import { callFirstOwner } from '../key-ranges.ts'
 import { answerWith } from '../wire-versions.ts'
 import { findReplica, peerOperation } from './operation.ts'
+import { refuseIfTooOld } from './outdated.ts'
 
-export const compare = peerOperation('Compare', async (request, { server }) => {
+export const compare = peerOperation('Compare', async (request, call) => {
+  const { server } = call
   const table = findReplica(server, request)
+  await refuseIfTooOld(table, request, call)
   const departed = new Set(departedOf(table.group!))
   // INV-W3: the comparison must see everything that this replica will ever take from a departed member.
   if (!request.departed.every(id => departed.has(id)))
     throw dynamo('ResourceInUseException', 'It has not yet learned that a replica has left the group.')
   const [from, to] = [Buffer.from(request.start, 'base64'), Buffer.from(request.end, 'base64')]
   const routes = new LeaderClient(server.tables, server.leaders, server.clock)
-  const { versions, until } = await callFirstOwner(routes, table, { from, to }, ({ replication }, range) =>
-    replication.differences({ replica: replicaOf(table.group!), ...range, known: request.known }),
-  )
-  return answerWith(versions, { until: until.toString('base64') })
+  const replica = replicaOf(table.group!)
+  return callFirstOwner(routes, table, { from, to }, async ({ replication }, range, partition) => {
+    const { versions, until } = await replication.differences({ replica, ...range, known: request.known })
+    // These writes may be ahead of the caller's cursor, so it gets the mark of the outbox's end.
+    const hasOwn = versions.some(({ stamp }) => stamp.origin === replica.id)
+    const end = hasOwn ? await replication.pull({ replica, after: undefined, waitMs: 0 }) : undefined
+    return answerWith(versions, { until: until.toString('base64'), partition, mark: end?.mark })
+  })
 })

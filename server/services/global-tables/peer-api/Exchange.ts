@@ -1,15 +1,17 @@
 import { tableKey } from '../../../cluster/state/records.ts'
 import { progressKey, type ReplicaProgress } from '../../../cluster/state/regions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import { isGlobal, isGone, merged } from '../../../data/model/replication-group.ts'
+import { isGlobal, isGone, merged, outdatedOf } from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { MetadataLost } from '../../../ports/metadata/metadata.ts'
+import { isTooOld } from '../epochs.ts'
 import type { Answer } from '../peer-client.ts'
 import { callerIn, notShared, peerOperation } from './operation.ts'
+import { refuseIfTooOld } from './outdated.ts'
 
-export const exchange = peerOperation('Exchange', async (request, { server }): Promise<Answer<'Exchange'>> => {
-  const { metadata, tables, realm, clock } = server
-  const { account, table: name, to, state } = request
+export const exchange = peerOperation('Exchange', async (request, call): Promise<Answer<'Exchange'>> => {
+  const { metadata, tables, realm, clock } = call.server
+  const { account, table: name, from, to, state } = request
   if (metadata.isLost?.()) throw new MetadataLost()
   const read = async <T>(key: string) => JSON.parse((await metadata.get(key))?.value ?? 'null') as T | null
   // The progress is read first, so the answer names at least the members that it accounts for.
@@ -24,6 +26,12 @@ export const exchange = peerOperation('Exchange', async (request, { server }): P
   }
   const isShared = (current: TableRecord) =>
     isGlobal(current) && !isGone(callerIn(current, request) ?? { status: 'LEFT' })
+  // It is read after the progress, so no copy that lacks this progress has a later epoch.
+  const epoch = await call.epochs.read(to, from)
+  if (isShared(table!)) {
+    await refuseIfTooOld(table!, request, call)
+    if (request.epoch !== undefined && isTooOld(request.epoch, epoch)) return { now: clock.now(), epoch }
+  }
   if (isShared(table!) && merged(table!.group!, state) !== table!.group)
     table = await tables
       .of(account)
@@ -35,9 +43,11 @@ export const exchange = peerOperation('Exchange', async (request, { server }): P
     return { now, hasLeft: !isGlobal(table!), callerIs: status === 'LEFT' || status === 'REMOVED' ? status : undefined }
   }
   const { group, partitions, retired = [], deletionProtection, status } = table!
-  const { at, members } = progress?.synchronized ?? {}
+  // The peers must keep their tombstones until an outdated replica has compared its items.
+  const { at, members } = (outdatedOf(table!) ? undefined : progress?.synchronized) ?? {}
   return {
     now,
+    epoch,
     state: { members: group!.members, settings: group!.settings },
     isProtected: deletionProtection,
     isClosing: status === 'DELETING',

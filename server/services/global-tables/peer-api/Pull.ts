@@ -3,14 +3,23 @@ import { resourceNotFound } from '../../../data/model/errors.ts'
 import { replicaOf } from '../../../data/model/replication-group.ts'
 import { answerWith } from '../wire-versions.ts'
 import { findReplica, peerOperation } from './operation.ts'
+import { markOutdated, refuseIfTooOld } from './outdated.ts'
 
-export const pull = peerOperation('Pull', async (request, { server }) => {
-  const { partition, after, waitMs } = request
-  const { group, partitions, retired = [] } = findReplica(server, request)
+export const pull = peerOperation('Pull', async (request, call) => {
+  const { server } = call
+  const { partition, after, marks, waitMs } = request
+  const table = findReplica(server, request)
+  await refuseIfTooOld(table, request, call)
+  const { group, partitions, retired = [] } = table
   if (![...partitions, ...retired].some(({ id }) => id === partition))
     throw resourceNotFound('The table has no such partition.')
-  const { versions, ...page } = await callLeader(server.leaders, server.clock, partition, ({ replication }) =>
-    replication.pull({ replica: replicaOf(group!), after, waitMs }),
+  const { versions, isRewound, ...page } = await callLeader(
+    server.leaders,
+    server.clock,
+    partition,
+    ({ replication }) => replication.pull({ replica: replicaOf(group!), after, marks, waitMs }),
   )
+  // The finding is stored before the answer, because the caller then moves its cursor, which is the only evidence.
+  if (isRewound) await markOutdated(table, request, call, { kind: 'behind', comparison: server.random.uuid() })
   return answerWith(versions, page)
 })

@@ -7,10 +7,11 @@ import { isGlobal, isGone } from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { type Answer, operation, type RequestContext } from '../../../gateway/operation.ts'
 import type { Server } from '../../../gateway/service.ts'
+import type { Epochs } from '../epochs.ts'
 import { MESSAGES, type MessageName } from '../messages.ts'
 import type { Request } from '../peer-client.ts'
 
-export type PeerCall = { server: Server; ends: PartitionEnds; context: RequestContext }
+export type PeerCall = { server: Server; ends: PartitionEnds; epochs: Epochs; context: RequestContext }
 
 type Address = Pick<Request<'Exchange'>, 'fromRegion' | 'account' | 'table' | 'from' | 'to'>
 

@@ -37,6 +37,7 @@ export class Collector extends Periodic {
       for (let isDone = false; !isDone && !signal.aborted; )
         isDone = await routes.call(partition, table, ({ replication }) => replication.collect(replica, obsolete))
     }
-    await Promise.allSettled(table.partitions.map(({ id }) => collect(id)))
+    const results = await Promise.allSettled(table.partitions.map(({ id }) => collect(id)))
+    for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 }

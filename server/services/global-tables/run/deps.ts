@@ -3,6 +3,7 @@ import type { LeaderClient } from '../../../cluster/router/leader-client.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import type { Server } from '../../../gateway/service.ts'
+import type { Epochs } from '../epochs.ts'
 import type { Timing } from '../timing.ts'
 import type { IdleWatch } from './idle-watch.ts'
 
@@ -10,6 +11,7 @@ import type { IdleWatch } from './idle-watch.ts'
 export type RunDeps = Pick<Server, 'metadata' | 'regions' | 'realm' | 'clock' | 'random' | 'logger'> & {
   routes: LeaderClient
   idleWatch: IdleWatch
+  epochs: Epochs
   timing: Timing
   /** It is aborted when this process is no longer the controller, or the part has ended. */
   signal: Signal

@@ -11,6 +11,9 @@ export type ListedPartition = { id: string; from: number; to: number; heirs?: st
 
 export const ALL_HASHES = { from: 0, to: 2 ** 32 }
 
+/** No outbox has this number, so a pull with it tells the peer that it has lost writes. */
+const BEYOND_THE_END = { number: 2 ** 52, time: 0 }
+
 export function rangeOf({ from, to }: { from: number; to: number }): PendingRange {
   const range = hashRange(from, to)
   return { from: range.from.toString('base64'), to: range.to.toString('base64') }
@@ -31,7 +34,7 @@ export function follow(inbox: Inbox, listed: ListedPartition[], isYounger: boole
   if (!inbox.cursors) {
     const start = isYounger ? { next: 0 } : {}
     const cursorOf = ({ from, to, heirs }: ListedPartition): Cursor =>
-      heirs ? { from, to, isFinal: true, isDone: true } : { from, to, ...start }
+      heirs ? { from, to, heirs, isFinal: true, isDone: true } : { from, to, ...start }
     inbox.cursors = Object.fromEntries(listed.map(partition => [partition.id, cursorOf(partition)]))
     return isYounger ? listed.filter(({ heirs }) => !heirs) : []
   }
@@ -45,11 +48,21 @@ export function follow(inbox: Inbox, listed: ListedPartition[], isYounger: boole
   }
   for (const partition of listed) {
     const { id, from, to, heirs } = partition
+    // A split is never undone, so the peer runs from a copy that lacks the successors and their writes.
+    const known = cursors[id]?.heirs
+    if (known && known.join() !== heirs?.join()) cursors[id] = { from, to, mark: BEYOND_THE_END }
     // A successor's outbox has only its own writes. The inherited ones are in the outbox of its parent.
     const cursor = (cursors[id] ??= { from, to, next: 0 })
+    if (heirs) cursor.heirs = heirs
     if (!heirs || !cursor.isFinal || cursor.isDone) continue
     cursor.isDone = true
     if (!heirs.every(heir => ids.has(heir))) lost.push(partition)
   }
   return lost
+}
+
+/** After a loss of contact, the peer may run from a copy in which a partition has not ended. One more pull shows that. */
+export function reopen({ cursors = {} }: Inbox): void {
+  for (const [id, cursor] of Object.entries(cursors))
+    if (cursor.isFinal && !cursor.isDone) cursors[id] = { ...cursor, isFinal: undefined }
 }

@@ -1,11 +1,12 @@
 /** A replica's connection to one peer: it creates the peer if necessary, exchanges the group's state, and receives. */
 import { Periodic } from '../../../base/periodic.ts'
 import { abortedWhen } from '../../../base/signal.ts'
-import { PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
+import { OUTDATED_REPLICA, PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
 import {
   isGlobal,
   type Member,
   merged,
+  outdatedOf,
   type Peer,
   peersOf,
   type ReplicationGroup,
@@ -15,6 +16,8 @@ import {
 import { definedNames, type TableRecord } from '../../../data/model/table.ts'
 import { type Answer, addressOf, callRegion } from '../peer-client.ts'
 import type { RunDeps } from './deps.ts'
+import { EpochKeeper } from './epoch-keeper.ts'
+import { reopen } from './inbox.ts'
 import { Receiver } from './receiver.ts'
 
 /** A peer that refuses its replica with one of these errors would do so again. */
@@ -23,6 +26,7 @@ const MAX_FIRST_PARTITIONS = 1024
 
 export class PeerLink {
   readonly receiver: Receiver
+  readonly epochs: EpochKeeper
   /** What the peer has received, in this region's time. */
   synchronized: Synchronized | undefined
   /** Is called if the peer refuses to create its replica. */
@@ -32,7 +36,7 @@ export class PeerLink {
   readonly #deps: RunDeps
   readonly #peer: Peer
   readonly #exchanges: Periodic
-  readonly #figures: Omit<PeerProgress, 'inbox' | 'region' | 'error'>
+  readonly #figures: Omit<PeerProgress, 'inbox' | 'region' | 'error' | 'loss'>
   #measuredAt: number
   #error: Error | undefined
   #failures = 0
@@ -52,6 +56,7 @@ export class PeerLink {
     this.#figures = { lagMs, backlog, clockOffsetMs, awayMs }
     this.#measuredAt = clock.monotonic()
     this.receiver = new Receiver(this.#deps, peer, saved?.inbox)
+    this.epochs = new EpochKeeper(this.#deps, peer.id)
     this.receiver.onFinal = () => this.#exchanges.runAfter(0)
     this.receiver.onActive = () => this.#resume()
     this.#exchanges.start()
@@ -94,7 +99,20 @@ export class PeerLink {
     figures.awayMs = errors.some(error => error instanceof PeerError) ? figures.awayMs + passedMs : this.#awayMs()
     const unmeasured = { lagMs: this.#error ? figures.lagMs + passedMs : 0 }
     Object.assign(figures, this.receiver.measure() ?? unmeasured)
-    return { region: this.#peer.region, inbox: this.receiver.inbox, ...figures, error: errors[0]?.message }
+    return {
+      region: this.#peer.region,
+      inbox: this.receiver.inbox,
+      ...figures,
+      error: errors[0]?.message,
+      loss: this.#loss(),
+    }
+  }
+
+  #loss(): PeerProgress['loss'] {
+    const code = this.#error instanceof PeerError ? this.#error.code : undefined
+    if (code === OUTDATED_REPLICA) return 'too-old'
+    // A peer that has never listed its partitions may just not know this replica yet.
+    return code === 'ResourceNotFoundException' && this.receiver.inbox.cursors ? 'missing' : undefined
   }
 
   /** A new controller keeps the count until the peer has answered. */
@@ -130,18 +148,22 @@ export class PeerLink {
     if (signal.aborted || !isGlobal(table)) return
     const { status, source } = this.#member()
     if (status === 'CREATING' && source === table.group!.self && !this.#isCreated) await this.#create(table)
+    const epoch = await this.epochs.read()
     const [sentAt, start] = [clock.now(), clock.monotonic()]
-    const request = { ...addressOf(table, this.#peer), state: table.group! }
+    const request = { ...addressOf(table, this.#peer), epoch, state: table.group! }
     const answer = await callRegion(this.#deps, this.#peer.region, 'Exchange', request, timing.timeoutMs)
     this.#noteClock(answer.now - sentAt, clock.monotonic() - start)
     const next = (current: TableRecord) => this.#learn(current, answer)
     if (next(this.#deps.table()).group !== this.#deps.table().group) await this.#deps.change(next)
+    if (answer.epoch !== undefined && !signal.aborted) await this.epochs.follow(answer.epoch)
+    if (this.#failures > 0 || this.#shared === '') reopen(this.receiver.inbox)
     this.#error = undefined
     this.#failures = 0
     const { state, partitions, synchronized } = answer
-    if (!state || !partitions || signal.aborted) return
+    if (!state || !partitions || signal.aborted || outdatedOf(this.#deps.table())?.kind === 'too-old') return
     this.#shared = stateOf({ ...table.group!, ...state })
     this.synchronized = synchronized && { at: sentAt - synchronized.ageMs, members: synchronized.members }
+    this.epochs.observe(this.synchronized, epoch, answer.epoch)
     // A replica that is being filled has no writes yet, and one that is being deleted takes none.
     if (this.#member().status === 'CREATING' || this.#deps.table().status === 'DELETING') return
     this.receiver.follow(partitions, this.#peer.createdAt > selfOf(table.group!).createdAt)

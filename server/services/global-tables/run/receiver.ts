@@ -55,6 +55,12 @@ export class Receiver {
     // The peer may have writes of a departed member that never reached this region.
     if (inbox.departures !== this.#departures()) addRange(inbox, ALL_HASHES, this.#comparing)
     inbox.departures = this.#departures()
+    const outdated = this.#deps.table().group!.outdated?.[this.#peer.id]
+    if (outdated?.kind === 'behind' && outdated.comparison !== inbox.comparison) {
+      // Pulls never return a region's own writes.
+      for (const partition of this.#deps.table().partitions) addRange(inbox, partition, this.#comparing)
+      inbox.comparison = outdated.comparison
+    }
     if (!mayCompare || !inbox.cursors) return
     for (const range of inbox.ranges)
       if (this.#comparing.size < CONCURRENT_RANGES && !this.#comparing.has(range)) void this.#compareRange(range)
@@ -68,6 +74,11 @@ export class Receiver {
     const open = Object.values(this.inbox.cursors!).filter(({ isDone }) => !isDone)
     const times = open.map(cursor => this.#pulled.get(cursor)?.caughtUpAt)
     return times.includes(undefined) ? undefined : Math.min(...(times as number[]))
+  }
+
+  /** Whether the comparison that an outdated replica has asked for is complete. */
+  hasCompleted(comparison: string): boolean {
+    return this.inbox.comparison === comparison && this.#isCompared()
   }
 
   /** Whether every partition has ended. If the peer is being deleted, all of its writes have then arrived. */
@@ -103,6 +114,11 @@ export class Receiver {
   #isCompared(): boolean {
     const { cursors, ranges, departures } = this.inbox
     return cursors !== undefined && ranges.length === 0 && departures === this.#departures()
+  }
+
+  async #address(table: TableRecord) {
+    const address = addressOf(table, this.#peer)
+    return { ...address, epoch: await this.#deps.epochs.known(address.from, address.to) }
   }
 
   #departures(): number {
@@ -151,11 +167,15 @@ export class Receiver {
     const [table, sentAt, start] = [this.#deps.table(), clock.now(), clock.monotonic()]
     // The first answer shows at once whether this replica has caught up.
     const waitMs = pulled.caughtUpAt === undefined ? 0 : timing.waitMs
-    const request = { ...addressOf(table, this.#peer), partition, after: cursor.next, waitMs }
+    const { mark, compared } = cursor
+    const marks = [mark, compared].filter(each => each !== undefined)
+    const request = { ...(await this.#address(table)), partition, after: cursor.next, marks, waitMs }
     const page = await callRegion(this.#deps, this.#peer.region, 'Pull', request, timing.timeoutMs)
     await this.#merge(table, page, sentAt, false)
     if (page.isLost) addRange(this.inbox, cursor, this.#comparing)
     cursor.next = page.next
+    cursor.mark = page.mark
+    if (cursor.compared === compared && (page.isLost || page.next === page.head)) cursor.compared = undefined
     if (page.isFinal) cursor.isFinal = true
     const waitedMs = Math.min(page.waitedMs, clock.monotonic() - start)
     pulled.coveredAt = clock.monotonic()
@@ -202,11 +222,13 @@ export class Receiver {
       replication.digests({ replica: replicaOf(table.group!), ...own }),
     )
     const keys = { start: range.from, end: end.toString('base64') }
-    const request = { ...addressOf(table, this.#peer), ...keys, known, departed: departedOf(table.group!) }
+    const request = { ...(await this.#address(table)), ...keys, known, departed: departedOf(table.group!) }
     const sentAt = clock.now()
     const page = await callRegion(this.#deps, this.#peer.region, 'Compare', request, timing.timeoutMs)
     const until = Buffer.from(page.until, 'base64')
     if (until.compare(from) <= 0 || until.compare(end) > 0) throw malformed(this.#peer.region, new RangeError())
+    const cursor = page.partition && this.inbox.cursors![page.partition]
+    if (cursor && page.mark) cursor.compared = page.mark
     await this.#merge(table, page, sentAt, isRepair)
     return until.toString('base64')
   }

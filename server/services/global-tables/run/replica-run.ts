@@ -3,7 +3,14 @@ import { Periodic } from '../../../base/periodic.ts'
 import { abortedWhen } from '../../../base/signal.ts'
 import { progressKey, type ReplicaProgress } from '../../../cluster/state/regions.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
-import { isGlobal, peersOf, selfOf } from '../../../data/model/replication-group.ts'
+import {
+  isGlobal,
+  type Outdated,
+  outdatedOf,
+  peersOf,
+  selfOf,
+  withOutdated,
+} from '../../../data/model/replication-group.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { withAdoptedSettings, withNextIndexChange } from '../adopt-settings.ts'
 import type { PeerReport } from '../metrics.ts'
@@ -26,6 +33,7 @@ export class ReplicaRun {
   /** Whether the next round, and the next removal of tombstones, were postponed because the table is idle. */
   #isResting = false
   #collectsLate = false
+  #loggedOutdated: Outdated['kind'] | undefined
   #leavingSince: number | undefined
   #scaled = { table: undefined as TableRecord | undefined, at: 0 }
 
@@ -84,7 +92,11 @@ export class ReplicaRun {
 
   #isBusy(): boolean {
     const table = this.#deps.table()
-    return selfOf(table.group!).status === 'CREATING' || this.#isSomeoneLeaving(table)
+    return (
+      selfOf(table.group!).status === 'CREATING' ||
+      this.#isSomeoneLeaving(table) ||
+      outdatedOf(table)?.kind === 'behind'
+    )
   }
 
   #isSomeoneLeaving(table: TableRecord): boolean {
@@ -99,6 +111,7 @@ export class ReplicaRun {
     if (this.#deps.signal.aborted || !isGlobal(this.#deps.table())) return
     this.#updateLinks()
     this.#measure()
+    await this.#followOutdated()
     await this.#advance()
     await this.#save()
   }
@@ -111,6 +124,7 @@ export class ReplicaRun {
       link.stop()
       this.#links.delete(id)
     }
+    const takesItems = table.status !== 'DELETING' && outdatedOf(table)?.kind !== 'too-old'
     for (const peer of peers) {
       const link = this.#links.get(peer.id) ?? new PeerLink(this.#deps, peer, this.progress.peers[peer.id])
       this.#links.set(peer.id, link)
@@ -119,7 +133,7 @@ export class ReplicaRun {
       link.onActive = () => this.resume()
       link.share()
       // While the table is filled from one peer, the others would only send the same items.
-      link.receiver.advance(table.status !== 'DELETING' && (!table.filling || peer.id === sourceOf(table)?.id))
+      link.receiver.advance(takesItems && (!table.filling || peer.id === sourceOf(table)?.id))
     }
   }
 
@@ -129,7 +143,31 @@ export class ReplicaRun {
     const times = [...this.#links.values()].map(({ receiver }) => receiver.caughtUpAt())
     if (!times.includes(undefined))
       this.progress.synchronized = { at: Math.min(...(times as number[])), members: Object.keys(table.group!.members) }
-    this.#collector.observe(this.#commonTime(table))
+    const confirmed = peersOf(table).map(({ id }) => this.#links.get(id)?.epochs.confirmed)
+    this.#collector.observe(commonTime(table, [this.progress.synchronized, ...confirmed]))
+  }
+
+  /** Logs that the replica went back in time, and lets it serve again when it has got its writes back. */
+  async #followOutdated(): Promise<void> {
+    const { table, change, clock, logger } = this.#deps
+    const { kind, region: peer } = outdatedOf(table()) ?? {}
+    const about = { table: this.progress.table, peer }
+    if (kind !== this.#loggedOutdated) {
+      if (kind) logger.error(about, 'this region runs from an older copy of a global table; see `tavola status`')
+      else logger.info(about, 'the global table is served again')
+      this.#loggedOutdated = kind
+    }
+    for (const [id, { receiver }] of this.#links) {
+      const isRepaired = ({ group }: TableRecord) => {
+        const outdated = group!.outdated?.[id]
+        return outdated?.kind === 'behind' && receiver.hasCompleted(outdated.comparison)
+      }
+      if (!isRepaired(table())) continue
+      await change(current =>
+        isRepaired(current) ? { ...current, group: withOutdated(current.group!, id, undefined) } : current,
+      )
+      this.progress.repairedAt = clock.now()
+    }
   }
 
   #commonTime(table: TableRecord): number | undefined {

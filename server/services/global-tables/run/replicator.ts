@@ -9,6 +9,7 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Server } from '../../../gateway/service.ts'
 import { REPLICATION, SCALABLE_TARGETS } from '../../../ports/metadata/keys.ts'
 import { RequestMeter } from '../../../telemetry/request.ts'
+import { Epochs, epochsPrefix } from '../epochs.ts'
 import type { PeerReport } from '../metrics.ts'
 import type { Timing } from '../timing.ts'
 import type { RunDeps } from './deps.ts'
@@ -108,6 +109,7 @@ export class Replicator {
     return {
       ...this.#server,
       routes: new LeaderClient(tables, leaders, clock),
+      epochs: new Epochs(this.#server.metadata),
       idleWatch: this.#idleWatch,
       timing: this.#timing,
       signal,
@@ -161,6 +163,8 @@ export class Replicator {
       const ending = isSame ? endingOf(table) : undefined
       if (ending === 'removed')
         logger.error({ table: name }, 'the replica was removed from its group, and is now regional')
+      for (const epoch of await metadata.list(epochsPrefix(replica)))
+        await metadata.commit({ guards, deletes: [epoch.key] })
       const ended: ReplicaProgress = { table: name, peers: {}, endedAt: clock.now(), ending, creationError }
       await metadata.commit({ guards, puts: [{ key, value: JSON.stringify(ended) }] })
     }
