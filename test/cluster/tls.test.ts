@@ -10,6 +10,7 @@ import { Server } from '../../scripts/cluster/process.ts'
 import { systemClock } from '../../server/base/clock.ts'
 import { silent } from '../../server/base/logger.ts'
 import { untraced } from '../../server/base/tracer.ts'
+import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
 import { RpcClient } from '../../server/cluster/rpc/client.ts'
 import { report } from '../../server/cluster/rpc/methods/replicas.ts'
 import { processAddress } from '../../server/cluster/rpc/process-preface.ts'
@@ -125,6 +126,11 @@ onClusters(() => {
       t.deepEqual((await db.getItem({ TableName: 'Table', Key: Item, ConsistentRead: true })).Item, Item)
     }
     for (let i = 0; i < 12; i++) await writes(`first ${i}`)
+    const services = async () => {
+      const { services } = (await (await fetch(`${endpoint}/admin/cluster`)).json()) as ClusterStatus
+      return services?.map(({ service, members, hasLeader }) => `${service} ${members[0]!.state} ${hasLeader}`).join()
+    }
+    t.is(await eventually(services, 'etcd up true,NATS up true'), 'etcd up true,NATS up true')
     const figures = async () => {
       const ofNode = await scrape(await storage.ready)
       return [ofNode.value('tavola_processes'), ofNode.value('tavola_partitions_led')]

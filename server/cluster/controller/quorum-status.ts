@@ -1,7 +1,9 @@
 /** The part of the status that concerns the members of etcd and NATS. */
+
 import type { Clock } from '../../base/clock.ts'
 import { isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import { isKnownTo } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 import type { Reporters, Store } from '../state/replica-reports.ts'
 import type { Problem } from './problem-reasons.ts'
@@ -22,7 +24,8 @@ export async function askForQuorum(
   { reporters, clock }: { reporters: Reporters; clock: Clock },
 ): Promise<Quorum | undefined> {
   if (!reporters.quorum) return undefined
-  const asked = [...new Map(nodes.map(node => [node.zone, node])).values()].slice(0, ASKED_ZONES)
+  const able = nodes.filter(node => isKnownTo(node, 'quorum reports'))
+  const asked = [...new Map(able.map(node => [node.zone, node])).values()].slice(0, ASKED_ZONES)
   const results = await Promise.allSettled(
     asked.map(node => withTimeout(clock, ANSWER_MS, reporters.quorum!(node, store))),
   )

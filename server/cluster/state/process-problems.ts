@@ -28,7 +28,8 @@ export type Observed = { name: string; node?: string; appends?: AppendMeter }
 type Deps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }
 
 const CHECK_MS = 3000
-const LIFETIME_MS = 30_000
+/** A record must soon end with its process, or a node that was killed would be taken for a starved one. */
+const LIFETIME_MS = 12_000
 /** A process is starved if it was late for this share of the time, or so late that it lost its lease. */
 const STARVED_SHARE = 0.5
 const SLOW_SECONDS = 0.25
@@ -117,9 +118,10 @@ export async function recordProcessProblems(
   name: string,
   problems: ProcessProblem[],
   now: number,
+  lifetimeMs = LIFETIME_MS,
 ): Promise<void> {
   const key = PROCESS_PROBLEMS + name
-  const value = JSON.stringify({ problems, expiresAt: now + LIFETIME_MS } satisfies ProcessRecord)
+  const value = JSON.stringify({ problems, expiresAt: now + lifetimeMs } satisfies ProcessRecord)
   if (problems.length > 0) return void (await metadata.commit({ guards: [], puts: [{ key, value }] }))
   for (const { key: other, value, version } of await metadata.list(PROCESS_PROBLEMS))
     if (other === key || (JSON.parse(value) as ProcessRecord).expiresAt <= now)

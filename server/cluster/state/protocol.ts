@@ -20,6 +20,7 @@ const REVISIONS = {
   'idle archives': 6,
   /** Logs share streams. */
   'shared streams': 7,
+  'quorum reports': 8,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))
@@ -47,7 +48,11 @@ export async function isKnownToHolders(
 }
 
 function knows({ value }: MetadataEntry, rule: Rule): boolean {
-  return ((JSON.parse(value) as { protocol?: number }).protocol ?? 0) >= REVISIONS[rule]
+  return isKnownTo(JSON.parse(value), rule)
+}
+
+export function isKnownTo({ protocol = 0 }: { protocol?: number }, rule: Rule): boolean {
+  return protocol >= REVISIONS[rule]
 }
 
 /** Refuses a request that older processes could neither run nor describe. Errors: ValidationException. */

@@ -71,11 +71,14 @@ export async function startStorageNode(options: Options): Promise<RunningStorage
   return { ...node, superseded: metadata.superseded }
 }
 
+/** An attempt to open the logs ends within this time. */
+const ATTEMPT_MS = 30_000
+
 /** A node that waits is not registered yet. It records why, because the status would otherwise only show it as down. */
 async function waitForLog<T>(options: Options, metadata: Metadata, open: () => Promise<T>): Promise<T> {
   const { node, logger } = options
   const record = (problems: ProcessProblem[]) =>
-    recordProcessProblems(metadata, node, problems, systemClock.now()).catch(err =>
+    recordProcessProblems(metadata, node, problems, systemClock.now(), ATTEMPT_MS).catch(err =>
       logger.debug({ err }, 'cannot record what this node waits for'),
     )
   const opened = await whenReachable(options, () =>

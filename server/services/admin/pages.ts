@@ -65,7 +65,7 @@ export function adminPages(server: Server, metricsTokenFile: string | undefined)
 /** The error may come from another process, so it is recognized by its name. */
 function showDiagnosis(error: Error): never {
   throw error.name === 'StatusUnavailable'
-    ? new DynamoError('tavola', 'EtcdUnavailable', error.message, undefined, 500)
+    ? new DynamoError('tavola#', 'EtcdUnavailable', error.message, undefined, 500)
     : error
 }
 

@@ -1,11 +1,13 @@
 /**
  * Injects one fault after another into a cluster of real processes under load. After each, histories must be
- * linearizable, and totals, indexes and streams must match the tables.
+ * linearizable, and totals, indexes and streams must match the tables. An administrator must get the right diagnosis.
  */
+
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Random, randomOf } from '../random.ts'
 import { Teller } from '../transactions/teller.ts'
+import { Administrator } from './administrator.ts'
 import { FAULTS } from './faults.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { Site, type SiteOptions } from './site.ts'
@@ -29,6 +31,8 @@ export type FaultResult = {
   fault: string
   /** The target of the fault. It is undefined if the fault could not be injected or undone. */
   whom: string | undefined
+  /** What the status said. */
+  told: string | undefined
   requests: number
   failures: Map<string, number>
   /** The longest stalls, by server. */
@@ -39,6 +43,8 @@ export type FaultResult = {
   wrong: string | undefined
 }
 
+/** A fault cannot have these causes if the logs are in the etcd of the metadata. */
+const NEED_NATS = ['NatsServerDown', 'LogUnreachable']
 const TELLERS = 2
 const PEACE_MS = 1000
 const RECOVERY_MS = 60_000
@@ -87,22 +93,31 @@ async function play(
   random: Random,
   options: Omit<LoadOptions, 'clients' | 'tellers'>,
 ): Promise<FaultResult> {
+  const { diagnosis, stallLimitMs = Number.POSITIVE_INFINITY } = FAULTS[fault]!
+  const causes = diagnosis.causes.filter(cause => site.cluster.nats || !NEED_NATS.includes(cause))
+  const administrator = new Administrator(site.cluster.endpoints, site.folder, { ...diagnosis, causes })
   const load = new Load({ ...options, clients: verifier.clients, tellers: verifier.tellers })
   let [whom, settledMs, wrong] = [undefined as string | undefined, 0, undefined as string | undefined]
   try {
     await sleep(PEACE_MS)
-    whom = await FAULTS[fault]!.play(site, random)
+    whom = await FAULTS[fault]!.play({ site, random, diagnosed: administrator.diagnosed })
     await load.recovered(RECOVERY_MS)
     await sleep(PEACE_MS)
     await load.stop()
     settledMs = await verifier.verify(load)
+    await administrator.conclude()
+    const stallMs = Math.max(...load.probes.map(({ writes }) => writes.longestMs))
+    if (stallMs > stallLimitMs) throw new Error(`writes stalled for more than ${stallLimitMs} ms`)
   } catch (error) {
     wrong = (error as Error).message
-    await load.stop().catch(() => {})
+    await load.stop().catch(({ message }) => {
+      if (message !== wrong) wrong += `; ${message}`
+    })
   }
   return {
     fault,
     whom,
+    told: administrator.told,
     requests: load.tally.requests,
     failures: load.tally.failures,
     stallMs: stallsOf(load),
@@ -124,9 +139,9 @@ function stallsOf({ probes }: Load): FaultResult['stallMs'] {
   return stalls
 }
 
-function lineOf({ fault, whom, requests, failures, stallMs, slowestMs, settledMs, wrong }: FaultResult): string {
+function lineOf({ fault, whom, told, requests, failures, stallMs, slowestMs, settledMs, wrong }: FaultResult): string {
   const seconds = (ms: number) => `${(ms / 1000).toFixed(2)} s`
   const failed = [...failures].map(([why, count]) => `${count} ${why}`).join(', ') || 'none failed'
   const stalls = [...stallMs].map(([server, { reads, writes }]) => `${server} ${seconds(reads)}/${seconds(writes)}`)
-  return `${fault} of ${whom ?? 'nobody'}: ${requests} requests, ${failed}; longest stall of reads/writes by ${stalls.join(', ')}; slowest ${seconds(slowestMs)}; settled in ${seconds(settledMs)}: ${wrong ?? 'all checks passed'}`
+  return `${fault} of ${whom ?? 'nobody'}: ${requests} requests, ${failed}; longest stall of reads/writes by ${stalls.join(', ')}; slowest ${seconds(slowestMs)}; settled in ${seconds(settledMs)}; the status said ${told ?? 'nothing that fits'}: ${wrong ?? 'all checks passed'}`
 }

@@ -17,8 +17,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import type { Random } from '../random.ts'
-import type { Fault } from './fault.ts'
-import type { Site } from './site.ts'
+import { ETCD_MEMBER_DOWN, type Fault, NATS_SERVER_DOWN, type Scene } from './fault.ts'
 import { leadStreams } from './stream-leaders.ts'
 
 type Harm = (file: string, random: Random) => void
@@ -54,20 +53,23 @@ export const DAMAGES: Record<string, Fault> = {
   ...Object.fromEntries(Object.entries(HARMS).flatMap(damagesBy)),
   'nats-all-truncated': {
     expects: 'what is missing is put back from a replica',
+    diagnosis: { causes: ['NatsUnavailable'], lasting: ['NatsServerDown'], isDamage: true },
     log: 'jetstream',
-    play: site => shortenAll(site),
+    play: shortenAll,
   },
 }
 
 function damagesBy([how, harm]: [string, Harm]): [string, Fault][] {
   const nats: Fault = {
     expects: 'what is missing is put back',
+    diagnosis: { ...NATS_SERVER_DOWN, lasting: ['NatsServerDown'], isDamage: true },
     log: 'jetstream',
-    play: (site, random) => damageNats(site, random, harm),
+    play: scene => damageNats(scene, harm),
   }
   const etcd: Fault = {
     expects: 'the member is found out, and replaced',
-    play: (site, random) => damageEtcd(site, random, harm),
+    diagnosis: ETCD_MEMBER_DOWN,
+    play: scene => damageEtcd(scene, harm),
   }
   return [
     [`nats-${how}`, nats],
@@ -76,13 +78,14 @@ function damagesBy([how, harm]: [string, Harm]): [string, Fault][] {
 }
 
 /** Truncates every stream and Raft log on all servers. */
-async function shortenAll({ cluster, folder }: Site): Promise<string> {
+async function shortenAll({ site: { cluster, folder }, diagnosed }: Scene): Promise<string> {
   const { nats } = cluster
   const before = mendedIn(folder)
   await Promise.all(nats!.servers.map(server => server.kill()))
   const files = nats!.servers.flatMap(server => filesUnder(nats!.disk(server)))
   const harmed = files.filter(file => MESSAGES.test(file) || RAFT.test(file))
   for (const file of harmed) truncateSync(file, Math.floor(statSync(file).size * 0.9))
+  await diagnosed()
   for (const server of nats!.servers) server.launch()
   // A damaged server may never become healthy. The partitions must answer all the same.
   await Promise.allSettled(nats!.servers.map(server => server.serves()))
@@ -98,14 +101,14 @@ function mendedIn(folder: string): number {
   return text.split('the log had lost entries; they were put back').length - 1
 }
 
-async function damageNats({ cluster }: Site, random: Random, harm: Harm): Promise<string> {
+async function damageNats({ site: { cluster }, random, diagnosed }: Scene, harm: Harm): Promise<string> {
   const { nats } = cluster
   const server = random.pick(nats!.servers)
   await server.kill()
   const withRaft = random.chance(0.5)
   const files = filesUnder(nats!.disk(server)).filter(file => MESSAGES.test(file) || (withRaft && RAFT.test(file)))
   for (const file of files) harm(file, random)
-  await sleep(AWAY_MS)
+  await Promise.all([sleep(AWAY_MS), diagnosed(server)])
   // A damaged server may never become healthy, so this does not wait for it.
   server.launch()
   await server.serves().catch(() => {})
@@ -115,13 +118,13 @@ async function damageNats({ cluster }: Site, random: Random, harm: Harm): Promis
   return `${server.name}, ${files.length} files of streams${withRaft ? ' and of Raft' : ''}; then it led ${led} streams`
 }
 
-async function damageEtcd({ cluster }: Site, random: Random, harm: Harm): Promise<string> {
+async function damageEtcd({ site: { cluster }, random, diagnosed }: Scene, harm: Harm): Promise<string> {
   const { etcd } = cluster
   const index = random.below(3)
   const member = etcd.members[index]!
   await member.kill()
   harm(join(etcd.disk(member), 'member', 'snap', 'db'), random)
-  await sleep(AWAY_MS)
+  await Promise.all([sleep(AWAY_MS), diagnosed(member)])
   member.launch()
   if (await staysWell(member)) return `${member.name}, which serves again`
   await member.kill()
@@ -131,6 +134,7 @@ async function damageEtcd({ cluster }: Site, random: Random, harm: Harm): Promis
 
 /** Watches a damaged member, which may serve until it reads a damaged page and then hang. */
 async function staysWell(member: Server): Promise<boolean> {
+  // A member that does not start fails the check below.
   await Promise.race([member.serves().catch(() => {}), sleep(START_MS)])
   await sleep(WATCH_MS)
   return member.isServing()

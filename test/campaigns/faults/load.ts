@@ -111,7 +111,8 @@ export class Load {
     while (this.#going) {
       const reading = this.#ask(client, id, key, { kind: 'get' })
       waiting.add(reading)
-      void reading.finally(() => waiting.delete(reading)).catch(() => {})
+      // A read that nobody waits for any more can still have a wrong answer.
+      void reading.finally(() => waiting.delete(reading)).catch(error => (this.#failed ??= error))
       await Promise.race([reading.then(last => sleep(last ? this.#paceMs : REST_MS)), sleep(IMPATIENCE_MS)])
       if (waiting.size >= MAX_WAITING) await Promise.race(waiting)
     }

@@ -1,6 +1,6 @@
 /** Network partitions between zones. Clients still reach every zone; an isolated one must refuse their requests. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Fault } from './fault.ts'
+import { type Fault, type Scene, ZONE_DOWN } from './fault.ts'
 import type { Network } from './network.ts'
 import { ARRANGED_MS } from './nodes.ts'
 import type { Site } from './site.ts'
@@ -11,13 +11,15 @@ const REFUSED = 'the others go on; what is asked in it is refused, never wrong'
 export const WIRE_FAULTS: Record<string, Fault> = {
   'zone-cut': {
     expects: REFUSED,
+    diagnosis: ZONE_DOWN,
     boxed: true,
-    play: site => cut(site, 'from all others', (network, zone) => network.isolate(zone)),
+    play: scene => cut(scene, 'from all others', (network, zone) => network.isolate(zone)),
   },
   'zone-dark': {
     expects: 'as with kill-zone, although no connection is reset',
+    diagnosis: ZONE_DOWN,
     boxed: true,
-    async play(site) {
+    async play({ site, diagnosed }) {
       const { storage, etcd, nats } = site.cluster
       const zone = await busiestZone(site)
       await etcd.leadFrom(zone)
@@ -25,7 +27,7 @@ export const WIRE_FAULTS: Record<string, Fault> = {
       const processes = [etcd.members[zone]!, nats?.servers[zone], storage[zone]!]
       site.network!.isolate(zone)
       await Promise.all(processes.map(server => server?.kill()))
-      await sleep(CUT_MS / 2)
+      await Promise.all([sleep(CUT_MS / 2), diagnosed(...processes.filter(server => server !== undefined))])
       site.network!.heal()
       await Promise.all(processes.map(server => server?.start()))
       return `zone-${zone + 1} (without power)`
@@ -33,25 +35,31 @@ export const WIRE_FAULTS: Record<string, Fault> = {
   },
   'zone-mute': {
     expects: REFUSED,
+    diagnosis: ZONE_DOWN,
     boxed: true,
-    play: site =>
-      cut(site, 'hears, and is not heard', (network, zone) => {
+    play: scene =>
+      cut(scene, 'hears, and is not heard', (network, zone) => {
         for (const other of network.zones.keys()) if (other !== zone) network.cut(zone, other)
       }),
   },
   'zone-deaf': {
     expects: REFUSED,
+    diagnosis: ZONE_DOWN,
     boxed: true,
-    play: site =>
-      cut(site, 'is heard, and hears nothing', (network, zone) => {
+    play: scene =>
+      cut(scene, 'is heard, and hears nothing', (network, zone) => {
         for (const other of network.zones.keys()) if (other !== zone) network.cut(other, zone)
       }),
   },
   'zones-apart': {
     expects: 'both see the third zone: all goes on, or is refused',
+    diagnosis: {
+      causes: ['EtcdMemberDown'],
+      possible: ['NodeUnresponsive', 'NodeDown', 'NatsServerDown', 'NatsUnavailable', 'LogUnreachable'],
+    },
     boxed: true,
-    play: site =>
-      cut(site, 'and the next one', (network, zone) => {
+    play: scene =>
+      cut(scene, 'and the next one', (network, zone) => {
         const other = (zone + 1) % network.zones.length
         network.cut(zone, other)
         network.cut(other, zone)
@@ -67,10 +75,14 @@ async function busiestZone(site: Site): Promise<number> {
   return zones.find(zone => zone < servers.length)!
 }
 
-async function cut(site: Site, how: string, cut: (network: Network, zone: number) => void): Promise<string> {
+async function cut(
+  { site, diagnosed }: Scene,
+  how: string,
+  cut: (network: Network, zone: number) => void,
+): Promise<string> {
   const zone = await busiestZone(site)
   cut(site.network!, zone)
-  await sleep(CUT_MS)
+  await Promise.all([sleep(CUT_MS), diagnosed()])
   site.network!.heal()
   return `zone-${zone + 1} (${how})`
 }

@@ -2,9 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
-import type { Random } from '../random.ts'
-import type { Fault } from './fault.ts'
-import type { Site } from './site.ts'
+import { type Diagnosed, type Fault, NODE_DOWN, type Scene, ZONE_DOWN } from './fault.ts'
 import { leadStreams } from './stream-leaders.ts'
 
 /** This is longer than a lease. */
@@ -21,35 +19,49 @@ export const ARRANGED_MS = 3000
 const BACK = 'its partitions answer again in under 3 s'
 
 export const NODE_FAULTS: Record<string, Fault> = {
-  'kill-leader': { expects: BACK, play: async site => killed((await site.byLeaderships())[0]!) },
-  'kill-follower': { expects: BACK, play: async site => killed((await site.byLeaderships()).at(-1)!) },
+  'kill-leader': {
+    expects: BACK,
+    diagnosis: NODE_DOWN,
+    play: async ({ site, diagnosed }) => killed((await site.byLeaderships())[0]!, diagnosed),
+  },
+  'kill-follower': {
+    expects: BACK,
+    diagnosis: NODE_DOWN,
+    play: async ({ site, diagnosed }) => killed((await site.byLeaderships()).at(-1)!, diagnosed),
+  },
   'kill-children': {
     expects: 'the node stays up and replaces its additional processes',
+    diagnosis: { causes: [], tolerance: /storage nodes 2/ },
     isPossible: Number(process.env.TAVOLA_PROCESSES) > 1 && process.platform === 'linux',
-    async play(site) {
+    async play({ site, diagnosed }) {
       const { name, pid } = (await site.byLeaderships())[0]!
       const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g)!
       for (const child of children) process.kill(Number(child), 'SIGKILL')
       await sleep(2 * AWAY_MS)
+      await diagnosed()
       return `${children.length} processes of ${name}`
     },
   },
   terminate: {
     expects: 'no request fails, stalls under 200 ms',
-    play: async site => terminated((await site.byLeaderships())[0]!),
+    diagnosis: NODE_DOWN,
+    play: async ({ site, diagnosed }) => terminated((await site.byLeaderships())[0]!, diagnosed),
   },
   'kill-zone': {
-    expects: 'writes stall for under 4 s: etcd elects a leader, and the leases then run out',
-    play: (site, random) => killZone(site, random, false),
+    expects: 'writes stall for about 10 s, until etcd and NATS have elected leaders and the leases have run out',
+    diagnosis: ZONE_DOWN,
+    play: scene => killZone(scene, false),
   },
   'kill-zone-together': {
-    expects: 'the zone also leads the streams of its partitions, and NATS takes 4 to 9 s to elect',
+    expects: 'the zone also leads all streams, and NATS takes 4 to 9 s to elect',
+    diagnosis: ZONE_DOWN,
     log: 'jetstream',
-    play: (site, random) => killZone(site, random, true),
+    play: scene => killZone(scene, true),
   },
   'kill-stuck': {
     expects: 'a leader dies while its log stands still: what it could not log was not answered',
-    async play(site) {
+    diagnosis: NODE_DOWN,
+    async play({ site, diagnosed }) {
       const { etcd, nats } = site.cluster
       const [node] = await site.byLeaderships()
       const log = nats?.servers ?? etcd.members
@@ -57,19 +69,21 @@ export const NODE_FAULTS: Record<string, Fault> = {
       await sleep(STUCK_MS)
       await node!.kill()
       for (const server of log) server.resume()
-      await sleep(AWAY_MS)
+      await Promise.all([sleep(AWAY_MS), diagnosed(node!)])
       await node!.start()
       return node!.name
     },
   },
   freeze: {
     expects: 'it answers nothing stale, appends nothing, and follows',
-    play: async site => frozen([(await site.byLeaderships())[0]!]),
+    diagnosis: NODE_DOWN,
+    play: async ({ site, diagnosed }) => frozen([(await site.byLeaderships())[0]!], diagnosed),
   },
   'freeze-busy': {
     expects: 'the writes that a leader has read but not yet appended are refused by the log when it continues',
+    diagnosis: NODE_DOWN,
     isPossible: process.platform === 'linux',
-    async play(site) {
+    async play({ site, diagnosed }) {
       const node = (await site.byLeaderships())[0]!
       const bytesRead = () => Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${node.pid}/io`, 'utf8'))![1])
       node.freeze()
@@ -78,21 +92,22 @@ export const NODE_FAULTS: Record<string, Fault> = {
       node.resume()
       // A timer would be too late: the node needs about a millisecond from reading a write to appending it.
       while (bytesRead() < before + REQUEST_BYTES && performance.now() < end);
-      return frozen([node])
+      return frozen([node], diagnosed)
     },
   },
   standstill: {
     expects: 'the same, of a leader and a server that know nothing of what was meanwhile',
-    async play(site) {
+    diagnosis: NODE_DOWN,
+    async play({ site, diagnosed }) {
       const [node] = await site.byLeaderships()
       const { storage, servers } = site.cluster
-      return frozen([node!, servers[storage.indexOf(node!)] ?? servers[0]!])
+      return frozen([node!, servers[storage.indexOf(node!)] ?? servers[0]!], () => diagnosed(node!))
     },
   },
 }
 
 /** The zone is the worst one to lose: it leads the most partitions, and is made to lead etcd. */
-async function killZone(site: Site, random: Random, leadsAllStreams: boolean): Promise<string> {
+async function killZone({ site, random, diagnosed }: Scene, leadsAllStreams: boolean): Promise<string> {
   const { storage: nodes, etcd, nats } = site.cluster
   await site.leadersReturned()
   const storage = (await site.byLeaderships())[0]!
@@ -105,28 +120,28 @@ async function killZone(site: Site, random: Random, leadsAllStreams: boolean): P
   // The processes of a zone do not fail at the same instant.
   await sleep(random.between(0, 1500))
   await storage.kill()
-  await sleep(AWAY_MS)
+  await Promise.all([sleep(AWAY_MS), diagnosed(storage, ...others.filter(server => server !== undefined))])
   await Promise.all([...others, storage].map(server => server?.start()))
   return `storage, etcd and log of zone-${zone + 1}`
 }
 
-export async function killed(node: Server): Promise<string> {
+export async function killed(node: Server, diagnosed: Diagnosed): Promise<string> {
   await node.kill()
-  await sleep(AWAY_MS)
+  await Promise.all([sleep(AWAY_MS), diagnosed(node)])
   await node.start()
   return node.name
 }
 
-export async function terminated(node: Server): Promise<string> {
+export async function terminated(node: Server, diagnosed: Diagnosed): Promise<string> {
   await node.stop('SIGTERM')
-  await sleep(1000)
+  await Promise.all([sleep(1000), diagnosed(node)])
   await node.start()
   return node.name
 }
 
-export async function frozen(servers: Server[]): Promise<string> {
+export async function frozen(servers: Server[], diagnosed: Diagnosed): Promise<string> {
   for (const server of servers) server.freeze()
-  await sleep(AWAY_MS)
+  await Promise.all([sleep(AWAY_MS), diagnosed(...servers)])
   for (const server of servers) server.resume()
   return servers.map(({ name }) => name).join(' and ')
 }

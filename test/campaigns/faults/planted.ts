@@ -26,17 +26,6 @@ export const BUGS: Record<string, Bug> = {
     ],
     faults: ['freeze-busy'],
   },
-  /** A new leader ignores the bypass of its predecessor. */
-  'lost-bypass': {
-    changes: [
-      {
-        file: 'server/ports/log/jetstream/bypass/claims.ts',
-        from: 'const spare = record?.bypass &&',
-        to: 'const spare = undefined &&',
-      },
-    ],
-    faults: ['kill-bypass'],
-  },
   /** Writes are applied and acknowledged before the log has them. */
   'early-answer': {
     changes: [

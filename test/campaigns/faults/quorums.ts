@@ -2,106 +2,120 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
-import { systemClock } from '../../../server/base/clock.ts'
-import { poll } from '../../../server/base/retry.ts'
-import type { Fault } from './fault.ts'
+import { type Diagnosed, type Diagnosis, ETCD_MEMBER_DOWN, type Fault, NATS_SERVER_DOWN } from './fault.ts'
 import { frozen } from './nodes.ts'
 import type { Site } from './site.ts'
 
 const AWAY_MS = 4000
-/** A bypass collects writes for this long. Its node then stays away until another one has taken over. */
-const BYPASS_MS = 700
-const ELECTIONS_MS = 10_000
 /** An empty NATS server has to catch up while the load continues. */
 const CATCH_UP_MS = 180_000
 /** The length of the etcd outage, which `--etcd-away` sets. */
 export const etcdAway = { ms: 20_000 }
 
 const SMALL = 'no request fails; stalls as long as elections take'
+const ELECTION = 'writes stall for about 10 s, until NATS has elected leaders'
+const NO_ETCD: Diagnosis = { causes: ['EtcdUnavailable'], clientError: /^etcd has no majority/ }
+const NO_NATS: Diagnosis = { causes: ['NatsUnavailable'], tolerance: /NATS 0/, clientError: /^NATS.* has no majority/ }
 
 export const QUORUM_FAULTS: Record<string, Fault> = {
   'etcd-kill': {
     expects: SMALL,
-    async play({ cluster }, random) {
+    diagnosis: ETCD_MEMBER_DOWN,
+    async play({ site: { cluster }, random, diagnosed }) {
       const member = random.pick(cluster.etcd.members)
       await member.kill()
-      await sleep(AWAY_MS)
+      await Promise.all([sleep(AWAY_MS), diagnosed(member)])
       await member.start()
       return member.name
     },
   },
   'etcd-empty': {
     expects: SMALL,
-    async play({ cluster }, random) {
+    diagnosis: ETCD_MEMBER_DOWN,
+    async play({ site: { cluster }, random, diagnosed }) {
       const index = random.below(3)
       await cluster.etcd.members[index]!.kill()
-      await sleep(AWAY_MS)
+      await Promise.all([sleep(AWAY_MS), diagnosed(cluster.etcd.members[index]!)])
       return `${(await cluster.etcd.replace(index)).name}, replaced by an empty one`
     },
   },
   'etcd-away': {
     expects: 'leaders serve until their leases run out; all comes back by itself',
-    async play({ cluster }) {
+    diagnosis: NO_ETCD,
+    async play({ site: { cluster }, diagnosed }) {
       for (const member of cluster.etcd.members) member.freeze()
-      await sleep(etcdAway.ms)
+      await Promise.all([sleep(etcdAway.ms), diagnosed()])
       for (const member of cluster.etcd.members) member.resume()
       return `all members for ${etcdAway.ms / 1000} s`
     },
   },
+  'etcd-majority': {
+    expects: 'requests fail with the cause, and continue when the members are back',
+    diagnosis: NO_ETCD,
+    play: ({ site, diagnosed }) => allKilled(site.cluster.etcd.members.slice(1), diagnosed),
+  },
   'nats-kill': {
-    expects: SMALL,
+    expects: ELECTION,
+    diagnosis: NATS_SERVER_DOWN,
     log: 'jetstream',
-    async play(site) {
+    async play({ site, diagnosed }) {
       const { server, logs } = await leaderOfMostLogs(site)
       await server.kill()
-      await sleep(AWAY_MS)
+      await Promise.all([sleep(AWAY_MS), diagnosed(server)])
       await server.start()
       return `${server.name}, which led ${logs} logs`
     },
   },
   'nats-freeze': {
-    expects: 'appends that were sent again or bypassed arrive late, and none is stored twice',
+    expects: 'appends that were sent again arrive late, and none is stored twice',
+    diagnosis: NATS_SERVER_DOWN,
     log: 'jetstream',
-    async play(site) {
+    async play({ site, diagnosed }) {
       const { server } = await leaderOfMostLogs(site)
-      return frozen([server])
+      return frozen([server], diagnosed)
     },
   },
   'nats-away': {
     expects: 'appends time out and are sent again, and none is stored twice',
+    diagnosis: NO_NATS,
     log: 'jetstream',
-    play: ({ cluster }) => frozen(cluster.nats!.servers),
+    play: ({ site, diagnosed }) => frozen(site.cluster.nats!.servers, () => diagnosed()),
   },
-  'kill-bypass': {
-    expects: 'a leader dies with writes that are only in its bypass, and the next one finds them',
+  'nats-majority': {
+    expects: 'writes fail with the cause, and continue when the servers are back',
+    diagnosis: NO_NATS,
     log: 'jetstream',
-    async play(site) {
-      const { server } = await leaderOfMostLogs(site)
-      await server.kill()
-      const node = await poll(systemClock, { pauseMs: 100, limitMs: AWAY_MS }, () => site.bypassing())
-      await sleep(BYPASS_MS)
-      await node?.kill()
-      await server.start()
-      if (!node) throw new Error('no log was bypassed')
-      await sleep(ELECTIONS_MS)
-      await node.start()
-      return `${server.name}, and then ${node.name}`
-    },
+    play: ({ site, diagnosed }) => allKilled(site.cluster.nats!.servers.slice(1), diagnosed),
+  },
+  'members-kill': {
+    expects: ELECTION,
+    diagnosis: { causes: ['EtcdMemberDown', 'NatsServerDown'], tolerance: /storage nodes 2, etcd 0, NATS 0/ },
+    log: 'jetstream',
+    play: ({ site: { cluster }, random, diagnosed }) =>
+      allKilled([random.pick(cluster.etcd.members), random.pick(cluster.nats!.servers)], diagnosed),
   },
   'nats-empty': {
-    expects: SMALL,
+    expects: ELECTION,
+    diagnosis: NATS_SERVER_DOWN,
     log: 'jetstream',
-    async play({ cluster }, random) {
+    async play({ site: { cluster }, random, diagnosed }) {
       const server = random.pick(cluster.nats!.servers)
       await server.kill()
       await cluster.nats!.wipe(server)
-      await sleep(AWAY_MS)
+      await Promise.all([sleep(AWAY_MS), diagnosed(server)])
       const begin = performance.now()
       server.launch()
       await server.serves(CATCH_UP_MS)
       return `${server.name}, which came back empty and was healthy after ${Math.round((performance.now() - begin) / 1000)} s`
     },
   },
+}
+
+async function allKilled(servers: Server[], diagnosed: Diagnosed): Promise<string> {
+  await Promise.all(servers.map(server => server.kill()))
+  await Promise.all([sleep(AWAY_MS), diagnosed(...servers)])
+  await Promise.all(servers.map(server => server.start()))
+  return servers.map(({ name }) => name).join(' and ')
 }
 
 async function leaderOfMostLogs(site: Site): Promise<{ server: Server; logs: number }> {

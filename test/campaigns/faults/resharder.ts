@@ -78,6 +78,7 @@ export class Resharder {
   /** Polls a condition and ignores errors, because etcd may be electing a leader. */
   async #until(what: string, isDone: () => Promise<boolean>): Promise<void> {
     for (const end = performance.now() + PATIENCE_MS; ; await sleep(POLL_MS)) {
+      // A look can fail during a fault. If all do, the time limit reports it.
       if (await isDone().catch(() => false)) return
       if (performance.now() > end) throw new Error(what)
     }

@@ -1,10 +1,8 @@
 /** Kills, stops and freezes storage nodes while partitions are split, merged and moved. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
-import type { Random } from '../random.ts'
-import type { Fault } from './fault.ts'
+import { type Diagnosed, type Fault, NODE_DOWN, type Scene } from './fault.ts'
 import { frozen, killed, terminated } from './nodes.ts'
-import type { Site } from './site.ts'
 
 /** The node with the most leaders is disturbed this many times. */
 const DISTURBANCES = 2
@@ -13,18 +11,23 @@ const LEAD_MS = 1500
 const ENDED = 'splits and merges come to their end'
 
 export const GROWTH_FAULTS: Record<string, Fault> = {
-  'reshard-kill': { expects: ENDED, play: (site, random) => whileResharding(site, random, killed) },
-  'reshard-freeze': { expects: ENDED, play: (site, random) => whileResharding(site, random, node => frozen([node])) },
-  'reshard-terminate': { expects: ENDED, play: (site, random) => whileResharding(site, random, terminated) },
+  'reshard-kill': { expects: ENDED, diagnosis: NODE_DOWN, play: scene => whileResharding(scene, killed) },
+  'reshard-freeze': {
+    expects: ENDED,
+    diagnosis: NODE_DOWN,
+    play: scene => whileResharding(scene, node => frozen([node], scene.diagnosed)),
+  },
+  'reshard-terminate': { expects: ENDED, diagnosis: NODE_DOWN, play: scene => whileResharding(scene, terminated) },
   'drain-kill': {
     expects: 'the drained node ends up empty, whoever dies meanwhile; so does the one that stood in for it',
-    async play(site, random) {
+    diagnosis: { causes: ['NodeDown'] },
+    async play({ site, random, diagnosed }) {
       const [node, other] = await site.byLeaderships()
       const { spare } = site.cluster
       await spare.start()
       await site.drain(node!)
       await sleep(random.between(0, LEAD_MS))
-      await killed(other!)
+      await killed(other!, diagnosed)
       await site.emptied(node!)
       await site.undrain(node!)
       await site.drain(spare)
@@ -38,19 +41,19 @@ export const GROWTH_FAULTS: Record<string, Fault> = {
 
 /** Disturbs nodes at arbitrary phases of splits and merges. */
 async function whileResharding(
-  site: Site,
-  random: Random,
-  disturb: (node: Server) => Promise<string>,
+  { site, random, diagnosed }: Scene,
+  disturb: (node: Server, diagnosed: Diagnosed) => Promise<string>,
 ): Promise<string> {
   const resharder = await site.resharder()
   let isOver = false
   const resharding = resharder.play(() => isOver)
+  // It is awaited below, unless a disturbance fails first.
   resharding.catch(() => {})
   try {
     const names: string[] = []
     for (let i = 0; i < DISTURBANCES; i++) {
       await sleep(random.between(0, LEAD_MS))
-      names.push(await disturb((await site.byLeaderships())[0]!))
+      names.push(await disturb((await site.byLeaderships())[0]!, diagnosed))
     }
     isOver = true
     return `${names.join(', then ')}, during ${await resharding} splits and merges`

@@ -15,7 +15,7 @@ import {
 } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
-import { LEADERS, LOG_CLAIMS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
+import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder, type TempFolder } from '../../helpers/temp.ts'
 import { TABLE } from '../crash/api.ts'
 import { Disk } from './disk.ts'
@@ -133,13 +133,6 @@ export class Site {
       ({ name, cluster }) => /-zone-\d$/.test(name) && cluster.leader !== `nats-${name.at(-1)}`,
     )
     return [...partitions.map(({ id }) => id), ...streams.map(({ name }) => name)]
-  }
-
-  /** Returns a storage node that is bypassing the stream of a log, if there is one. */
-  async bypassing(): Promise<Server | undefined> {
-    const claim = (await this.#metadata.list(LOG_CLAIMS)).find(({ value }) => JSON.parse(value).bypass)
-    const leader = claim && (await this.#metadata.get(LEADERS + claim.key.slice(LOG_CLAIMS.length)))
-    return leader && this.cluster.storage.find(({ name }) => name === JSON.parse(leader.value).node)
   }
 
   resharder(): Promise<Resharder> {

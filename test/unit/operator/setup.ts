@@ -40,6 +40,7 @@ export class OperatorSetup {
   readonly events: string[] = []
   ca = 'first CA'
   isSilent = false
+  stateError: ApiError | undefined
   storage = STORAGE
   problems: ClusterState['problems'] = []
   partitions: ClusterState['partitions'] = []
@@ -121,6 +122,7 @@ export class OperatorSetup {
 
   /** Reports a running node for each desired pod. */
   async #state(): Promise<ClusterState> {
+    if (this.stateError) throw this.stateError
     if (this.isSilent) throw new ApiError('NoAnswer', 'nobody is there')
     const nodes = this.kubernetes.list<StatefulSet>('statefulsets').flatMap(({ metadata, spec }) => {
       const pool = metadata.labels!['tavola.dev/pool']!

@@ -1,0 +1,147 @@
+/** Checks what an administrator is told about a fault: by the status, the metrics of alerts, a client and the logs. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
+import type { Finding } from '../../../server/cluster/controller/diagnosis.ts'
+import type { ProblemReason } from '../../../server/cluster/controller/problem-reasons.ts'
+import { TABLE } from '../crash/api.ts'
+import { clientOf, closeClient } from './clients.ts'
+import type { Diagnosis } from './fault.ts'
+import { keyOf } from './table.ts'
+
+const PATIENCE_MS = 90_000
+const ANSWER_MS = 10_000
+const LOOK_MS = 500
+/** The test machine may really be too busy, so these causes are never counted as wrong. */
+const OF_THE_MACHINE: ProblemReason[] = ['ProcessStarved', 'LogSyncSlow']
+/** Only a fault that damages files or fills a disk may cause these problems and warnings. */
+const ALARMING_REASONS = /Lost|Full|Stopped|Differ/
+const ALARMING_WORDS =
+  /\bdisk\b|partition file|ENOENT|checkpoint failed|damaged|outdated|lacks acknowledged|lost entries|is gone|is lost|has stopped|restore|tavola recover/i
+
+type Seen = { findings: Pick<Finding, 'reason' | 'what'>[]; tolerance?: string }
+
+export class Administrator {
+  /** The first cause of the last diagnosis, and the time until it appeared. */
+  told: string | undefined
+  readonly #endpoints: string[]
+  readonly #folder: string
+  readonly #expected: Diagnosis
+  readonly #logsBefore: Map<string, string>
+  readonly #alarms = new Set<string>()
+
+  constructor(endpoints: string[], folder: string, expected: Diagnosis) {
+    this.#endpoints = endpoints
+    this.#folder = folder
+    this.#expected = expected
+    this.#logsBefore = this.#logs()
+  }
+
+  /** Resolves when the expected diagnosis is given and names the targets. The fault must last until then. */
+  readonly diagnosed = async (...targets: { name: string }[]): Promise<void> => {
+    const { causes, clientError } = this.#expected
+    const start = performance.now()
+    const { findings } = await this.#atAnyServer(url => this.#status(url, this.#expected, targets))
+    const first = findings.find(({ reason }) => causes.includes(reason))
+    this.told = `"${first?.what ?? 'no problem'}" after ${((performance.now() - start) / 1000).toFixed(1)} s`
+    await Promise.all([
+      this.#atAnyServer(url => checkMetrics(url, causes)),
+      clientError && this.#atAnyServer(url => checkClientError(url, clientError)),
+    ])
+  }
+
+  /** Checks that the status is healthy again, and that nothing has raised a false alarm. */
+  async conclude(): Promise<void> {
+    const { lasting, isDamage } = this.#expected
+    if (this.told === undefined) throw new Error('the fault did not wait for its diagnosis')
+    await this.#atAnyServer(url => this.#status(url, { causes: [], possible: lasting }, []))
+    const lines = [...this.#logs()].flatMap(([name, text]) =>
+      text.slice(this.#logsBefore.get(name)?.length).split('\n'),
+    )
+    const alarms = [...this.#alarms, ...lines.filter(isAlarm)]
+    if (!isDamage && alarms.length > 0) throw new Error(`${alarms.length} false alarms, such as ${alarms[0]}`)
+  }
+
+  async #status(
+    url: string,
+    { causes, possible = [], tolerance }: Diagnosis,
+    targets: { name: string }[],
+  ): Promise<Seen> {
+    const seen = await readStatus(url)
+    for (const { reason, what } of seen.findings) if (ALARMING_REASONS.test(reason)) this.#alarms.add(what)
+    const allowed = [...causes, ...possible, ...OF_THE_MACHINE]
+    const named = seen.findings.filter(({ reason }) => causes.includes(reason))
+    const isRight =
+      causes.every(cause => named.some(({ reason }) => reason === cause)) &&
+      seen.findings.every(({ reason }) => allowed.includes(reason)) &&
+      targets.every(({ name }) => named.some(({ what }) => what.includes(name))) &&
+      (tolerance?.test(seen.tolerance ?? '') ?? true)
+    if (!isRight)
+      throw new Error(`expected ${causes.join(', ') || 'no problem'}, but the status says ${JSON.stringify(seen)}`)
+    return seen
+  }
+
+  /** Repeats a check until it passes at one server. Another may be frozen or cut off. */
+  async #atAnyServer<T>(check: (url: string) => Promise<T>): Promise<T> {
+    let end = performance.now() + PATIENCE_MS
+    const repeat = async (url: string) => {
+      for (; ; await sleep(LOOK_MS)) {
+        try {
+          return await check(url)
+        } catch (error) {
+          if (performance.now() + LOOK_MS > end) throw error
+        }
+      }
+    }
+    try {
+      return await Promise.any(this.#endpoints.map(repeat))
+    } catch (error) {
+      throw new Error((error as AggregateError).errors.map(({ message }) => message).join('; '))
+    } finally {
+      end = 0
+    }
+  }
+
+  #logs(): Map<string, string> {
+    const names = readdirSync(this.#folder).filter(name => name.endsWith('.log'))
+    return new Map(names.map(name => [name, readFileSync(join(this.#folder, name), 'utf8')]))
+  }
+}
+
+/** Whether a log line is a warning or an error about a disk or about lost data. */
+export function isAlarm(line: string): boolean {
+  return (
+    /"level":([456]0|"warn|"error|"fatal)/.test(line) &&
+    ALARMING_WORDS.test(line.replace(/"stack":"(\\.|[^"\\])*"/g, ''))
+  )
+}
+
+async function readStatus(url: string): Promise<Seen> {
+  const answer = await fetch(`${url}/admin/cluster`, { signal: AbortSignal.timeout(ANSWER_MS) })
+  const body = (await answer.json()) as ClusterStatus & { __type?: string; message: string }
+  if (body.__type?.endsWith('#EtcdUnavailable'))
+    return { findings: [{ reason: 'EtcdUnavailable', what: body.message }] }
+  if (!body.diagnosis) throw new Error(`there is no status: ${JSON.stringify(body)}`)
+  return { ...body.diagnosis, findings: body.diagnosis.findings.filter(({ level }) => level !== 'note') }
+}
+
+async function checkMetrics(url: string, causes: ProblemReason[]): Promise<void> {
+  const text = await (await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(ANSWER_MS) })).text()
+  for (const cause of causes) {
+    const sample = cause === 'EtcdUnavailable' ? 'tavola_etcd_available 0' : `tavola_problems{reason="${cause}"`
+    if (!text.includes(`\n${sample}`)) throw new Error(`the metrics lack ${sample}`)
+  }
+}
+
+async function checkClientError(url: string, expected: RegExp): Promise<void> {
+  const client = clientOf(url, url)
+  const message = await client.once
+    .putItem({ TableName: TABLE, Item: { ...keyOf('administrator'), at: { N: `${Date.now()}` } } })
+    .then(
+      () => 'no error',
+      (error: Error) => error.message,
+    )
+  closeClient(client)
+  if (!expected.test(message)) throw new Error(`a client should read ${expected}, but reads: ${message}`)
+}
