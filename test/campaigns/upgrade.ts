@@ -5,14 +5,14 @@
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { next, ofCommit, own, RELEASED } from './upgrade/builds.ts'
+import { next, ofCommit, own, VERSION_0_3 } from './upgrade/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
 
 const PORTS = 60
 
 const { values } = parseArgs({
   options: {
-    from: { type: 'string', default: RELEASED },
+    from: { type: 'string', default: VERSION_0_3 },
     seed: { type: 'string', default: String(Date.now() % 100_000) },
     log: { type: 'string', default: 'jetstream' },
     port: { type: 'string' },
@@ -24,7 +24,8 @@ const [before, following] = [await ofCommit(values.from), await next()]
 console.log(`from ${values.from} by this build to one of the next format, logs in ${log}, seed ${seed}`)
 const port = values.port === undefined ? await freePorts(PORTS) : Number(values.port)
 const report = (line: string) => console.log(line)
-const isRight = await runUpgrades({ port, log, seed, before, now: own, next: following, report })
+const isCurrentFormat = values.from.startsWith(VERSION_0_3.slice(0, 7))
+const isRight = await runUpgrades({ port, log, seed, before, isCurrentFormat, now: own, next: following, report })
 await Promise.all([before.remove(), following.remove()])
 console.log(isRight ? 'all checks passed' : 'not as it must be')
 process.exit(isRight ? 0 : 1)

@@ -1,6 +1,6 @@
 /** A real cluster whose etcd loses its data, and gets it back. */
 
-import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { cp, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
@@ -73,6 +73,8 @@ async function startCluster(t: ExecutionContext) {
     storageFolder: join(folder, 'storage'),
     keys: async () => (await metadata.list('')).map(({ key }) => key),
     emptyEtcd: () => replaceDisk(() => rename(disk, `${disk}.kept`)),
+    snapshotEtcd: () => replaceDisk(() => cp(disk, `${disk}.older`, { recursive: true })),
+    rewindEtcd: () => replaceDisk(() => rename(disk, `${disk}.kept`).then(() => rename(`${disk}.older`, disk))),
     restoreEtcd: () => replaceDisk(() => rm(disk, { recursive: true }).then(() => rename(`${disk}.kept`, disk))),
     untilItemIsRead: () => until(items, [{ pk: 1 }]),
   }
@@ -102,6 +104,22 @@ onClusters(() => {
     await Promise.all([storage.untilGauge('0'), server.untilGauge('0'), storage.serves()])
     await cluster.untilItemIsRead()
     await until(() => readServiceProblems(metadata, 0), [])
+  })
+
+  test.serial('a server refuses a snapshot by itself, and all continue when the original is back', async t => {
+    const { storage, server, db, until, ...cluster } = await startCluster(t)
+    await cluster.snapshotEtcd()
+    await cluster.untilItemIsRead()
+    for (const name of ['Later', 'Latest']) await makeTable(db, { name, key: 'pk:N' })
+    storage.freeze()
+    await cluster.rewindEtcd()
+    await t.throwsAsync(db.deleteTable({ TableName }), { name: 'InternalServerError', message: LOST })
+    storage.resume()
+    await Promise.all([storage.untilGauge('1'), server.untilGauge('1')])
+
+    await cluster.restoreEtcd()
+    await cluster.untilItemIsRead()
+    await until(() => db.listTables({}).then(({ TableNames }) => TableNames, String), ['Later', 'Latest', TableName])
   })
 
   test.serial('restarted processes wait for their etcd, also if another one has given it a new ID', async t => {

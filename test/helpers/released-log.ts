@@ -1,13 +1,13 @@
 import { writeFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
 import type { JetStreamLogStore } from '../../server/ports/log/jetstream/jetstream.ts'
-import { ofCommit } from '../campaigns/upgrade/builds.ts'
+import { ofCommit, VERSION_0_3 } from '../campaigns/upgrade/builds.ts'
 
 export const NO_HISTORY = 'The git history lacks the released commit edcc1d84.'
 
 /** Loads the JetStream adapter of version 0.3. It throws this version's errors, so that tests can recognize them. */
 export async function releasedLogStore(): Promise<typeof JetStreamLogStore | undefined> {
-  const build = await ofCommit('edcc1d84').catch(() => undefined)
+  const build = await ofCommit(VERSION_0_3).catch(() => undefined)
   if (!build) return undefined
   const { main, remove } = build
   const port = new URL('../server/ports/log/', pathToFileURL(main))

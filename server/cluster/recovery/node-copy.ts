@@ -82,7 +82,10 @@ export class NodeCopy {
     })
     await this.#suspending
     // The next start of any node tries again.
-    if (!this.#suspending) await this.#removeMarks(metadata).catch(() => {})
+    if (!this.#suspending)
+      await this.#removeMarks(metadata).catch(err =>
+        this.#deps.logger.debug({ err }, 'cannot remove the marks of former nodes'),
+      )
     return !this.#suspending
   }
 
@@ -114,6 +117,7 @@ export class NodeCopy {
   }
 
   #deliver(changes: MetadataChange[]): Promise<unknown> {
+    // Only the timeout is ignored here. A failed write is logged and repeated.
     const saved = withTimeout(this.#deps.clock, SAVE_WAIT_MS, this.#saving.run()).catch(() => {})
     this.#delivered = Promise.all([this.#delivered, saved]).then(() => this.#listener?.(changes))
     return this.#delivered

@@ -308,7 +308,11 @@ export class HostedPartition {
     if (this.#hasEnded || (this.#tenure === 'leaving' && (this.leader || !this.#replica))) return
     this.#tasks.cancel()
     if (this.log.differsFrom(this.#record)) await this.#startOver()
-    if (this.isStopped) return this.#repair().catch(() => this.#later(REPAIR_MS))
+    if (this.isStopped)
+      return this.#repair().catch(err => {
+        this.#deps.logger.debug({ err, partition: this.id }, 'a stopped replica was not rebuilt; retrying')
+        this.#later(REPAIR_MS)
+      })
     if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
     if (this.#condition === 'unopened') this.#setReplica(await this.#open())
     const replica = this.#replica!
@@ -352,7 +356,15 @@ export class HostedPartition {
     this.#condition = after(CONDITION, this.#condition, 'resume')
     this.log.reset(this.#record)
     this.#failure = undefined
-    await replica?.close('it gets a log').catch(() => {})
+    await this.#discard(replica, 'it gets a log')
+  }
+
+  /** Closes a replica whose file is about to be opened again or replaced. */
+  async #discard(replica: Replica | undefined, reason: string): Promise<void> {
+    await replica?.close(reason).catch(err => {
+      this.log.rolledBack()
+      this.#deps.logger.warn({ err, partition: this.id }, 'a replica was not closed cleanly')
+    })
   }
 
   /** Tries to take the free leader key and returns whether it did. */
@@ -439,7 +451,7 @@ export class HostedPartition {
     const holder = await this.#leadership.key.holder(lease)
     if (holder.kind === 'own') await this.#leadership.giveUp()
     if (holder.kind !== 'other') return
-    await this.#replica?.close('it is rebuilt').catch(() => {})
+    await this.#discard(this.#replica, 'it is rebuilt')
     this.#setReplica(undefined)
     if (!(await repair(this.id, holder.node, this.#failure!, this.#deps, this.#leaving.signal))) return
     this.#condition = after(CONDITION, this.#condition, 'resume')
@@ -464,7 +476,7 @@ export class HostedPartition {
   /** Closes a replica whose next entry is already trimmed. Reopening it copies another replica's file. */
   async #rebuild(error: Behind): Promise<void> {
     this.#deps.logger.warn({ err: error, partition: this.id }, 'a replica is too far behind its log: it is rebuilt')
-    await this.#replica?.close('it is rebuilt').catch(() => {})
+    await this.#discard(this.#replica, 'it is rebuilt')
     this.#setReplica(undefined)
     await this.#leadership.giveUp()
     this.#later(RACE_RETRY_MS)

@@ -113,7 +113,7 @@ export class Leadership {
   }
 
   async #give(replica: Replica, leader: Leader, lease: Lease, target: TransferTarget | undefined): Promise<void> {
-    // The version is read now, before requests have to wait.
+    // The version is read now, before requests have to wait. Without it, the target reads it itself.
     const version = await this.key.version(lease).catch(() => undefined)
     const { epoch } = leader
     const isLed = await this.#transfer.give(leader, target, () => {
@@ -154,10 +154,11 @@ export class Leadership {
     return this.key.release(lease)
   }
 
-  /** Releases the key if this node holds it, ignoring errors. */
+  /** Releases the key if this node holds it. After a failure, the next reconciliation finds the key and tries again. */
   async giveUp(): Promise<void> {
-    const { lease } = this.#deps.leaseKeeper
-    if (lease) await this.key.release(lease).catch(() => {})
+    const { leaseKeeper, logger } = this.#deps
+    const failed = (err: Error) => logger.debug({ err, partition: this.#record.id }, 'cannot release the leader key')
+    if (leaseKeeper.lease) await this.key.release(leaseKeeper.lease).catch(failed)
   }
 
   /** Steps down if necessary and follows the log. */

@@ -54,8 +54,13 @@ export class LogState {
   opened(replica: Replica): void {
     this.#hadAdvanced = this.hasAdvanced
     // A replica that has replayed its log has the undone entries again.
-    this.#hadRolledBack = this.hasRolledBack && replica.log.isDetached
+    this.#hadRolledBack = this.hasRolledBack && (replica.log.isDetached || replica.log.isShort)
     this.#opened = { replica, position: replica.progress.applied }
+  }
+
+  /** Notes that the file was closed without its last entries. */
+  rolledBack(): void {
+    this.#hadRolledBack = true
   }
 
   hold(): void {

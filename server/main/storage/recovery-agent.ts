@@ -39,7 +39,11 @@ export class RecoveryAgent {
   constructor(deps: AgentDeps) {
     this.#deps = deps
     this.#inUse = join(deps.dataDir, 'in-use')
-    this.copy = new NodeCopy({ ...deps, clock: systemClock, file: journalAt(join(deps.dataDir, 'metadata-copy')) })
+    this.copy = new NodeCopy({
+      ...deps,
+      clock: systemClock,
+      file: journalAt(join(deps.dataDir, 'metadata-copy'), deps.logger),
+    })
   }
 
   async load(): Promise<void> {
@@ -60,7 +64,10 @@ export class RecoveryAgent {
 
   /** Call this when all files are closed. `hadLogs` says that each has been compared with its log since the start. */
   async closed(hadLogs: boolean): Promise<void> {
-    if (hadLogs || !this.hasCrashed) await rm(this.#inUse, { force: true }).catch(() => {})
+    if (hadLogs || !this.hasCrashed)
+      await rm(this.#inUse, { force: true }).catch(err =>
+        this.#deps.logger.warn({ err }, 'cannot record the orderly stop in the data folder'),
+      )
   }
 
   async #facts(): Promise<NodeFacts> {
@@ -69,16 +76,24 @@ export class RecoveryAgent {
       const logs = await openLogs()
       return logs.close().then(() => logs.partitions())
     }
-    const logs = await withTimeout(systemClock, LIST_MS, list()).catch(() => undefined)
+    const logs = await withTimeout(systemClock, LIST_MS, list()).catch(
+      err => void this.#deps.logger.warn({ err }, 'cannot list the logs for a recovery'),
+    )
     return { copy: this.copy.copy, files: await partitionFilesIn(dataDir), logs, hasCrashed: this.hasCrashed }
   }
 }
 
-function journalAt(path: string): JournalFile {
+function journalAt(path: string, logger: Logger): JournalFile {
   const ignoreMissing = (error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? '' : Promise.reject(error))
   return {
     // An unreadable copy counts as none, because the other nodes have theirs.
-    read: () => readFile(path, 'utf8').catch(() => ''),
+    read: () =>
+      readFile(path, 'utf8')
+        .catch(ignoreMissing)
+        .catch(err => {
+          logger.warn({ err }, 'cannot read the copy of the metadata; it is written anew')
+          return ''
+        }),
     append: text => write(path, 'a', text),
     async replace(text) {
       await write(`${path}.new`, 'w', text)

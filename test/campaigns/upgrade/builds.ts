@@ -9,8 +9,9 @@ import { plant } from '../faults/planted.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** The commit of the released version. */
+/** The commits of the first released version and of the latest. */
 export const RELEASED = '58eddbf'
+export const VERSION_0_3 = 'edcc1d84'
 
 /** A build has the path of its `bin/tavola.js`. */
 export type Build = { main: string; remove(): Promise<void> }

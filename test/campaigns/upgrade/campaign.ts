@@ -7,6 +7,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { keepAliveClock } from '../../../server/base/clock.ts'
+import { poll } from '../../../server/base/retry.ts'
+import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import { LOG_CLAIMS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import type { Client } from '../faults/clients.ts'
 import { Load } from '../faults/load.ts'
@@ -21,6 +25,8 @@ export type UpgradeOptions = {
   log: 'jetstream' | 'etcd'
   seed: number
   before: Build
+  /** Whether `before` has the current format and shared streams, so that nothing is migrated. */
+  isCurrentFormat: boolean
   now: Build
   next: Build
   report(line: string): void
@@ -32,6 +38,8 @@ const PEACE_MS = 1500
 const PATIENCE_MS = 180_000
 /** Leaders check every three seconds whether they can upgrade their format. */
 const LOOKED_MS = 7000
+/** After this time, partitions and streams are led from their own zones. */
+const PULLED_MS = 25_000
 const RAISED = 'all nodes read the later format'
 const CONVERTED = 'a partition file was converted'
 const NOT_CONVERTED = 'a partition file was not converted'
@@ -79,9 +87,20 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
   return isRight
 }
 
-async function play(roll: Roll, { before, now, next }: UpgradeOptions): Promise<void> {
-  const { storage, servers } = roll.cluster
-  const [first, second, third] = storage as [Server, Server, Server]
+/** Without a migration, even a complete upgrade can be rolled back. */
+async function replace(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
+  const { storage, servers, nats } = roll.cluster
+  if (nats) {
+    await roll.stepDuringBypass('SIGTERM', now)
+    await roll.stepDuringBypass('SIGKILL', now)
+  }
+  await roll.step('all storage nodes to this build, and back', storage, now, before)
+  await roll.step('one server to this build', servers.slice(0, 1), now)
+  await roll.step('all storage nodes to this build', storage, now)
+}
+
+async function migrate(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
+  const [first, second, third] = roll.cluster.storage as [Server, Server, Server]
   await roll.step('two storage nodes to this build', [first, second], now)
   await sleep(LOOKED_MS)
   await roll.step('one of them back, and again', [second], before, now)
@@ -94,6 +113,13 @@ async function play(roll: Roll, { before, now, next }: UpgradeOptions): Promise<
   await roll.step('one back, too late', [second], before)
   await roll.until(NEWER)
   await roll.step('and again to this build', [second], now)
+}
+
+async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
+  const { now, next, isCurrentFormat } = options
+  const { storage, servers } = roll.cluster
+  const [first, second, third] = storage as [Server, Server, Server]
+  await (isCurrentFormat ? replace : migrate)(roll, options)
   roll.forgetLogs()
   for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
@@ -165,6 +191,47 @@ class Roll {
     report(`${what}: ${requests} requests, ${failed} failed, the slowest took ${Math.round(slowestMs)} ms`)
     if (failed > 0) throw new Error(`${what}: ${[...failures].map(([why, count]) => `${count} ${why}`).join(', ')}`)
     this.expectNone('the replicas of a partition are not the same')
+  }
+
+  /**
+   * Kills a NATS server, and upgrades a node of version 0.3 while it bypasses a stream. Only that node runs 0.3 then, so
+   * this build takes over. Requests may fail, because this is no planned step.
+   */
+  async stepDuringBypass(signal: NodeJS.Signals, build: Build): Promise<void> {
+    const { seed, before, report } = this.#options
+    const { storage, nats, etcd } = this.cluster
+    const [node, ...others] = storage as [Server, ...Server[]]
+    if (this.#builds.has(node.name)) await this.step(`${node.name} back`, [node], before)
+    else await this.step('two storage nodes to this build', others, build)
+    const metadata = new EtcdMetadata({
+      endpoints: etcd.urls,
+      prefix: 'tavola/',
+      leaseSeconds: 5,
+      clock: keepAliveClock,
+    })
+    const hasClaim = (text: string) => async () =>
+      (await metadata.list(LOG_CLAIMS)).some(({ value }) => value.includes(text))
+    const { clients, tellers } = this.#judge
+    const load = new Load({ prefix: `u${++this.#steps}`, seed: seed + this.#steps, clients, tellers })
+    // The streams of the first node's partitions are led from the second zone.
+    const server = nats!.servers[1]!
+    try {
+      await poll(keepAliveClock, { pauseMs: 500, limitMs: PATIENCE_MS }, hasClaim('token'))
+      await sleep(PULLED_MS)
+      await server.kill()
+      if (!(await poll(keepAliveClock, { pauseMs: 50, limitMs: PULLED_MS }, hasClaim('bypass'))))
+        throw new Error('no log was bypassed')
+      await sleep(500)
+      this.#builds.set(node.name, build)
+      await node.stop(signal)
+      await Promise.all([node.start(), server.start()])
+      await load.recovered(PATIENCE_MS)
+      await sleep(PEACE_MS)
+    } finally {
+      await Promise.all([load.stop(), metadata.close()])
+    }
+    await this.#judge.verify(load)
+    report(`${signal} during a bypass: ${load.tally.requests} requests, ${load.tally.failed} failed`)
   }
 
   /** Throws if a storage node has logged the text. */

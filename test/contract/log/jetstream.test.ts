@@ -3,16 +3,20 @@ import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { poll } from '../../../server/base/retry.ts'
+import { chainHash } from '../../../server/ports/log/chain.ts'
 import { JetStream } from '../../../server/ports/log/jetstream/connection.ts'
 import { type JetStreamLogOptions, JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
-import { LogLost, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
+import { LogDiverged, LogLost, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
 import { startNats, type TestCluster } from '../../helpers/cluster.ts'
 import { onClusters } from '../../helpers/on-clusters.ts'
 import { logContract } from './contract.ts'
 
 let cluster: TestCluster<NatsCluster>
 
-type Options = Pick<JetStreamLogOptions, 'prefix' | 'made' | 'roundTripMs' | 'mayShare' | 'logsPerStream'> & {
+type Options = Pick<
+  JetStreamLogOptions,
+  'prefix' | 'expected' | 'made' | 'roundTripMs' | 'mayShare' | 'logsPerStream'
+> & {
   servers?: string[]
 }
 
@@ -40,6 +44,29 @@ onClusters(() => {
     cluster = await startNats()
   })
   test.after.always(() => cluster?.remove())
+
+  test('an entry is not appended to another history of the same length', async t => {
+    const prefix = randomUUID()
+    const own = Buffer.from('own')
+    const log = await openLog(t, prefix, 'forked')
+    await log.append(own, 0)
+    await (await open(t, { prefix })).drop('forked')
+    const other = await openLog(t, prefix, 'forked')
+    await other.append(Buffer.from('other'), 0)
+    await t.throwsAsync(log.append(Buffer.from('next'), 1, chainHash(own)), { instanceOf: LogDiverged })
+    t.is(await other.storedEnd(), 1)
+  })
+
+  test('only a recovery creates a log in a NATS that has none of the existing ones', async t => {
+    const prefix = randomUUID()
+    let existing = 'old'
+    const store = await open(t, { prefix, expected: async () => [existing] })
+    await t.throwsAsync(store.open('new', 0), { instanceOf: LogLost })
+    t.deepEqual(await (await observe(t)).names(`${prefix}.>`), [])
+    await store.open('renewed', 5, true)
+    existing = 'renewed'
+    t.is((await store.open('new', 0)).end(), 0)
+  })
 
   logContract(async t => {
     const prefix = randomUUID()

@@ -59,6 +59,7 @@ export class LeaderPull {
   async #check(): Promise<void> {
     this.#isChecking = true
     this.#checkAt = this.#clock.monotonic() + CHECK_MS
+    // Without an answer, the leader stays where it is until the next check.
     const members = await this.#stream.members().catch(() => undefined)
     const server = this.#stream.ownServer()
     const sinceMs = this.#clock.monotonic() - this.#movedAt

@@ -30,6 +30,7 @@ export class NearestServer {
     const currentMs = await roundTripOf(nats)
     if (currentMs <= NEAR_MS) return
     const others = this.#servers.map(server => this.#measure(server, nats, currentMs / 2))
+    // All measurements reject if no server is nearer.
     this.#next = await Promise.any(others).catch(() => undefined)
     if (this.#next === undefined) return
     await nats.reconnect()
