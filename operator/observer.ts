@@ -101,7 +101,7 @@ function digest(state: ClusterState): Map<string, string> {
     if (table !== null && leader === null) unled.set(table, (unled.get(table) ?? 0) + 1)
   const pools = Map.groupBy(nodes, ({ pool }) => pool ?? '')
   const texts = new Map<string, string>()
-  for (const { name, replicas, publishLagMs = -1 } of tables)
+  for (const { name, pool, replicas, publishLagMs = -1 } of tables)
     texts.set(
       `table ${name}`,
       [
@@ -110,7 +110,7 @@ function digest(state: ClusterState): Map<string, string> {
         unled.get(name),
         Math.floor(publishLagMs / MINUTE_MS),
         backupProblem(state, name)?.reason,
-        clusterProblem(state, name)?.reason,
+        clusterProblem(state, name, pool)?.reason,
         keyProblem(state, name)?.reason,
         logProblem(state, name)?.reason,
         replicationProblem(state, name)?.reason,

@@ -96,9 +96,9 @@ export function logProblem(state: ClusterState, name: string): Problem | undefin
 export function clusterProblem(
   state: ClusterState,
   name: string,
+  pool: string,
 ): (Problem & { isDown: boolean; isOutage: boolean }) | undefined {
-  const isInPool = (node: string) =>
-    state.nodes.find(each => each.name === node)?.pool === state.tables.find(each => each.name === name)?.pool
+  const isInPool = (node: string) => state.nodes.some(each => each.name === node && each.pool === pool)
   const found = state.problems.find(
     ({ reason = '', causedBy, table = name, nodes = [] }) =>
       (!causedBy || reason === 'LogHeld') &&

@@ -157,7 +157,7 @@ function notices(
   home: string,
 ): { [type: string]: Finding } {
   const backups = state && record && backupProblem(state, key)
-  const cluster = state && record && clusterProblem(state, key)
+  const cluster = state && record && clusterProblem(state, key, pool.id)
   const ignored = unsupportedFields(table.spec)
   if (table.spec.storage && locationOf(table, home).id !== pool.id)
     ignored.push('storage (this namespace may not run storage pods)')
@@ -214,7 +214,7 @@ function tooFewNodes({ table: { spec }, pool }: ReconcileState, shown: Shown): P
   return { reason: 'TooFewNodes', message, isFault: true }
 }
 
-function availability({ key, record }: ReconcileState, { pause, state, isSilent, outage }: Seen): Finding {
+function availability({ key, record, pool }: ReconcileState, { pause, state, isSilent, outage }: Seen): Finding {
   const serves = record !== undefined && (record.status === 'ACTIVE' || record.status === 'UPDATING')
   if (!serves)
     return {
@@ -226,7 +226,7 @@ function availability({ key, record }: ReconcileState, { pause, state, isSilent,
   if (isSilent)
     return { status: 'Unknown', reason: 'NoAnswer', message: 'No API server answers. Check the server pods.' }
   const unled = state?.partitions.filter(({ table, leader }) => table === key && leader === null).length ?? 0
-  const cause = state && clusterProblem(state, key)
+  const cause = state && clusterProblem(state, key, pool.id)
   if (cause?.isOutage || (cause?.isDown && unled > 0))
     return { status: false, reason: cause.reason, message: cause.message }
   if (unled > 0) return { status: false, reason: 'NoLeader', message: `${unled} partitions have no leader.` }
