@@ -26,7 +26,10 @@ const CAUSES: Partial<Record<ProblemReason, Cause>> = {
   ReplicaStopped: { explains: ['PartitionWithoutLeader'], told: 'The replicas of a partition have stopped' },
   ProcessStarved: { explains: [...OF_LEASES, 'LogUnreachable', 'LogSyncSlow'], told: 'Processes of Tavola lack CPU' },
   LogUnreachable: { explains: [...OF_REPLICAS, 'NodeDown'], told: 'Storage nodes cannot reach the log' },
-  NodeDown: { explains: ['PartitionWithoutLeader'], told: 'A partition has no leader, because a storage node is down' },
+  NodeDown: {
+    explains: ['PartitionWithoutLeader', 'ReplicasMissing'],
+    told: 'A partition has no leader, because a storage node is down',
+  },
   BackupStoreUnavailable: { explains: ['ArchiveLate', 'BackupFailed'] },
 }
 

@@ -66,6 +66,20 @@ export const QUORUM_FAULTS: Record<string, Fault> = {
       return `${server.name}, which led ${logs} logs`
     },
   },
+  'nats-restart': {
+    expects: 'a server hands its streams over when it gets SIGTERM, so no election is needed',
+    diagnosis: NATS_SERVER_DOWN,
+    stallLimitMs: 1000,
+    log: 'jetstream',
+    async play({ site, diagnosed }) {
+      for (const server of site.cluster.nats!.servers) {
+        await server.stop('SIGTERM')
+        await diagnosed(server)
+        await server.start()
+      }
+      return 'each server in turn'
+    },
+  },
   'nats-freeze': {
     expects: 'appends that were sent again arrive late, and none is stored twice',
     diagnosis: NATS_SERVER_DOWN,

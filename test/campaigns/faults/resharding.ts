@@ -1,7 +1,7 @@
 /** Kills, stops and freezes storage nodes while partitions are split, merged and moved. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
-import { type Diagnosed, type Fault, NODE_DOWN, type Scene } from './fault.ts'
+import type { Diagnosed, Diagnosis, Fault, Scene } from './fault.ts'
 import { frozen, killed, terminated } from './nodes.ts'
 
 /** The node with the most leaders is disturbed this many times. */
@@ -9,18 +9,20 @@ const DISTURBANCES = 2
 /** The delay before each disturbance. */
 const LEAD_MS = 1500
 const ENDED = 'splits and merges come to their end'
+/** The tolerance varies while replicas are created. Partitions from an earlier outage may still lack their third. */
+const DOWN: Diagnosis = { causes: ['NodeDown'], possible: ['ReplicasMissing'] }
 
 export const GROWTH_FAULTS: Record<string, Fault> = {
-  'reshard-kill': { expects: ENDED, diagnosis: NODE_DOWN, play: scene => whileResharding(scene, killed) },
+  'reshard-kill': { expects: ENDED, diagnosis: DOWN, play: scene => whileResharding(scene, killed) },
   'reshard-freeze': {
     expects: ENDED,
-    diagnosis: NODE_DOWN,
+    diagnosis: DOWN,
     play: scene => whileResharding(scene, node => frozen([node], scene.diagnosed)),
   },
-  'reshard-terminate': { expects: ENDED, diagnosis: NODE_DOWN, play: scene => whileResharding(scene, terminated) },
+  'reshard-terminate': { expects: ENDED, diagnosis: DOWN, play: scene => whileResharding(scene, terminated) },
   'drain-kill': {
     expects: 'the drained node ends up empty, whoever dies meanwhile; so does the one that stood in for it',
-    diagnosis: { causes: ['NodeDown'] },
+    diagnosis: DOWN,
     async play({ site, random, diagnosed }) {
       const [node, other] = await site.byLeaderships()
       const { spare } = site.cluster

@@ -219,6 +219,9 @@ test('a server reports the cluster status', async t => {
     what: 'Table/1 has 2 replicas of 3',
     doing: 'add a node to pool fast; the missing replicas are then created',
     reason: 'ReplicasMissing',
+    table: 'Table',
+    partition: status.partitions[0]!.id,
+    nodes: [],
   })
 })
 

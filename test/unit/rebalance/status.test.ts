@@ -242,3 +242,21 @@ test('a home zone without a running node is reported with the zones that exist',
   t.deepEqual(await problems('zone-a'), [])
   t.regex((await problems('zone-x'))[0]!.doing, /one of zone-a, zone-b, zone-d$/)
 })
+
+test('a new partition without a leader is no outage, and its missing replica follows from a node that is down', async t => {
+  const { problems } = await readStatus({
+    [tableKey({ account: '1', region: 'r' }, 'orders')]: table({
+      name: 'orders',
+      id: 't',
+      partitions: slices,
+      status: 'CREATING',
+    }),
+    [partitionKey('p1')]: { id: 'p1', tableId: 't', replicas: ['a', 'b'] },
+    [leaderKey('p1')]: undefined,
+  })
+  t.like(problems, [
+    { reason: 'NodeDown', level: 'risk' },
+    { reason: 'ReplicasMissing', causedBy: 'NodeDown' },
+  ])
+  t.is(problems.find(({ reason }) => reason === 'PartitionWithoutLeader')?.level, 'note')
+})

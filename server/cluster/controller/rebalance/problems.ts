@@ -4,6 +4,7 @@ import { qualifiedName } from '../../../data/model/account.ts'
 import { type ControllerRecord, holdersOf } from '../../state/records.ts'
 import { hasRoom, type ReplicaReport, type Reports } from '../../state/replica-reports.ts'
 import type { ScalingPlan } from '../../state/scaling-records.ts'
+import { childrenOf } from '../../state/table-partitions.ts'
 import type { Problem } from '../problem-reasons.ts'
 import { publicPolicyProblems } from '../public-policies.ts'
 import { candidates } from './candidates.ts'
@@ -166,7 +167,8 @@ function partitionProblems(partition: PartitionState, { nodes }: ClusterView, re
       living.length > 0
         ? `${living.join(' or ')} will take over when the old lease has expired and the log is reachable`
         : `all of its replicas are down: start ${record.replicas.join(' or ')} again`
-    problems.push({ reason: 'PartitionWithoutLeader', level: 'down', what: `${name} has no leader`, doing })
+    const level = living.length === record.replicas.length && isBeingCreated(partition) ? 'note' : 'down'
+    problems.push({ reason: 'PartitionWithoutLeader', level, what: `${name} has no leader`, doing })
   }
   for (const node of holdersOf(record)) {
     const report = reports.get(node)?.get(record.id)
@@ -191,10 +193,23 @@ function partitionProblems(partition: PartitionState, { nodes }: ClusterView, re
       level: 'risk',
       what: `${name} has ${count(record.replicas.length, 'replica')} of ${desired.replicas}`,
       doing,
+      // A partition that is created while these nodes are down gets fewer replicas.
+      nodes: [...nodes.values()]
+        .filter(({ live, pool }) => !live && pool === desired.pool)
+        .flatMap(({ name }) => (record.replicas.includes(name) ? [] : name)),
     })
   }
   const scope = { partition: record.id, ...(partition.table && { table: qualifiedName(partition.table) }) }
   return problems.map(problem => ({ nodes: record.replicas, ...scope, ...problem }))
+}
+
+/** The partitions of a new table, and the children of a split, get no requests yet. */
+function isBeingCreated({ record, table }: PartitionState): boolean {
+  if (!table) return false
+  const owners = [undefined, ...table.globalIndexes.map(({ id }) => id)]
+  return (
+    table.status === 'CREATING' || owners.some(owner => childrenOf(table, owner).some(({ id }) => id === record.id))
+  )
 }
 
 /** Describes an unhealthy replica. */
