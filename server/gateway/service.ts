@@ -17,7 +17,7 @@ import type { Reporters } from '../cluster/state/replica-reports.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { TableKeys } from '../ports/encryption/table-keys.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
-import type { Buckets, ObjectStore } from '../ports/objects/objects.ts'
+import type { Buckets, ObjectStore, StoreGuard } from '../ports/objects/objects.ts'
 import type { Definition } from '../telemetry/definition.ts'
 import type { HistoryReader } from '../telemetry/history/cluster-history.ts'
 import type { Telemetry } from '../telemetry/telemetry.ts'
@@ -74,6 +74,7 @@ export type Server = Common & {
   stores: {
     objects: ObjectStore
     probedStore: ObjectStore | undefined
+    guardedStore: StoreGuard | undefined
     storeAt(url: string): ObjectStore
     buckets: Buckets
   }

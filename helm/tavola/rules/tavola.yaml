@@ -344,10 +344,10 @@ groups:
           severity: critical
         annotations:
           problem: BackupStoreUnavailable
-          summary: 'The backup store is unavailable.'
+          summary: 'The backup store is unavailable, empty or an older copy.'
           action: >-
-            Run `tavola status` to see the error. Check the bucket, endpoint, region and credentials. No backup can
-            finish until the store is back.
+            Run `tavola status` to see the error. Check the bucket or volume, endpoint, region and credentials. No backup
+            can finish until the store is back.
 
       - alert: TavolaBackupFailed
         expr: tavola_backups_failed > 0
@@ -746,6 +746,17 @@ groups:
           action: >-
             Send its clients to another region. The status says whether the table is repairing itself. If it is not,
             put the latest data back, or remove the replica and add it again; see docs/operate/global-tables.md.
+
+      - alert: TavolaRegionRepaired
+        expr: max(tavola_problems{reason="RegionRepaired"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          problem: RegionRepaired
+          summary: 'This region had lost writes of a global table, and has fetched them from another region.'
+          action: >-
+            Find out why the region went back in time, and check its regional tables, which no other region can repair.
+            The alert ends after a day.
 
       - alert: TavolaReplicaIncomplete
         expr: max(tavola_problems{reason="ReplicaIncomplete"}) > 0

@@ -11,6 +11,8 @@ export type Plan = {
   silent: string[]
   /** The tables that the step cannot recover, with the IDs of their partitions. */
   abandoned?: { name: string; partitions: string[] }[]
+  /** The tables that have nothing to be restored from. */
+  withoutSource?: string[]
   /** It can be interrupted at any point. The next plan then covers the rest. */
   apply(): Promise<void>
 }

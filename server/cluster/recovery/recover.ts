@@ -3,6 +3,7 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import { poll } from '../../base/retry.ts'
 import { ClusterState } from '../state/cluster-state.ts'
+import { RECOVERY_PROBLEM, readServiceProblems } from '../state/service-problems.ts'
 import { type Plan, planText } from './plan.ts'
 import { planLogs } from './renew-logs.ts'
 import { planMetadata } from './restore-metadata.ts'
@@ -13,11 +14,14 @@ export type RecoverOptions = RecoveryOptions & {
   say(text: string): void
   /** Plans the restoration of tables from the backup store. */
   planStore?(): Promise<Plan | undefined>
+  /** Says what else the store holds, if there is nothing to recover. */
+  storeNote?(): Promise<string | undefined>
 }
 
 /** The time that nodes get to start again, and that partitions may go without any new leader. */
 const START_MS = 120_000
 const CHECK_MS = 1000
+const NAME_THE_STORE = "Add the servers' --backup-store. If they have none, it is file://DATA-DIR/backups."
 
 /** Errors: FatalError; MetadataUnavailable. */
 export async function recover(deps: RecoveryDeps, options: RecoverOptions): Promise<void> {
@@ -25,6 +29,7 @@ export async function recover(deps: RecoveryDeps, options: RecoverOptions): Prom
   let patienceMs = options.patienceMs
   let isDone = false
   const abandoned: NonNullable<Plan['abandoned']> = []
+  const withoutSource: string[] = []
   const planners = [() => planMetadata(deps, options), () => planLogs(deps, { ...options, patienceMs }), planStore]
   for (const planner of planners) {
     const plan = await planner?.()
@@ -42,12 +47,33 @@ export async function recover(deps: RecoveryDeps, options: RecoverOptions): Prom
     patienceMs = START_MS
     isDone = true
     abandoned.push(...(plan.abandoned ?? []))
+    withoutSource.push(...(plan.withoutSource ?? []))
   }
-  if (!isDone) return say('Nothing needs recovery: etcd holds the metadata, and no log is lost.')
+  if (!planStore && (await deps.metadata.get(RECOVERY_PROBLEM)))
+    throw new FatalError(`The backup store holds tables of a lost installation. ${NAME_THE_STORE}`)
+  if (!isDone) return say(await nothingText(deps, options))
   await awaitLeaders(deps, new Set(abandoned.flatMap(({ partitions }) => partitions)))
   const names = abandoned.map(({ name }) => name).join(', ')
   if (names !== '') throw new FatalError(`All tables are recovered except for ${names}. The plan says why.`)
+  if (withoutSource.length > 0)
+    return say(
+      `The recovery has ended, but ${withoutSource.length} of the tables did not return: ${withoutSource.join(', ')}. The plan says why.`,
+    )
   say('The recovery is complete. `tavola status` shows replicas that are still being rebuilt.')
+}
+
+async function nothingText(
+  { metadata, clock }: RecoveryDeps,
+  { planStore, storeNote }: RecoverOptions,
+): Promise<string> {
+  const store = (await readServiceProblems(metadata, clock.now())).find(
+    ({ reason }) => reason === 'BackupStoreUnavailable',
+  )
+  const lines = ['Nothing needs recovery: etcd holds the metadata, and no log is lost.']
+  if (store) lines.push(`However, ${store.what}: ${store.doing}.`)
+  else if (!planStore) lines.push(`No backup store was examined. ${NAME_THE_STORE}`)
+  else lines.push((await storeNote?.()) ?? '')
+  return lines.join('\n').trim()
 }
 
 async function awaitLeaders({ metadata, clock }: RecoveryDeps, except: Set<string>): Promise<void> {

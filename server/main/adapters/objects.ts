@@ -8,7 +8,7 @@ import { EncryptedObjects } from '../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { FolderBuckets, FolderObjectStore } from '../../ports/objects/folder.ts'
 import { MemoryBuckets, MemoryObjectStore } from '../../ports/objects/memory.ts'
-import { type Buckets, NO_STORE, type ObjectStore } from '../../ports/objects/objects.ts'
+import { type Buckets, NO_STORE, type ObjectStore, type StoreGuard } from '../../ports/objects/objects.ts'
 import { S3Buckets, S3Connection, S3ObjectStore } from '../../ports/objects/s3/s3.ts'
 
 export type ObjectOptions = {
@@ -31,6 +31,8 @@ export type OpenedObjects = {
   objects: ObjectStore
   /** The store named by `backupStore`, with few retries so that a probe reports the cause quickly. */
   probedStore: ObjectStore | undefined
+  /** The store below the encryption, unless there is none or it is in memory. */
+  guardedStore: StoreGuard | undefined
   /** Opens the store of another installation. */
   storeAt(url: string): ObjectStore
   buckets: Buckets
@@ -39,11 +41,11 @@ export type OpenedObjects = {
 
 const PROBE_ATTEMPTS = 2
 
-/** No connection is made before its first use. `fenced` wraps the store that `backupStore` names. */
+/** No connection is made before its first use. `guarded` wraps a store that outlasts the process. */
 export function openObjects(
   options: ObjectOptions,
   keys?: TableKeys,
-  fenced = (store: ObjectStore) => store,
+  guarded?: (store: ObjectStore) => StoreGuard,
 ): OpenedObjects {
   const { backupStore, s3Endpoint: endpoint, s3Region: region = options.region } = options
   const connection = new S3Connection({ endpoint, region })
@@ -51,10 +53,12 @@ export function openObjects(
   const close = async () => {
     await Promise.all([connection.close(), probeConnection.close()])
   }
-  const store = backupStore === undefined ? defaultStore(options) : fenced(storeAt(backupStore, connection))
+  const store = backupStore === undefined ? defaultStore(options) : storeAt(backupStore, connection)
+  const guardedStore = store === NO_STORE || store instanceof MemoryObjectStore ? undefined : guarded?.(store)
   const decrypted = (raw: ObjectStore) => (keys && raw !== NO_STORE ? new EncryptedObjects(raw, keys) : raw)
   return {
-    objects: decrypted(store),
+    objects: decrypted(guardedStore ?? store),
+    guardedStore,
     storeAt: url => decrypted(storeAt(url, connection)),
     probedStore: backupStore === undefined ? undefined : storeAt(backupStore, probeConnection),
     buckets: openBuckets(options, connection),

@@ -8,7 +8,7 @@ import { BucketDenied, type Buckets, type ObjectStore } from '../../ports/object
 import type { ObjectOptions } from './objects.ts'
 
 /** Matches the objects of a table or installation ID, so that users' own folders named `backups` stay usable. */
-const BACKUP_OBJECT = /^(backups|archives|installations)\/[0-9a-f-]{36}\//
+const BACKUP_OBJECT = /^(backups|archives|installations)\/[0-9a-f-]{36}\/|^installations\/marks\//
 
 export function withoutBackups(buckets: Buckets, options: ObjectOptions): Buckets {
   const store = locationOf(options.backupStore, options.dataDir, 'backups')

@@ -37,6 +37,7 @@ import { MetadataLost } from '../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 import { refuseRecoverable } from '../../services/backup/installations/predecessors.ts'
 import { fencedStore } from '../../services/backup/installations/stored-copy.ts'
+import { GuardedStore } from '../../services/backup/store/guarded-store.ts'
 import { replicaChecks } from '../../services/global-tables/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { type Step, StepSampler } from '../../telemetry/history/sampler.ts'
@@ -105,11 +106,14 @@ export async function assembleApi(
   const { leaders, peers, placement, indexWaitMs } = routing
   const { region } = realm
 
-  const { objects, probedStore, storeAt, buckets, connection } = openObjects(options, encryption, store =>
-    fencedStore(store, base),
+  const { objects, probedStore, guardedStore, storeAt, buckets, connection } = openObjects(
+    options,
+    encryption,
+    store => new GuardedStore(fencedStore(store, base), base),
   )
+  const searched = probedStore ?? guardedStore?.unguarded
   const checkNew =
-    probedStore && !options.adoptBackups ? (name: string) => refuseRecoverable(name, probedStore, base) : undefined
+    searched && !options.adoptBackups ? (name: string) => refuseRecoverable(name, searched, base) : undefined
 
   // All accounts share the catalog and the routers, because a table's record names its account.
   const tables = await shutdown.start(new AllTables({ ...base, leaders, checkNew }, region, placement))
@@ -158,7 +162,13 @@ export async function assembleApi(
   const telemetry = new Telemetry(tables, logger, base.requests, arnOf)
   telemetry.sampler = new StepSampler(clock, group.recordHistory)
   shutdown.add(() => telemetry.sampler?.flush())
-  const stores = { objects: group.objects ?? objects, probedStore, storeAt, buckets: withoutBackups(buckets, options) }
+  const stores = {
+    objects: group.objects ?? objects,
+    probedStore,
+    guardedStore,
+    storeAt,
+    buckets: withoutBackups(buckets, options),
+  }
 
   const { bulk, queue } = admission
   const server = {

@@ -8,6 +8,7 @@ import { Shutdown } from '../../base/shutdown.ts'
 import { untraced } from '../../base/tracer.ts'
 import { recover } from '../../cluster/recovery/recover.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
+import { unknownBackupsNote } from '../../services/backup/installations/predecessors.ts'
 import { planInstallation } from '../../services/backup/installations/restore-installation.ts'
 import { getCopy, openCopy } from '../../services/backup/installations/stored-copy.ts'
 import { openMetadata, readTls } from '../adapters/cluster-adapters.ts'
@@ -50,7 +51,8 @@ export async function runRecovery(config: RecoverConfig, logger: Logger): Promis
     const deps = { metadata, client, encryption, clock, random, storedCopy }
     const store = storeAt(fromStore) ?? own
     const planStore = store && (() => planInstallation(deps, { ...config, store, foreignUrl: fromStore }))
-    await recover(deps, { ...config, without, patienceMs: PATIENCE_MS, say, planStore })
+    const storeNote = own && (() => unknownBackupsNote(metadata, own))
+    await recover(deps, { ...config, without, patienceMs: PATIENCE_MS, say, planStore, storeNote })
   } catch (error) {
     if (error instanceof FatalError || error instanceof TypeError) throw error
     throw new FatalError(`The recovery has stopped: ${(error as Error).message}. It can be repeated.`, { cause: error })

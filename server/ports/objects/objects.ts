@@ -49,6 +49,30 @@ export class BucketMissing extends BucketDenied {
   override name = 'BucketMissing'
 }
 
+/** The backup store lacks objects that were written to it. `code` names that loss for `--accept-backup-store`. */
+export class StoreOutdated extends Error {
+  override name = 'StoreOutdated'
+  readonly code: string
+
+  constructor(code: string) {
+    super('The backup store is empty or an older copy. `tavola status` shows the next step.')
+    this.code = code
+  }
+}
+
+/** A backup store that throws StoreOutdated while it is not the one that the metadata describes. */
+export interface StoreGuard extends ObjectStore {
+  readonly unguarded: ObjectStore
+  /** The result of this process's last check. */
+  readonly isOutdated: boolean
+  /** Errors: StoreOutdated; those of the store and the metadata. */
+  check(): Promise<void>
+  /** Begins to guard a store that only an earlier version has written to. */
+  markIfNeeded(): Promise<void>
+  /** Makes the present store the right one, if `code` names the current loss. */
+  accept(code: string): Promise<void>
+}
+
 export const NO_STORE_MESSAGE =
   'No backup store is configured. Start the servers with --backup-store (chart value backups.store).'
 
@@ -74,6 +98,10 @@ export async function getWhole(objects: ObjectStore, name: string): Promise<Buff
   const pieces: Uint8Array[] = []
   for await (const piece of objects.get(name)) pieces.push(piece)
   return Buffer.concat(pieces)
+}
+
+export function getIfPresent(objects: ObjectStore, name: string): Promise<Buffer | undefined> {
+  return getWhole(objects, name).catch(error => (error instanceof ObjectMissing ? undefined : Promise.reject(error)))
 }
 
 export async function deleteAll(objects: ObjectStore, prefix: string): Promise<void> {

@@ -7,7 +7,7 @@ import type { Leaders } from '../../cluster/state/leaders.ts'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import type { Buckets, ObjectStore } from '../../ports/objects/objects.ts'
+import type { Buckets, ObjectStore, StoreGuard } from '../../ports/objects/objects.ts'
 
 export type BackupDeps = {
   metadata: Metadata
@@ -18,6 +18,8 @@ export type BackupDeps = {
   objects: ObjectStore
   /** The store is probed only if it was configured explicitly. */
   probedStore?: ObjectStore
+  /** It lies below `objects`. A store in memory has none. */
+  guardedStore?: StoreGuard
   /** Opens the backup store of another installation. */
   storeAt?(url: string): ObjectStore
   buckets: Buckets

@@ -40,6 +40,8 @@ export type ArchiveRecord = {
   latest: number
   /** While the table takes no writes, the shared time with this name continues `latest`. */
   idleIn?: string
+  /** The store has lost what followed `latest`. */
+  isCut?: boolean
 }
 
 export type Base = { time: number; manifest: ObjectRef; bytes: number }
@@ -59,4 +61,9 @@ export function backupObjects({ table, id }: BackupRecord): string {
 
 export function archiveObjects({ tableId, id }: Pick<ArchiveRecord, 'tableId' | 'id'>): string {
   return `archives/${tableId}/${id}/`
+}
+
+/** Names the copy of an archive's record. It tells how far an older copy of the store reaches. */
+export function storedRecordName(archive: Pick<ArchiveRecord, 'tableId' | 'id'>): string {
+  return `${archiveObjects(archive)}record`
 }

@@ -11,7 +11,9 @@ import * as operations from './api/operations.ts'
 import { CopyTask } from './installations/copy-task.ts'
 import { backupServices } from './services.ts'
 
-export function backup(server: Server, { adoptBackups }: { adoptBackups?: boolean }): StartedService {
+type BackupOptions = { adoptBackups?: boolean; acceptBackupStore?: string }
+
+export function backup(server: Server, { adoptBackups, acceptBackupStore }: BackupOptions): StartedService {
   const { bulk, stores, group, shutdown } = server
   const { runner, metrics, servicesOf } = backupServices({
     ...server,
@@ -19,13 +21,14 @@ export function backup(server: Server, { adoptBackups }: { adoptBackups?: boolea
     items: bulk.items,
     admitBulk: bulk.admit,
     adoptBackups,
+    acceptBackupStore,
     checkJson: convertImportedItem,
     inMain: group.inMain,
   })
   shutdown.add(() => runner.stop())
   const backupOf = perAccount(servicesOf)
   const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
-  const { probedStore: store } = stores
+  const { guardedStore: store } = stores
   const { encryption } = server
   const copying = store && encryption ? [new CopyTask({ ...server, encryption, store, adoptBackups })] : []
   return {

@@ -21,6 +21,7 @@ import { Exports } from './exports/exports.ts'
 import { ImportJob } from './imports/import-job.ts'
 import { Imports } from './imports/imports.ts'
 import { RestoreJob } from './restores/restore-job.ts'
+import { acceptanceJob } from './store/acceptance.ts'
 
 /** The services that API handlers use. */
 export type BackupServices = {
@@ -37,6 +38,7 @@ export type ServiceDeps = BackupDeps & {
   tables: AllTables
   admitBulk: AdmitBulk
   adoptBackups?: boolean
+  acceptBackupStore?: string
   inMain: MainProcessCalls['inMain']
 }
 
@@ -59,6 +61,7 @@ export function backupServices(deps: ServiceDeps): BackupSystem {
     new ImportJob(deps),
     new BulkJob(deps),
     healthJob,
+    ...(deps.acceptBackupStore === undefined ? [] : [acceptanceJob(deps, deps.acceptBackupStore)]),
     ...(deps.adoptBackups ? [new AdoptionJob(deps)] : []),
   ]
   const runner = new JobRunner(deps, 'backup', sources)

@@ -29,6 +29,22 @@ export function forbidOutdated(world: World): () => void {
   return world.metadata.watch({ prefix: TABLES, changed })
 }
 
+/** Each peer notices a recent copy at its own time, and the region refuses requests until it has compared its items. */
+function whenServed<T>(driver: Driver, request: () => T): T {
+  let answer: T | undefined
+  const refusals = () => {
+    try {
+      answer = request()
+      return []
+    } catch (error) {
+      if (!String(error).includes('It is fetching the missing writes')) throw error
+      return [String(error)]
+    }
+  }
+  driver.waitForNo('the region serves again', refusals, POLL_MS)
+  return answer!
+}
+
 function stop(world: World): void {
   for (const name of [...world.servers.keys()]) world.killServer(name)
   for (const name of [...world.nodes.keys()]) world.killNode(name, 'end of the process')
@@ -148,7 +164,7 @@ export class Rewind {
   #write(driver: Driver): string[] {
     return this.#choices.some(1, 4, () => {
       const key = `r${this.#expected.size}`
-      driver.ask('PutItem', { TableName: TABLE, Item: keyOf(key) })
+      whenServed(driver, () => driver.ask('PutItem', { TableName: TABLE, Item: keyOf(key) }))
       this.#expected.set(key, true)
       return key
     })
@@ -162,8 +178,7 @@ export class Rewind {
   #converge(drivers: Driver[]): void {
     const problemsOf = (driver: Driver) => {
       const { name } = driver.world.options.region!
-      if (findingOf(driver.world)) return [`${name} is outdated`]
-      const keys = new Set(scan(driver).map(item => item.p!.S!))
+      const keys = new Set(whenServed(driver, () => scan(driver)).map(item => item.p!.S!))
       const wrong = [...this.#expected].filter(([key, exists]) => keys.has(key) !== exists)
       return wrong.map(([key, exists]) => `${name} ${exists ? 'lacks' : 'has'} ${key}`)
     }

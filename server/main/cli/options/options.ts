@@ -93,6 +93,7 @@ export const servingOptions = (splitRate: number) => [
   ).default(splitRate),
   ...storeOptions(),
   option('--adopt-backups [yes]', 'take over the backups that a lost installation left in the store', flag),
+  option('--accept-backup-store <code>', 'continue with an empty or older backup store; tavola status shows the code'),
   option('--buckets <url>', 'buckets of exports and imports: file:///folder, or s3: for real ones', buckets).default(
     undefined,
     'buckets/ in the data folder',

@@ -48,7 +48,7 @@ export const exportTableToPointInTime = operation({
     const table = findByArn(call, TableArn)
     checkRecovery(table)
     if (filter) checkFilter(filter, table)
-    call.backup.backups.requireStore()
+    await call.backup.backups.requireStore()
     const parameters: Omit<ExportRequest, 'time'> = {
       type: given.ExportType,
       bucket: given.S3Bucket,

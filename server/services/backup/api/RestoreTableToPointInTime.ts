@@ -36,7 +36,7 @@ export const restoreTableToPointInTime = operation({
     checkRequestedTime(request)
     const source = findForBackup(call, (SourceTableArn ?? SourceTableName)!)
     checkRecovery(source)
-    call.backup.backups.requireStore()
+    await call.backup.backups.requireStore()
     const requested = request.RestoreDateTime && Math.round(request.RestoreDateTime * SECOND)
     const earlier = requested ? await call.backup.archives.earlierAt(source, requested) : undefined
     const time = earlier ? requested! : await restoreTime(source, request, call)

@@ -31,7 +31,7 @@ export const updateContinuousBackups = operation({
       throw validation('Invalid Request: Cannot specify RecoveryPeriodInDays when disabling point-in-time recovery.')
     }
     const { name } = findForBackup(call, TableName)
-    if (enabled) call.backup.backups.requireStore()
+    if (enabled) await call.backup.backups.requireStore()
     const changed = await call.database.tables.change(name, ({ pointInTimeRecovery: before, ...current }, now) => {
       checkBackable(current)
       if (!enabled) return current

@@ -12,10 +12,12 @@ export async function describeContinuous(table: TableRecord, call: BackupCall): 
   }
 }
 
-/** The restorable times appear as soon as the archive has a restorable state. */
+/** The restorable times appear as soon as the archive has a restorable state, and only while the store has it. */
 async function describeRecovery(table: TableRecord, call: BackupCall): Promise<object> {
   if (!table.pointInTimeRecovery) return { PointInTimeRecoveryStatus: 'DISABLED' }
-  const window = await call.backup.archives.window(table)
+  const { archives, backups } = call.backup
+  const [recorded, outdated] = await Promise.all([archives.window(table), backups.outdatedStore()])
+  const window = outdated ? undefined : recorded
   // Both times are rounded inward to whole seconds. A shorter window is shown as the next second.
   const earliest = window && Math.ceil(window.earliest / SECOND)
   const latest = window && Math.max(earliest!, Math.floor(window.latest / SECOND))

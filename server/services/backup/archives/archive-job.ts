@@ -18,7 +18,7 @@ import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { deleteAll, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects, storedRecordName } from '../records.ts'
 import { leadingHistory } from '../snapshots/partitions.ts'
 import { packEntries } from '../snapshots/segment.ts'
 import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snapshots/snapshot.ts'
@@ -164,6 +164,8 @@ export class ArchiveJob implements JobSource {
     // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
     if (!(await otherPartitions(table, this.#deps))) record.latest = time
     await this.#sweep(table, record, cancellableStore(this.#deps.objects, signal))
+    if (JSON.stringify(record.archived) !== archivedBefore)
+      await this.#deps.objects.put(storedRecordName(record), Buffer.from(JSON.stringify(record)))
     const guard = { key, version: entry?.version ?? 0 }
     // The guard fails if another process has changed or removed the archive.
     if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return

@@ -95,6 +95,7 @@ export async function momentOfArchive(
   const record = entry && (JSON.parse(entry.value) as ArchiveRecord)
   const base = record?.bases.findLast(base => base.time <= from)
   if (!record || !base) throw new Damaged(`the archive ${archive} of the table ${tableId} does not go back to ${from}`)
+  if (record.isCut && time > record.latest) throw new Damaged(`the store has lost the end of the archive ${archive}`)
   const manifest = await readManifest(objects, base.manifest)
   const ends = await endsAfter(objects, record, time)
   const later = async (partition: string) => {

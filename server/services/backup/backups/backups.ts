@@ -1,19 +1,20 @@
 /** Reads and changes backup records on behalf of requests. */
 
+import { withTimeout } from '../../../base/timeout.ts'
 import { jobsPrefix } from '../../../cluster/jobs/account-jobs.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
 import { refuseKey } from '../../../cluster/state/table-encryption.ts'
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
-import { NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
+import { NO_STORE, NO_STORE_MESSAGE, StoreOutdated } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey } from '../records.ts'
 import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
 import { Damaged, getIntact } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
-type BackupsDeps = DepsWith<'tables' | 'objects' | 'random' | 'realm'>
+type BackupsDeps = DepsWith<'tables' | 'objects' | 'guardedStore' | 'random' | 'realm'>
 
 /** CreateBackup waits this long, so that a small backup contains no write made after the response. */
 const SETTLE_MS = 2000
@@ -27,14 +28,23 @@ export class Backups {
     this.#deps = deps
   }
 
-  /** Errors: ValidationException if this server has no backup store. */
-  requireStore(): void {
+  /** Errors: ValidationException if this server has no backup store, or an outdated one. */
+  async requireStore(): Promise<void> {
     if (this.#deps.objects === NO_STORE) throw validation(NO_STORE_MESSAGE)
+    const outdated = await this.outdatedStore()
+    if (outdated) throw validation(outdated.message)
+  }
+
+  /** A store that does not answer holds no request up: its job waits for the store, and the health job reports it. */
+  async outdatedStore(): Promise<StoreOutdated | undefined> {
+    const { guardedStore, clock } = this.#deps
+    const failure = guardedStore && (await withTimeout(clock, SETTLE_MS, guardedStore.check()).catch(error => error))
+    return failure instanceof StoreOutdated ? failure : undefined
   }
 
   /** Registers a backup, waits briefly for it to finish, and returns the initial record. */
   async create(table: TableRecord, name: string): Promise<BackupRecord> {
-    this.requireStore()
+    await this.requireStore()
     const { metadata, tables, clock, random, realm } = this.#deps
     const createdAt = clock.now()
     const id = stampedId(createdAt, random.uuid())
@@ -83,7 +93,7 @@ export class Backups {
 
   /** Verifies the checksums of a small backup, or the object sizes of a large one. Errors: Damaged. */
   async check({ manifest: ref }: BackupRecord): Promise<void> {
-    this.requireStore()
+    await this.requireStore()
     const { objects } = this.#deps
     const manifest = await readManifest(objects, ref!).catch(refuseKey)
     const parts = objectsOf(manifest)

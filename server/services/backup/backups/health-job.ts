@@ -11,14 +11,17 @@ import {
   RECOVERY_PROBLEM,
 } from '../../../cluster/state/service-problems.ts'
 import { PROBLEMS } from '../../../ports/metadata/keys.ts'
-import { deleteAll, getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { MetadataUnavailable } from '../../../ports/metadata/metadata.ts'
+import { deleteAll, getWhole, type ObjectStore, StoreOutdated } from '../../../ports/objects/objects.ts'
 import type { BackupHealth } from '../../../telemetry/service-metrics.ts'
 import { isArchived } from '../archives/archives.ts'
 import { listArchives } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
 import { archiveKey } from '../records.ts'
 
-type HealthJobDeps = DepsWith<'probedStore' | 'random' | 'logger'> & { tables: Pick<Tables, 'list' | 'find'> }
+type HealthJobDeps = DepsWith<'probedStore' | 'guardedStore' | 'random' | 'logger'> & {
+  tables: Pick<Tables, 'list' | 'find'>
+}
 
 const INTERVAL_MS = 30_000
 /** A healthy store is written to only this often, because a versioned bucket keeps every probe. */
@@ -32,6 +35,8 @@ export class HealthJob implements JobSource {
   readonly #deps: HealthJobDeps
   readonly #probeName: string
   #checkedAt = Number.NEGATIVE_INFINITY
+  #wasOutdated = false
+  #isMarked = false
   #writtenAt = Number.NEGATIVE_INFINITY
 
   constructor(deps: HealthJobDeps) {
@@ -40,21 +45,32 @@ export class HealthJob implements JobSource {
   }
 
   async tasks(): Promise<Task[]> {
-    const isDue = this.#deps.clock.monotonic() - this.#checkedAt >= INTERVAL_MS
+    const { guardedStore, clock } = this.#deps
+    const hasChanged = (guardedStore?.isOutdated ?? false) !== this.#wasOutdated
+    const isDue = hasChanged || clock.monotonic() - this.#checkedAt >= INTERVAL_MS
     return isDue ? [{ key: 'health', run: signal => this.#check(signal) }] : []
   }
 
   async #check(signal: Signal): Promise<void> {
-    const { probedStore, clock, logger } = this.#deps
+    const { probedStore, guardedStore, clock, logger } = this.#deps
     this.#checkedAt = clock.monotonic()
-    const cause = probedStore && (await withTimeout(clock, PROBE_TIMEOUT_MS, this.#probe(probedStore)).catch(causeOf))
+    const problem = await withTimeout(clock, PROBE_TIMEOUT_MS, this.#checkStore()).catch(storeProblem)
     signal.throwIfAborted()
-    if (cause && this.health?.isStoreUp !== false)
-      logger.error({ cause }, 'the backup store is unavailable; check --backup-store and its credentials')
+    this.#wasOutdated = guardedStore?.isOutdated ?? false
+    if (problem && this.health?.isStoreUp !== false) logger.error({}, `${problem.what}; ${problem.doing}`)
     const archiveLagMs = await this.#archiveLags()
     const late = [...archiveLagMs].filter(([, ms]) => ms > LATE_MINUTES * 60_000).map(([table]) => archiveLate(table))
-    const failedBackups = await this.#record(cause ? [storeUnavailable(cause), ...late] : late)
-    this.health = { isStoreUp: probedStore && !cause, failedBackups, archiveLagMs }
+    const failedBackups = await this.#record(problem ? [problem, ...late] : late)
+    this.health = { isStoreUp: problem ? false : probedStore && true, failedBackups, archiveLagMs }
+  }
+
+  async #checkStore(): Promise<undefined> {
+    const { probedStore, guardedStore } = this.#deps
+    // The probe comes first, because it has few retries and so reports an outage with its cause.
+    if (probedStore) await this.#probe(probedStore)
+    if (!this.#isMarked) await guardedStore?.markIfNeeded()
+    this.#isMarked = true
+    await guardedStore?.check()
   }
 
   async #probe(store: ObjectStore): Promise<undefined> {
@@ -99,7 +115,16 @@ export class HealthJob implements JobSource {
   }
 }
 
-function storeUnavailable(cause: string): ProblemRecord {
+/** Errors: MetadataUnavailable, which says nothing about the store. */
+function storeProblem(error: unknown): ProblemRecord {
+  if (error instanceof MetadataUnavailable) throw error
+  if (error instanceof StoreOutdated) {
+    const what =
+      'the backup store is empty or an older copy, so nothing is written to it, deleted in it or restored from it'
+    const doing = `put the latest store back; if it is lost, start the servers with --accept-backup-store ${error.code}`
+    return { reason: 'BackupStoreUnavailable', level: 'risk', what, doing }
+  }
+  const cause = causeOf(error)
   const what = `the backup store is unavailable, so backups and restores cannot finish: ${cause}`
   const doing = 'check --backup-store, --s3-endpoint, --s3-region and the credentials of the servers'
   return { reason: 'BackupStoreUnavailable', level: 'risk', what, doing }

@@ -13,11 +13,20 @@ import {
 import { readInstallationRecord } from '../../../cluster/state/installation.ts'
 import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { ARCHIVE_TIMES, ARCHIVES, BACKUPS, CREATED_FILES, PARTITIONS, TABLES } from '../../../ports/metadata/keys.ts'
+import {
+  ARCHIVE_TIMES,
+  ARCHIVES,
+  BACKUPS,
+  CREATED_FILES,
+  PARTITIONS,
+  STORE_MARK,
+  TABLES,
+} from '../../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../../ports/metadata/metadata.ts'
-import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { type ObjectStore, StoreOutdated } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import type { ArchiveRecord, BackupRecord } from '../records.ts'
+import type { StoreMark } from '../store/guarded-store.ts'
 import { findPredecessors } from './predecessors.ts'
 import { checkFence, getFence, putCopy, putFence } from './stored-copy.ts'
 
@@ -46,9 +55,11 @@ export class CopyTask implements BackgroundTask {
     this.#deps = deps
     this.#key = new CopyKey(deps.encryption)
     const onError = (err: Error) => {
+      this.#isDue = true
+      // The health job reports that.
+      if (err instanceof StoreOutdated) return
       if (!this.#isFailing) deps.logger.warn({ err }, 'cannot copy the metadata to the backup store; retrying')
       this.#isFailing = true
-      this.#isDue = true
     }
     this.#periodic = new Periodic(
       deps.clock,
@@ -90,6 +101,8 @@ export class CopyTask implements BackgroundTask {
     this.#isDue ||= isAny([ARCHIVES, ARCHIVE_TIMES], key)
       ? now < this.#followUntil
       : !isProgress(key) && !isAny([PARTITIONS, CREATED_FILES], key)
+    // The installation continues with another store, which lacks the current copy.
+    if (key === STORE_MARK && records[key]) this.#isDue ||= seriesOf(records[key].value) !== seriesOf(entry?.value)
     this.#hasContent ||= isAny([TABLES, BACKUPS], key)
     if (entry) records[key] = { version: entry.version, value: withoutSecrets(key, entry.value, false) }
     else delete records[key]
@@ -112,6 +125,10 @@ export class CopyTask implements BackgroundTask {
     await putCopy(store, copy, restorableNames(copy), this.#key)
     this.#isFailing = false
   }
+}
+
+function seriesOf(mark: string | undefined): string | undefined {
+  return mark && (JSON.parse(mark) as StoreMark).series
 }
 
 /** The latest restorable time moves on even without writes. */

@@ -5,9 +5,10 @@ import { withTimeout } from '../../../base/timeout.ts'
 import { readInstallation } from '../../../cluster/state/installation.ts'
 import { problemEntry, RECOVERY_PROBLEM } from '../../../cluster/state/service-problems.ts'
 import { dynamo } from '../../../data/model/errors.ts'
-import { PREDECESSORS, TABLES } from '../../../ports/metadata/keys.ts'
+import { BACKUPS, PREDECESSORS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { type BackupRecord, backupObjects } from '../records.ts'
 import { foreignCopies, nameHash } from './stored-copy.ts'
 
 /** `names` holds hashes. It is empty once the tables are recovered or given up. */
@@ -53,4 +54,17 @@ export async function refuseRecoverable(
       'ResourceInUseException',
       `The backup store holds tables of a lost installation, including ${name}: ${ADVICE}.`,
     )
+}
+
+/**
+ * Describes backups without a record, such as those of a single process, which writes no copy of its metadata.
+ * Errors: those of the metadata and the store.
+ */
+export async function unknownBackupsNote(metadata: Metadata, store: ObjectStore): Promise<string | undefined> {
+  const records = (await metadata.list(BACKUPS)).map(({ value }) => JSON.parse(value) as BackupRecord)
+  const known = new Set(records.map(backupObjects))
+  for await (const { name } of store.list('backups/'))
+    if (name.endsWith('/manifest.zst') && !known.has(`${name.split('/', 3).join('/')}/`))
+      return 'The backup store holds backups that this installation does not list. See --from-installation, and "Adopting backups" in docs/operate/backup.md.'
+  return undefined
 }

@@ -79,6 +79,7 @@ export async function planInstallation(deps: RecoveryDeps, options: StoreOptions
   return {
     finding: `The backup store holds the installation ${stored.id} as of ${timeText(stored.time)}. This one ${use}.`,
     tables: restorations,
+    withoutSource: restorations.flatMap(({ name, filling }) => (filling ? [] : name)),
     notes: [
       ...moved.map(
         ([key]) => `The namespace ${key.slice(keys.NAMESPACES.length)} now has another account than its tables.`,

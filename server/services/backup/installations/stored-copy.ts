@@ -12,7 +12,7 @@ import { type Installation, readInstallationRecord } from '../../../cluster/stat
 import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
 import type { WrappedKeys } from '../../../ports/encryption/records.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { BucketDenied, getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { BucketDenied, getIfPresent, type ObjectStore } from '../../../ports/objects/objects.ts'
 
 /** `names` has the `nameHash` of each table that can be restored. It is readable without the key. */
 type Header = { format: 1; time: number; names: string[]; keys?: WrappedKeys }
@@ -76,10 +76,6 @@ export async function getFence(store: ObjectStore, id: string): Promise<StoreFen
 
 export function putFence(store: ObjectStore, id: string, fence: StoreFence): Promise<void> {
   return store.put(fenceName(id), Buffer.from(JSON.stringify(fence)))
-}
-
-function getIfPresent(store: ObjectStore, name: string): Promise<Buffer | undefined> {
-  return getWhole(store, name).catch(error => (error instanceof ObjectMissing ? undefined : Promise.reject(error)))
 }
 
 /** Errors: BucketDenied if a recovery has replaced this generation of the installation. */

@@ -1,0 +1,159 @@
+/**
+ * Notices a backup store that is empty or an older copy, for example an unmounted volume or a restored bucket.
+ *
+ * Every put is followed by a mark: a small object with a growing count. The put resolves when the metadata names that
+ * mark. A store that has the named mark therefore has every object that a record can refer to.
+ *
+ * - Each process writes marks under its own name, so a deposed controller cannot lower the count of another.
+ * - Marks alternate between two objects. The previous mark is read after the next one was written, so a store that is
+ *   exchanged at any point in between is not taken for the right one.
+ * - Marks are never deleted, so metadata that went back in time still accepts the store.
+ *
+ * INV-B5  No put, delete or listing succeeds in a store that lacks an acknowledged object.
+ */
+import type { Random } from '../../../base/random.ts'
+import { SingleFlight } from '../../../base/single-flight.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import { ARCHIVES, BACKUPS, STORE_MARK, TABLES } from '../../../ports/metadata/keys.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import {
+  BucketDenied,
+  getIfPresent,
+  type ObjectEntry,
+  ObjectMissing,
+  type ObjectStore,
+  type StoreGuard,
+  StoreOutdated,
+} from '../../../ports/objects/objects.ts'
+
+/** `series` changes when the installation continues with another store. */
+export type StoreMark = { series: string; writer: string; count: number }
+
+/** `version` is that of the key, or 0 if nothing has been marked. */
+type Recorded = { mark?: StoreMark; version: number }
+
+const nameOf = ({ writer, count }: StoreMark) => `installations/marks/${writer}-${count % 2}`
+const codeOf = ({ writer, count }: StoreMark) => `${writer.slice(-8)}-${count}`
+
+/** Every method can also throw StoreOutdated and MetadataUnavailable. */
+export class GuardedStore implements StoreGuard {
+  readonly unguarded: ObjectStore
+  isOutdated = false
+  readonly #metadata: Metadata
+  readonly #random: Random
+  /** Concurrent calls share their checks and their marks. */
+  readonly #checks = new SingleFlight(() => this.#check())
+  readonly #marks = new SingleFlight(() => this.#advance())
+  #writer: string | undefined
+
+  constructor(store: ObjectStore, { metadata, random }: { metadata: Metadata; random: Random }) {
+    this.unguarded = store
+    this.#metadata = metadata
+    this.#random = random
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.check()
+    await this.unguarded.put(name, bytes)
+    await this.#marks.run()
+  }
+
+  /** Readers verify what they get by its hash, so only a missing object needs a check. It would count as damage. */
+  async *get(name: string): AsyncIterable<Uint8Array> {
+    try {
+      yield* this.unguarded.get(name)
+    } catch (error) {
+      if (!(error instanceof ObjectMissing)) throw error
+      await this.check()
+      // The right store may have returned just before the check.
+      yield* this.unguarded.get(name)
+    }
+  }
+
+  async *list(prefix: string): AsyncIterable<ObjectEntry> {
+    await this.check()
+    yield* this.unguarded.list(prefix)
+    await this.check()
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.check()
+    await this.unguarded.delete(name)
+  }
+
+  check(): Promise<void> {
+    return this.#checks.run()
+  }
+
+  async markIfNeeded(): Promise<void> {
+    if (!(await this.#recorded()).mark && (await this.#isNeeded())) await this.#marks.run()
+  }
+
+  async accept(code: string): Promise<void> {
+    const { mark, version } = await this.#recorded()
+    if (!mark || codeOf(mark) !== code) return
+    // Under a new name, the previous store cannot have this mark, and is noticed if it returns.
+    this.#writer = undefined
+    await this.#record(await this.#writeNext(undefined), version)
+  }
+
+  async #check(): Promise<void> {
+    for (;;) {
+      const { mark, version } = await this.#recorded()
+      if (!mark || (await this.#has(mark))) break
+      if (await this.#isNeeded()) {
+        this.isOutdated = true
+        throw new StoreOutdated(codeOf(mark))
+      }
+      // Nothing is lost with the previous store, so nobody has to decide.
+      await this.#metadata.commit({ guards: [{ key: STORE_MARK, version }], deletes: [STORE_MARK] })
+    }
+    this.isOutdated = false
+  }
+
+  async #advance(): Promise<void> {
+    for (;;) {
+      const { mark, version } = await this.#recorded()
+      if (!mark) this.#writer = undefined
+      try {
+        const next = await this.#writeNext(mark)
+        if (mark && !(await this.#has(mark))) throw new StoreOutdated(codeOf(mark))
+        if (await this.#record(next, version)) return
+      } catch (error) {
+        // The mark may lie in the wrong store, or arrive late. It must never be the one that the metadata names.
+        this.#writer = undefined
+        // Permissions that were written for an earlier version may not cover the folder. The store is then not guarded.
+        if (!mark && error instanceof BucketDenied) return
+        throw error
+      }
+    }
+  }
+
+  async #writeNext(last: StoreMark | undefined): Promise<StoreMark> {
+    this.#writer ??= this.#random.uuid()
+    const next = { series: last?.series ?? this.#writer, writer: this.#writer, count: (last?.count ?? 0) + 1 }
+    await this.unguarded.put(nameOf(next), Buffer.from(`${next.count}`))
+    return next
+  }
+
+  async #has(mark: StoreMark): Promise<boolean> {
+    return Number((await getIfPresent(this.unguarded, nameOf(mark))) ?? 0) >= mark.count
+  }
+
+  async #recorded(): Promise<Recorded> {
+    const entry = await this.#metadata.get(STORE_MARK)
+    return { mark: entry && JSON.parse(entry.value), version: entry?.version ?? 0 }
+  }
+
+  #record(mark: StoreMark, version: number): Promise<boolean> {
+    const key = STORE_MARK
+    return this.#metadata.commit({ guards: [{ key, version }], puts: [{ key, value: JSON.stringify(mark) }] })
+  }
+
+  /** Whether a record refers to objects, or a job may have written some for a record that it has not yet saved. */
+  async #isNeeded(): Promise<boolean> {
+    for (const prefix of [ARCHIVES, BACKUPS]) if ((await this.#metadata.list(prefix)).length > 0) return true
+    const tables = (await this.#metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
+    return tables.some(({ pointInTimeRecovery, farewell }) => pointInTimeRecovery || farewell)
+  }
+}

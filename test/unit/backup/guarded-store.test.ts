@@ -1,0 +1,111 @@
+import test from 'ava'
+import { systemRandom as random } from '../../../server/base/random.ts'
+import { BACKUPS, STORE_MARK } from '../../../server/ports/metadata/keys.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
+import {
+  BucketDenied,
+  deleteAll,
+  getIfPresent,
+  getWhole,
+  type ObjectStore,
+  StoreOutdated,
+} from '../../../server/ports/objects/objects.ts'
+import { GuardedStore } from '../../../server/services/backup/store/guarded-store.ts'
+
+const BYTES = Buffer.of(1)
+const OUTDATED = { instanceOf: StoreOutdated }
+
+async function copyOf(store: ObjectStore): Promise<ObjectStore> {
+  const copy = new MemoryObjectStore()
+  for await (const { name } of store.list('')) await copy.put(name, await getWhole(store, name))
+  return copy
+}
+
+/** `place.at` chooses the store that answers each call. */
+async function setUp() {
+  const metadata = new LocalMetadata(':memory:', random)
+  await metadata.commit({ guards: [], puts: [{ key: `${BACKUPS}one`, value: '{}' }] })
+  const original = new MemoryObjectStore()
+  const place = { at: (_name: string): ObjectStore => original }
+  const store: ObjectStore = {
+    put: async (name, bytes) => place.at(name).put(name, bytes),
+    get: name => place.at(name).get(name),
+    list: prefix => place.at(prefix).list(prefix),
+    delete: name => place.at(name).delete(name),
+  }
+  const start = () => new GuardedStore(store, { metadata, random })
+  return { metadata, original, place, start, guarded: start() }
+}
+
+for (const kind of ['empty', 'older'])
+  test(`no put is acknowledged into an ${kind} store, at whichever call it appears`, async t => {
+    const outcomes = new Set<string>()
+    for (let calls = 0; calls < 30; calls++) {
+      const { original, place, start, guarded } = await setUp()
+      await guarded.put('first', BYTES)
+      const wrong = kind === 'empty' ? new MemoryObjectStore() : await copyOf(original)
+      await guarded.put('second', BYTES)
+      let left = calls
+      place.at = () => (left-- > 0 ? original : wrong)
+      // A deposed controller may still be writing.
+      const results = await Promise.allSettled([guarded, guarded, start()].map((each, i) => each.put(`${i}`, BYTES)))
+      for (const [i, { status }] of results.entries()) {
+        outcomes.add(status)
+        if (status === 'fulfilled') t.truthy(await getIfPresent(original, `${i}`))
+      }
+      for (let round = 0; round < 2; round++) {
+        place.at = () => wrong
+        await t.throwsAsync(guarded.put('refused', BYTES), OUTDATED)
+        await t.throwsAsync(guarded.delete('first'), OUTDATED)
+        await t.throwsAsync(deleteAll(guarded, 'second'), OUTDATED)
+        await t.throwsAsync(getWhole(start(), 'second'), OUTDATED)
+        place.at = () => original
+        await guarded.put('later', BYTES)
+      }
+    }
+    t.is(outcomes.size, 2)
+  })
+
+test('a code accepts one loss, and the original store is then the outdated one', async t => {
+  const { original, place, guarded } = await setUp()
+  await guarded.put('first', BYTES)
+  const empty = new MemoryObjectStore()
+  place.at = () => empty
+  const { code } = await t.throwsAsync(guarded.check(), OUTDATED)
+  await guarded.accept(code)
+  await guarded.check()
+  place.at = () => original
+  await guarded.accept(code)
+  await t.throwsAsync(guarded.check(), OUTDATED)
+})
+
+test('a complete copy, older metadata, and a store that nothing depends on need no decision', async t => {
+  const { metadata, original, place, start, guarded } = await setUp()
+  await guarded.put('first', BYTES)
+  const older = (await metadata.get(STORE_MARK))!
+  for (const each of [guarded, guarded, start()]) await each.put('more', BYTES)
+  const moved = await copyOf(original)
+  place.at = () => moved
+  await t.notThrowsAsync(guarded.check())
+  await metadata.commit({ guards: [], puts: [older] })
+  await t.notThrowsAsync(start().put('more', BYTES))
+
+  const empty = new MemoryObjectStore()
+  place.at = () => empty
+  await metadata.commit({ guards: [], deletes: [`${BACKUPS}one`] })
+  await t.notThrowsAsync(guarded.put('more', BYTES))
+})
+
+test('permissions that do not cover the marks keep working, and the store is guarded once they do', async t => {
+  const { original, place, guarded } = await setUp()
+  place.at = name => {
+    if (name.startsWith('installations/')) throw new BucketDenied('Access denied')
+    return original
+  }
+  await guarded.put('first', BYTES)
+  place.at = () => original
+  await guarded.markIfNeeded()
+  place.at = () => new MemoryObjectStore()
+  await t.throwsAsync(guarded.check(), OUTDATED)
+})
