@@ -6,6 +6,7 @@ import { parsePolicyJson } from './numbers.ts'
 import { Pattern } from './pattern.ts'
 import { Policy, type PolicyKind, type Principals, type Statement } from './policy.ts'
 import { likeAny, likeUnder, type Matcher } from './values.ts'
+import { READ_LIMIT_KEYS } from './vocabulary.ts'
 
 type Json = Record<string, unknown>
 
@@ -71,6 +72,8 @@ function parseStatement(given: unknown, index: number, kind: PolicyKind, hasVari
     principals: MEMBERS[kind].includes('Principal') ? parsePrincipals(oneOf(statement, 'Principal')) : undefined,
     isNotPrincipal: 'NotPrincipal' in statement,
     conditions: parseConditions(Condition, hasVariables),
+    limitsReads:
+      Effect === 'Allow' && keysOf(Condition as Record<string, Json>).some(key => READ_LIMIT_KEYS.includes(key)),
   }
 }
 
@@ -105,6 +108,10 @@ function parseConditions(given: unknown, hasVariables: boolean): Condition[] {
       return compileCondition(operator, key, stringsOf(texts, quote(key)), hasVariables)
     }),
   )
+}
+
+function keysOf(conditions: Record<string, Json>): string[] {
+  return Object.values(conditions).flatMap(tests => Object.keys(tests).map(key => key.toLowerCase()))
 }
 
 function oneOf(statement: Json, name: string): unknown {

@@ -22,6 +22,8 @@ export type Statement = {
   principals: Principals | undefined
   isNotPrincipal: boolean
   conditions: Condition[]
+  /** It is an Allow whose condition names a key that limits the items or attributes of a read. */
+  limitsReads: boolean
 }
 
 export type Principal = {
@@ -72,8 +74,11 @@ export class Policy {
     const cached = this.#byAction.get(action)
     if (cached) return cached
     const name = action.toLowerCase()
+    // A search has none of these keys, so `ForAllValues` and `IfExists` would hold, and allow it to read every item.
+    const isSearch = name === 'dynamodb:searchvectors'
     const statements = this.#statements.filter(
-      ({ actions, isNotAction }) => actions.some(pattern => pattern.matches(name, budget)) !== isNotAction,
+      ({ actions, isNotAction, limitsReads }) =>
+        !(isSearch && limitsReads) && actions.some(pattern => pattern.matches(name, budget)) !== isNotAction,
     )
     this.#byAction.set(action, statements)
     return statements

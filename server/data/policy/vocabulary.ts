@@ -35,6 +35,9 @@ export const MULTIVALUED_KEYS = namesOf({
   aws: 'TagKeys',
 })
 
+/** These keys limit which items or attributes a caller reads. */
+export const READ_LIMIT_KEYS = [...MULTIVALUED_KEYS.filter(key => key.startsWith('dynamodb:')), 'dynamodb:select']
+
 const SINGLE_KEYS = namesOf({
   dynamodb: 'Select ReturnValues ReturnConsumedCapacity EnclosingOperation FullTableScan',
   aws: `username userid PrincipalArn PrincipalAccount PrincipalType PrincipalIsAWSService

@@ -288,3 +288,18 @@ test('decisions agree with the simple evaluator', t => {
     JSON.stringify(seen),
   )
 })
+
+test('an Allow that limits items or attributes allows no vector search', t => {
+  const action = 'dynamodb:SearchVectors'
+  for (const key of ['LeadingKeys', 'attributes', 'Select', 'SecondPartitionKeyValues'])
+    for (const operator of ['ForAllValues:StringEquals', 'StringEqualsIfExists', 'StringNotEquals']) {
+      const Condition = { [operator]: { [`dynamodb:${key}`]: 'a' } }
+      const limited = { ...ALLOW, Condition }
+      t.is(outcome({ identity: limited }), 'allow')
+      t.is(outcome({ action, identity: limited }), 'implicit')
+      t.is(outcome({ action, identity: ALLOW, session: limited }), 'implicit')
+      t.is(outcome({ action, resource: { ...limited, Principal: '*' } }), 'implicit')
+      t.is(outcome({ action, identity: [limited, ALLOW] }), 'allow')
+      t.is(outcome({ action, identity: [ALLOW, { ...DENY, Condition }] }), 'deny')
+    }
+})
