@@ -23,6 +23,10 @@ const CHART = files('chart', ['accidents', 'install', 'external', 'platforms', '
 
 export const SUITES: Choices = {
   campaigns: [ava('TAVOLA_TEST_CAMPAIGNS=1', "'test/campaigns/*.test.ts'"), 'Short runs of the campaigns.'],
+  rehearsal: [
+    ava('TAVOLA_TEST_CAMPAIGNS=1', 'test/campaigns/rehearsal/rehearsal.test.ts'),
+    'Recoveries of npm run cluster.',
+  ],
   partitions: [ava('TAVOLA_TEST_PARTITIONS=4', PARTITIONS), 'API tests with four partitions per table.'],
   roles: [ava('TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4', ROLES), 'API tests with separate servers and nodes.'],
   processes: [PROCESSES, 'API tests and two campaigns with three processes.'],

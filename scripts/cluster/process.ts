@@ -63,6 +63,10 @@ export class Server {
     this.#program = program
   }
 
+  get log(): string {
+    return this.#program.log
+  }
+
   /** Undefined while it is stopped. */
   get pid(): number | undefined {
     return this.#child?.pid

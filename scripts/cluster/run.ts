@@ -1,13 +1,18 @@
 /** `npm run cluster`: a whole cluster on this machine, until Ctrl-C. */
+
+import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
-import { type ProcessRecord, TavolaCluster } from './tavola.ts'
+import type { Server } from './process.ts'
+import { MAIN, type ProcessRecord, TavolaCluster } from './tavola.ts'
 
 /** Under npm, one Ctrl-C is delivered twice. */
 const SAME_SIGNAL_MS = 500
 const LOOK_MS = 500
+const EXPLAIN_MS = 15_000
 
 type Options = { port: string; dataDir: string; storage: string; partitions: string; log: 'jetstream' | 'etcd' }
 
@@ -47,7 +52,9 @@ try {
   const { port, storage, partitions, log } = options
   const numbers = { port: Number(port), storageNodes: Number(storage), partitions: Number(partitions) }
   cluster = await TavolaCluster.prepare({ ...numbers, folder, log }, line => console.log(line))
-  await cluster.start()
+  await cluster.startStores()
+  await start(cluster, cluster.storage)
+  await start(cluster, cluster.servers)
   await record(cluster.processes())
   const [first, second] = cluster.endpoints
   console.log(`Tavola's cluster serves the DynamoDB API on ${first} and ${second}. Ctrl-C stops it.
@@ -57,7 +64,30 @@ Its processes are in ${file}. Try:
 `)
   await watch(cluster)
 } catch (error) {
-  fail(error as Error)
+  // Ctrl-C ends the processes that the start is waiting for.
+  if (stopped === undefined) fail(error as Error)
+}
+
+/** Waits without a limit, because `tavola recover` needs etcd and the storage nodes that are not ready. */
+async function start(cluster: TavolaCluster, servers: Server[]): Promise<void> {
+  for (const server of servers) server.launch()
+  await record(cluster.processes())
+  const timer = setTimeout(() => explain(cluster), EXPLAIN_MS)
+  await Promise.all(servers.map(server => server.serves(Number.POSITIVE_INFINITY))).finally(() => clearTimeout(timer))
+}
+
+function explain({ etcd }: TavolaCluster): void {
+  const urls = etcd.urls.join()
+  // The output explains a failure of the command too.
+  execFile(process.execPath, [MAIN, 'status', '--etcd', urls], (_, stdout, stderr) =>
+    console.log(`The cluster is not ready yet, and keeps running. Its logs are in ${folder}.
+
+${stdout}${stderr}
+If data was lost, this command prints a plan, and carries it out with --yes:
+
+  node ${MAIN} recover --etcd ${urls} --backup-store ${pathToFileURL(join(folder, 'shared', 'backups'))}
+`),
+  )
 }
 
 function record(processes: ProcessRecord[]): Promise<void> {
@@ -68,10 +98,10 @@ function record(processes: ProcessRecord[]): Promise<void> {
 async function watch(cluster: TavolaCluster): Promise<void> {
   const ended = new Set<string>()
   while (stopped === undefined) {
-    for (const { name, pid } of cluster.processes()) {
+    for (const { name, pid, log } of cluster.processes()) {
       if (pid !== undefined || ended.has(name)) continue
       ended.add(name)
-      console.log(`${name} has exited; see ${join(folder, `${name}.log`)}`)
+      console.log(`${name} has exited; see ${log}`)
     }
     await sleep(LOOK_MS)
   }

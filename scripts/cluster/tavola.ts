@@ -42,9 +42,10 @@ export type ProcessRecord = {
   zone: string
   pid: number | undefined
   address: string
+  log: string
 }
 
-const MAIN = fileURLToPath(new URL('../../bin/tavola.js', import.meta.url))
+export const MAIN = fileURLToPath(new URL('../../bin/tavola.js', import.meta.url))
 const ZONES = 3
 /** These are offsets from the port of the first API server. */
 const PORTS = { etcd: 10, nats: 20, rpc: 30, status: 50 }
@@ -97,14 +98,19 @@ export class TavolaCluster {
 
   /** Starts all processes and waits until the API servers are ready. */
   async start(): Promise<void> {
+    await this.startStores()
+    await Promise.all(this.storage.map(node => node.start()))
+    await Promise.all(this.servers.map(server => server.start()))
+  }
+
+  /** Starts etcd and NATS. */
+  async startStores(): Promise<void> {
     await this.#claimFolder()
     for (const { name, address } of this.processes()) {
       const port = Number(new URL(address).port)
       if (!(await isFree(port))) throw new Error(`port ${port} is in use, and ${name} needs it: choose another --port`)
     }
     await Promise.all([this.etcd.start(), this.nats?.start()])
-    await Promise.all(this.storage.map(node => node.start()))
-    await Promise.all(this.servers.map(server => server.start()))
   }
 
   /** Stops all processes in dependency order. */
@@ -117,10 +123,17 @@ export class TavolaCluster {
 
   processes(): ProcessRecord[] {
     const tavola = (['storage', 'server'] as const).flatMap(role =>
-      this.#places[role].map(({ server: { name, pid }, zone, address }) => ({ role, name, zone, pid, address })),
+      this.#places[role].map(({ server: { name, pid, log }, zone, address }) => ({
+        role,
+        name,
+        zone,
+        pid,
+        address,
+        log,
+      })),
     )
     const record = (role: 'etcd' | 'nats', urls: string[]) => (server: Server, i: number) => {
-      return { role, name: server.name, zone: zoneOf(i), pid: server.pid, address: urls[i]! }
+      return { role, name: server.name, zone: zoneOf(i), pid: server.pid, address: urls[i]!, log: server.log }
     }
     const etcd = this.etcd.members.map(record('etcd', this.etcd.urls))
     const nats = this.nats?.servers.map(record('nats', this.nats.urls)) ?? []
