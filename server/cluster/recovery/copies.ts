@@ -1,5 +1,6 @@
 /** Which records a copy of the metadata holds, how it hides secrets, and how it is compared with others. */
 
+import { withoutUrlSecrets } from '../../data/model/target-url.ts'
 import type { DataKey } from '../../ports/encryption/data-key.ts'
 import type { KeyRecord, WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
@@ -11,19 +12,26 @@ export const isAny = (prefixes: string[], key: string) => prefixes.some(prefix =
 export const isCopied = (key: string) => keys.traitsOf(key).copied !== 'no'
 export const isProgress = (key: string) => keys.traitsOf(key).copied === 'lazily'
 
+type StoredTrigger = { functionName: string; state: string; settings: { signing?: unknown; onFailure?: string } }
+
 /**
  * Returns what may be stored of a value in clear text. A trigger without its secret is disabled, because it would
- * otherwise sign with the server's own key. Checkpoints hold the answers of functions, which may quote items.
+ * otherwise sign with the server's own key, or call another URL.
  */
 export function withoutSecrets(key: string, value: string, isEncrypted: boolean): string | undefined {
   const { secret } = keys.traitsOf(key)
   if (secret === 'value' || (secret === 'items' && isEncrypted)) return undefined
   if (secret !== 'trigger') return value
-  const trigger = JSON.parse(value) as { state: string; settings: { signing?: unknown } }
+  const trigger = JSON.parse(value) as StoredTrigger
   const { signing, ...settings } = trigger.settings
-  if (!signing) return value
+  // Some services put a token into the path. Most paths are harmless, so they are hidden only if they can be encrypted.
+  const shown = (target: string) => withoutUrlSecrets(target, { hidesPath: isEncrypted })
+  const functionName = shown(trigger.functionName)
+  settings.onFailure &&= shown(settings.onFailure)
+  if (!signing && functionName === trigger.functionName && settings.onFailure === trigger.settings.onFailure)
+    return value
   const state = ['Creating', 'Deleting'].includes(trigger.state) ? trigger.state : 'Disabled'
-  return JSON.stringify({ ...trigger, enabled: false, state, settings })
+  return JSON.stringify({ ...trigger, functionName, enabled: false, state, settings })
 }
 
 /** Returns the highest version of a mark that was removed on purpose, given the value of `REMOVED_MARKS`. */

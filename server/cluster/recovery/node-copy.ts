@@ -170,7 +170,8 @@ export class NodeCopy {
     const value = entry && withoutSecrets(key, entry.value, this.#deps.encryption.isEnabled)
     if (entry && value !== entry.value) this.#secrets.set(key, entry)
     else this.#secrets.delete(key)
-    if (records[key]?.version === entry?.version) return false
+    // An earlier version may have left more of the same value in clear text.
+    if (records[key]?.version === entry?.version && records[key]?.value === value) return false
     if (entry) records[key] = this.#sealed(key, { version: entry.version, value })
     else delete records[key]
     this.#unsaved.add(key)

@@ -77,7 +77,7 @@ export async function planMetadata(deps: RecoveryDeps, options: RecoveryOptions)
 
 const WITHOUT_KEY =
   'Secrets are copied only with an encryption key. The operator issues new access keys, sessions end, and triggers with ' +
-  'their own signing key are disabled until it is set again.'
+  'their own signing key, or with a password or query in a URL, are disabled until it is set again.'
 
 function stateOf(found: InstallationRecord | undefined): string {
   if (found?.witness) return `etcd is older than what ${found.witness} has seen, as after the restore of a snapshot.`

@@ -18,7 +18,7 @@ export type KeyTraits = {
    * What a copy must not hold in clear text.
    * - `value`: the whole value.
    * - `items`: the whole value if tables are encrypted, because it may quote items.
-   * - `trigger`: the credentials among the settings of a trigger.
+   * - `trigger`: the signing key of a trigger, and the credentials in its URLs.
    */
   secret: 'none' | 'value' | 'items' | 'trigger'
 }
@@ -141,7 +141,10 @@ export const BULK_OBJECTS = key('bulk-objects/<id>/<object>', 'The result of an 
 export const PUBLISHING = key('publishing/<shard>', 'How far a shard is published to NATS.', { copied: 'lazily' })
 export const PUBLISHED = key('published/<shard>', 'Marks a retired shard as fully published.')
 export const TRIGGERS = key('triggers/<account>/<region>/<trigger>', 'A trigger.', { secret: 'trigger' })
-export const TRIGGER_NAMES = key('trigger-names/<account>/<region>/<table>/<label>/<target>', 'Refuses a duplicate.')
+/** The key itself can hold the password of a URL. Duplicates are also found without it. */
+export const TRIGGER_NAMES = key('trigger-names/<account>/<region>/<table>/<label>/<target>', 'Refuses a duplicate.', {
+  copied: 'no',
+})
 export const RUNNING_SHARDS = key('running/<trigger>/<shard>', 'The API server that delivers a shard.', LEASED)
 export const CHECKPOINTS = key('checkpoints/<trigger>/<shard>', 'How far a shard is delivered.', {
   copied: 'lazily',

@@ -98,8 +98,10 @@ export class ClusterTriggers implements Triggers {
     const { metadata, realm } = this.#deps
     const key = triggerNameKey(realm, record)
     const entry = await metadata.get(key)
-    const existing = entry && (JSON.parse(entry.value) as string)
-    if (existing !== undefined && (await metadata.get(triggerKey(realm, existing)))) return { existing }
+    // A recovery restores triggers without these keys.
+    const hasName = (other: TriggerRecord | undefined) => other !== undefined && triggerNameKey(realm, other) === key
+    const existing = entry ? (JSON.parse(entry.value) as string) : this.list().find(hasName)?.id
+    if (existing !== undefined && hasName(await this.read(existing))) return { existing }
     return { guards: [{ key, version: entry?.version ?? 0 }], puts: [{ key, value: JSON.stringify(record.id) }] }
   }
 

@@ -20,6 +20,7 @@ async function given(
   buckets: Buckets,
   file: Buffer = Buffer.from(JSON.stringify({ Item: item('a', 1) })),
   format: ImportRequest['format'] = 'DYNAMODB_JSON',
+  more: object = {},
 ) {
   const { clock, leader, was } = await led()
   const metadata = new LocalMetadata(':memory:', systemRandom)
@@ -44,7 +45,7 @@ async function given(
   } as Partial<Tables> as Tables
   const items = { write: (_, command) => leader.write(command) } as Items
   const shared = { metadata, clock, realm }
-  const job = new ImportJob({ ...shared, tables, items, buckets, logger: silent, checkJson: () => {} })
+  const job = new ImportJob({ ...shared, tables, items, buckets, logger: silent, checkJson: () => {}, ...more })
   const imports = new Imports({ ...shared, random: systemRandom })
   const request: ImportRequest = { bucket: 'b', format, compression: 'NONE', parameters: {} }
   await (await buckets.open('b'))!.put('items', file)
@@ -194,4 +195,16 @@ test('an unusable CSV header fails with the cause', async t => {
   const causes = { 'p;s': /no column for the key p/, 'p,s,a,a': /twice/, 'p,s,Größe': /not valid UTF-8/ }
   for (const [header, cause] of Object.entries(causes))
     t.regex((await importFile(Buffer.from(header, 'latin1'), 'CSV')).failure!.message, cause)
+})
+
+test('with encryption, the log does not quote an invalid item', async t => {
+  const file = Buffer.from(JSON.stringify({ Item: { ...item('a', 1), n: { N: 'private text' } } }))
+  for (const isEnabled of [false, true]) {
+    const logged: object[] = []
+    const logger = { ...silent, warn: (fields: object) => logged.push(fields) }
+    const encryption = { isEnabled, settings: {} }
+    await (await given(new MemoryBuckets(), file, 'DYNAMODB_JSON', { logger, encryption })).round()
+    t.like(logged, [{ itemS3Pointer: { key: 'items', itemIndex: 0 } }])
+    t.is(JSON.stringify(logged).includes('private text'), !isEnabled)
+  }
 })

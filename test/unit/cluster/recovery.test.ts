@@ -2,7 +2,7 @@ import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { COPY_CONTEXT } from '../../../server/cluster/recovery/copies.ts'
-import { parseJournal } from '../../../server/cluster/recovery/copy-journal.ts'
+import { journalLine, parseJournal } from '../../../server/cluster/recovery/copy-journal.ts'
 import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { newest } from '../../../server/cluster/recovery/restore-metadata.ts'
 import { createInstallation, fenceKey, readInstallationRecord } from '../../../server/cluster/state/installation.ts'
@@ -10,7 +10,16 @@ import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider } from '../../../server/ports/encryption/providers/file.ts'
 import { TableKeys } from '../../../server/ports/encryption/table-keys.ts'
 import { KeyWrapper } from '../../../server/ports/encryption/wrapping.ts'
-import { COPY_MARKS, NODES, PARTITIONS, REMOVED_MARKS, TABLES, USERS } from '../../../server/ports/metadata/keys.ts'
+import {
+  COPY_MARKS,
+  NODES,
+  PARTITIONS,
+  REMOVED_MARKS,
+  TABLES,
+  TRIGGER_NAMES,
+  TRIGGERS,
+  USERS,
+} from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata, MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
@@ -65,6 +74,22 @@ test('a secret is copied only in encrypted form, and leaves the copy when it is 
   tell([{ key: USER, entry: undefined }], 2)
   await copy.stop()
   t.deepEqual(parseJournal(disk.text)!.records, {})
+})
+
+test('the URLs of a trigger are copied only in encrypted form, also over a copy of an earlier version', async t => {
+  const functionName = 'http://user:hidden@host/hidden'
+  const value = JSON.stringify({ functionName, settings: { onFailure: 'cloudevents+https://host/?token=hidden' } })
+  const [trigger, name] = [`${TRIGGERS}one`, `${TRIGGER_NAMES}orders/${functionName}`]
+  const records = { [trigger]: { version: 1, value }, [name]: { version: 1, value: '{}' } }
+  const disk = { text: journalLine({ id: ID, time: 0, revision: 1, records }, [trigger, name]) }
+  t.deepEqual(parseJournal(disk.text)!.records, records)
+  const { copy, wrapper } = await startCopy(disk, [put(trigger, 1, value), put(name, 1)], 1)
+  await until(() => parseJournal(disk.text)?.records[trigger]?.sealed !== undefined)
+  await copy.stop()
+  t.false(disk.text.includes('hidden'))
+  const saved = parseJournal(disk.text)!
+  const [key] = await wrapper.unwrap(COPY_CONTEXT, saved.keys!)
+  t.is(String(key!.decrypt(Buffer.from(saved.records[trigger]!.sealed!, 'base64'), trigger)), value)
 })
 
 test('without a key, a secret is not copied', async t => {

@@ -11,6 +11,7 @@ const MAX_LOGGED = 1000
 /** A cause may quote a large value, and the message is stored in the metadata. */
 const MAX_CAUSE_LENGTH = 500
 
+const WITHHELD = 'The cause may quote the item, so it is not logged. DescribeImport shows the first one.'
 const CODE = 'ItemValidationError'
 const SOME_FAILED =
   'Some of the items failed validation checks and were not imported. Please check CloudWatch error logs for more details.'
@@ -19,13 +20,15 @@ export class ImportErrors {
   readonly #record: ImportRecord
   readonly #counts: ImportCounts
   readonly #logger: Logger
+  readonly #isEncrypted: boolean
   #firstItem: { order: number; message: string } | undefined
   #firstFile: string | undefined
 
-  constructor(record: ImportRecord, counts: ImportCounts, logger: Logger) {
+  constructor(record: ImportRecord, counts: ImportCounts, logger: Logger, isEncrypted: boolean) {
     this.#record = record
     this.#counts = counts
     this.#logger = logger
+    this.#isEncrypted = isEncrypted
   }
 
   /** Writes run concurrently, so an item may be refused after later ones. */
@@ -52,7 +55,8 @@ export class ImportErrors {
     if (this.#counts.errors > MAX_LOGGED) return
     const { importArn, request } = this.#record
     const itemS3Pointer = { bucket: request.bucket, key, itemIndex }
-    this.#logger.warn({ itemS3Pointer, importArn, errorMessages: [cause] }, 'an item was not imported')
+    const errorMessages = [this.#isEncrypted ? WITHHELD : cause]
+    this.#logger.warn({ itemS3Pointer, importArn, errorMessages }, 'an item was not imported')
   }
 }
 

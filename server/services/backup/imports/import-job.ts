@@ -158,7 +158,7 @@ export class ImportJob implements JobSource {
     const { format, compression } = record.request
     const delimiter = delimiterOf(record.request)
     const keyNames = table.keySchema.map(({ AttributeName }) => AttributeName)
-    const errors = new ImportErrors(record, counts, this.#deps.logger)
+    const errors = new ImportErrors(record, counts, this.#deps.logger, this.#deps.encryption?.isEnabled === true)
     const fill = new Fill(this.#deps, table, signal)
     const parse = format === 'ION' ? await loadIon() : itemOfJson
     for await (const { name } of bucket.list(record.request.keyPrefix ?? '')) {

@@ -161,7 +161,6 @@ function settingsOf(copy: MetadataCopy, restored: Restoration[], isRehearsal: bo
     if (key.startsWith(keys.BACKUPS))
       return (JSON.parse(value) as BackupRecord).status === 'CREATING' ? [] : { key, value }
     if (key.startsWith(keys.SCALABLE_TARGETS)) return { key, value }
-    if (key.startsWith(keys.TRIGGER_NAMES)) return isOfRestored(key, key.split('/')[3]!) ? { key, value } : []
     if (!key.startsWith(keys.TRIGGERS)) return []
     // The stream has new shards, so the trigger needs new checkpoints.
     const trigger = JSON.parse(value) as { table: string; state: string }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { doubling, poll } from '../../../base/retry.ts'
 import { pause, type Signal } from '../../../base/signal.ts'
+import { withoutUrlSecrets } from '../../../data/model/target-url.ts'
 import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'
 import { batchResultOf, type Delivered, eventId, eventText, type WindowPart } from '../event.ts'
@@ -96,6 +97,7 @@ export class Invoker {
     const { caller, stopping, calls, counters, clock, logger, uuid } = this.#deps
     const requestId = uuid()
     const text = failureText(records, givenUp, { functionArn, streamArn, shard, requestId, now: clock.now() })
+    const about = { functionArn: withoutUrlSecrets(functionArn, { hidesPath: false }), shard }
     const { signing } = settings
     const shared = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
     if (target)
@@ -103,10 +105,10 @@ export class Invoker {
         const outcome = await caller.invoke({ ...shared, target, body: text, signal: calls })
         if (outcome.kind === 'answered') return true
         const { reason } = outcome
-        logger.warn({ functionArn, shard, reason }, 'an on-failure destination did not accept a message; retrying')
+        logger.warn({ ...about, reason }, 'an on-failure destination did not accept a message; retrying')
         return false
       })
     counters.deadLetters += records.length
-    logger.warn({ functionArn, shard, records: records.length, condition: givenUp.condition }, 'records were given up')
+    logger.warn({ ...about, records: records.length, condition: givenUp.condition }, 'records were given up')
   }
 }
