@@ -10,7 +10,7 @@ import type { Leader } from '../../engine/replica/leader.ts'
 import { Behind } from '../../engine/replica/log-recovery.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { TransferState } from '../../engine/replica/replica-progress.ts'
-import { isUnreadablePage } from '../../engine/store/failure.ts'
+import { isUnreadablePage, SyncFailed } from '../../engine/store/failure.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
@@ -308,6 +308,11 @@ export class HostedPartition {
     if (this.#hasEnded || (this.#tenure === 'leaving' && (this.leader || !this.#replica))) return
     this.#tasks.cancel()
     if (this.log.differsFrom(this.#record)) await this.#startOver()
+    if (this.#replica?.damage instanceof SyncFailed && !this.isStopped) {
+      // INV-F2: the file is recovered only when no copy has it open.
+      if (this.outgoingCopies > 0) return this.#later(RETRY_MS)
+      await this.#startOver()
+    }
     if (this.isStopped)
       return this.#repair().catch(err => {
         this.#deps.logger.debug({ err, partition: this.id }, 'a stopped replica was not rebuilt; retrying')
@@ -405,11 +410,8 @@ export class HostedPartition {
     } else if (error instanceof PositionConflict) {
       logger.warn({ err: error, partition: this.id }, 'another leader has appended: this one has stepped down')
     } else {
-      this.#deps.disk.reportError(error)
-      logger.error(
-        { err: error, partition: this.id },
-        'a leader failed and stepped down; the next leader continues from the log',
-      )
+      const message = 'a leader failed and stepped down; the next leader continues from the log'
+      if (!this.#deps.disk.reportError(error)) logger.error({ err: error, partition: this.id }, message)
       this.#electionDelay.backOff(RETRY_MS)
     }
     this.trigger()

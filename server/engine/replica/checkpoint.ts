@@ -143,6 +143,8 @@ export class ReplicaCheckpoint {
     const { uncopied } = this.#store.unsaved()
     if (Math.abs(uncopied - this.#flushed) < FLUSH_BYTES) return
     this.#flushed = uncopied
-    await this.#checkpointer.flush(this.#store.path)
+    await this.#checkpointer.flush(this.#store.path).catch(error => {
+      throw this.#store.connection.failed(error)
+    })
   }
 }

@@ -397,6 +397,7 @@ export class Replica {
    */
   async trim(): Promise<void> {
     const { followers = () => Number.POSITIVE_INFINITY } = this.#options
+    if (this.#damage) return
     if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
     const upTo = this.checkpoints.releaseTail(this.#log)
     if (this.#store.tail?.needsTrim(upTo)) await this.#store.tail.load(0, upTo)

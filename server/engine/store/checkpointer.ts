@@ -1,12 +1,13 @@
 /** Does the work on partition files that waits for the disk, so that the request thread does not. See README.md. */
 
-import { open } from 'node:fs/promises'
 import { Thread } from '../../base/thread.ts'
 import { type Disk, DiskThreads } from './disk-threads.ts'
 import { FileCopies } from './file-copies.ts'
 import { defineChecksum } from './layout/checksums.ts'
 import { type FileSetup, fileMethods } from './thread-methods.ts'
+import { WalSyncs, withWal } from './wal-syncs.ts'
 
+/** After a method has thrown SyncFailed, the file can only be closed and opened again. */
 export interface Checkpointer {
   /** This is absent if there is no disk to wait for. */
   readonly disk?: Disk
@@ -35,36 +36,40 @@ export class ThreadCheckpointer implements Checkpointer {
   readonly #checkpoints = new Thread(fileMethods, defineChecksum)
   readonly #copies = new FileCopies()
   readonly #files = new Thread(fileMethods, defineChecksum)
+  readonly #syncs = new WalSyncs()
   #connections = 0
 
   checkpoint(path: string): Promise<boolean> {
-    return this.#checkpoints.call('checkpoint', path)
+    return this.#syncs.run(path, () => this.#checkpoints.call('checkpoint', path))
   }
 
   restartWal(path: string, truncate: boolean): Promise<void> {
-    return this.#checkpoints.call('restartWal', path, truncate)
+    return this.#syncs.run(path, () => this.#checkpoints.call('restartWal', path, truncate))
   }
 
   copy(path: string, to: string): Promise<void> {
-    return this.#copies.copy(path, to)
+    return this.#copies.copy(path, to).then(() => this.#syncs.check(path))
   }
 
   compact(path: string, to: string): Promise<void> {
-    return this.#copies.compact(path, to)
+    return this.#copies.compact(path, to).then(() => this.#syncs.check(path))
   }
 
-  /** Closing a descriptor drops the process's POSIX locks on that file, but SQLite holds none on the WAL. */
-  async flush(path: string): Promise<void> {
-    const file = await open(`${path}-wal`, 'r+')
-    await this.disk.watchSync(file.datasync()).finally(() => file.close())
+  flush(path: string): Promise<void> {
+    return this.#syncs.run(path, () => withWal(path, file => this.disk.watchSync(file.datasync())))
   }
 
   async whileOpen<T>(path: string, work: () => T, setup?: FileSetup, isOpen?: () => boolean): Promise<T> {
     await this.disk.release(path)
+    if (setup && !isOpen) await this.#syncs.recover(path)
+    // SQLite does not report a sync that fails while it closes an idle file, so that sync must have nothing to lose.
+    if (!setup && isOpen) await this.flush(path)
+    const isUnsynced = await this.#syncs.hasFailed(path)
     const id = ++this.#connections
     const close = () => this.#files.call('close', id)
+    if (isUnsynced) await this.#files.call('preventCheckpoint', id, path)
     // If the file is unusable, `work` meets the same error and explains it.
-    await this.#files.call('open', id, path, setup).catch(close)
+    else await this.#files.call('open', id, path, setup).catch(close)
     await this.disk.probe(path)
     try {
       return work()

@@ -5,7 +5,7 @@
  */
 import type { DatabaseSync, SQLInputValue, SQLOutputValue, StatementSync } from 'node:sqlite'
 import { processCacheBudget } from './cache-budget.ts'
-import { damageError, isDamage } from './failure.ts'
+import { damageError, isDamage, SyncFailed } from './failure.ts'
 import { SlowReads } from './loading/slow-reads.ts'
 
 type Row = Record<string, SQLOutputValue>
@@ -15,7 +15,7 @@ export type Reopen = (isForWriting: boolean) => { database: DatabaseSync; isRead
 
 export class Connection {
   readonly slowReads = new SlowReads()
-  /** Is called once, when damage is found. It returns the error that statements throw from then on. */
+  /** Is called once, when damage is found or a sync has failed. It returns the error that statements throw from then on. */
   onDamage: (error: Error) => Error = error => error
   /** Every statement sets this, and whoever looks for idle files resets it. */
   wasUsed = true
@@ -132,7 +132,7 @@ export class Connection {
     // Statements read large integers as bigint, so a number is out of range only if its bytes are damaged.
     const error =
       (thrown as { code?: string }).code === 'ERR_OUT_OF_RANGE' ? damageError('a number is malformed') : thrown
-    if (!this.#damage && isDamage(error)) {
+    if (!this.#damage && (isDamage(error) || error instanceof SyncFailed)) {
       this.#damage = error as Error
       this.#damage = this.onDamage(error as Error)
     }

@@ -82,11 +82,13 @@ export class DiskThreads implements Disk {
   async #touch(path: string): Promise<void> {
     if (this.#lastSync && performance.now() - this.#lastSync.startedAt > SLOW_SYNC_MS) await this.#lastSync.done
     const now = new Date()
+    // Only the wait matters. The commit that follows reports a disk that refuses writes.
     await utimes(path, now, now).catch(() => {})
   }
 
   /** Makes probes wait for `sync` if it is slow. Otherwise dirty pages pile up until the kernel blocks a commit. */
   watchSync(sync: Promise<void>): Promise<void> {
+    // The caller receives the error.
     this.#lastSync = { startedAt: performance.now(), done: sync.catch(() => {}) }
     return sync
   }

@@ -7,9 +7,25 @@ const NOTADB = 26
 const DISK = new Set([8, 10, 13, 14])
 /** The extended result codes IOERR_READ, IOERR_SHORT_READ and IOERR_CORRUPTFS. */
 const FAILED_READ = new Set([266, 522, 8458])
+/** The extended result codes IOERR_FSYNC and IOERR_DIR_FSYNC. */
+const FAILED_SYNC = new Set([1034, 1290])
 const SYSTEM = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EROFS'])
 
 type Coded = { code?: string; errcode?: number; cause?: unknown }
+
+/** The file may have lost what was written since its last sync. It must be closed and opened again (INV-F2). */
+export class SyncFailed extends Error {
+  override name = 'SyncFailed'
+  readonly code = 'EIO'
+
+  constructor(path: string, cause: Error) {
+    super(`${path} could not be synced (${cause.message})`)
+  }
+}
+
+export function isFailedSync(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).syscall === 'fdatasync' || FAILED_SYNC.has(codesOf(error).errcode ?? 0)
+}
 
 /** Whether the disk is full or refuses writes, which concerns all of its files. */
 export function isDiskFailure(error: unknown): boolean {

@@ -35,7 +35,8 @@ function copyMethods(defineChecksum: (database: DatabaseSync) => void) {
 
   function connect(path: string): DatabaseSync {
     if (!existsSync(path)) throw new Error(`${path} no longer exists`)
-    return new sqlite.DatabaseSync(path, { timeout: LOCK_WAIT_MS })
+    // A connection that can write would make a checkpoint if it closed last (INV-F2).
+    return new sqlite.DatabaseSync(path, { readOnly: true, timeout: LOCK_WAIT_MS })
   }
 
   return {

@@ -11,7 +11,7 @@ import { Connection, type Statement } from './connection.ts'
 import { DigestReader } from './digests.ts'
 import { FileEncryption } from './encryption.ts'
 import { ExpiryReader } from './expiries.ts'
-import { isDiskFailure, isLocked } from './failure.ts'
+import { isDiskFailure, isLocked, SyncFailed } from './failure.ts'
 import { CLUSTERED_FORMAT, checkFormat, ENCRYPTED, FIRST_FORMAT, FORMAT } from './format.ts'
 import { Items } from './items.ts'
 import { defineChecks, defineChecksum, mismatch } from './layout/checksums.ts'
@@ -166,7 +166,9 @@ export function setupOf(partition: string, maxFormat = FORMAT, creates = maxForm
   return { pragmas: FILE_PRAGMAS, migrations, maxFormat, encrypted: ENCRYPTED, smallPages: SMALL_PAGES }
 }
 
-export function unreadableFile(path: string, cause: Error): FatalError {
+/** Returns the error that stops a replica. Only a failed sync is cured by opening the file again. */
+export function unreadableFile(path: string, cause: Error): FatalError | SyncFailed {
+  if (cause instanceof SyncFailed) return cause
   return new FatalError(`The partition file ${path} cannot be read: ${cause.message}.`, { cause })
 }
 

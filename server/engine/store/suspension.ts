@@ -66,11 +66,9 @@ export class Suspension {
     await this.#whileOpen(() => {
       if (!mayClose()) return
       readTransaction.end()
-      try {
-        connection.suspend(this.#reopener(fingerprintOf(connection.database())))
-      } catch (error) {
-        throw connection.failed(error)
-      }
+      connection.suspend(this.#reopener(fingerprintOf(connection.database())))
+    }).catch(error => {
+      throw connection.failed(error)
     })
   }
 
@@ -87,6 +85,7 @@ export class Suspension {
         }
         resolve()
       }
+      // The next statement opens the file itself, and reports the error.
       this.#whileOpen(open, setup).catch(() => resolve())
     }).then(() => (this.#resuming = undefined))
     return this.#resuming

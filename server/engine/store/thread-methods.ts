@@ -98,6 +98,16 @@ export function fileMethods(defineChecksum: (database: DatabaseSync) => void) {
       else writeFirstFrame(database)
       readBasics(database, setup.smallPages)
     },
+    /** The last connection to close makes a checkpoint, unless it is read-only like this one. */
+    preventCheckpoint(id: number, path: string): void {
+      const database = new sqlite.DatabaseSync(path, { readOnly: true, timeout: 1000 })
+      kept.set(id, database)
+      try {
+        formatOf(database)
+      } catch {
+        // The first page may be among the lost ones. The connection has taken its lock before it reads that page.
+      }
+    },
     close(id: number): void {
       kept.get(id)?.close()
       kept.delete(id)

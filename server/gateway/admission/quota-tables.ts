@@ -132,6 +132,7 @@ export class QuotaTables implements Tables {
   /** Updates run one at a time, so that the requests of one process do not conflict with each other. */
   #updateClaims(update: (claims: Claim[]) => Claim[]): Promise<void> {
     const updated = this.#lastUpdate.then(() => this.#commitClaims(update))
+    // The caller receives the error.
     this.#lastUpdate = updated.catch(() => {})
     return updated
   }

@@ -11,6 +11,7 @@ export function readByThisThread(): number {
   try {
     if (descriptor === undefined) descriptor = openSync('/proc/thread-self/io', 'r')
   } catch {
+    // This system has no such file.
     descriptor = null
   }
   if (descriptor === null) return process.resourceUsage().fsRead

@@ -1,6 +1,6 @@
 /** The log on a local disk. All partitions of a process share one sequence of segment files, and thus their syncs. */
 
-import { type FileHandle, mkdir, open, unlink } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { syncFolder } from '../../../base/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -134,13 +134,19 @@ export class LocalLogStore implements LogStore {
 
   #delete(segment: number): void {
     this.#deleting.add(segment)
-    this.#deletions = this.#deletions.then(() => this.#unlink(segment)).finally(() => this.#deleting.delete(segment))
+    this.#deletions = this.#deletions.then(() => this.#unlinkInOrder())
   }
 
-  #unlink(segment: number): Promise<void> {
-    return unlink(segmentPath(this.#folder, segment)).catch(error => {
-      this.#logger.warn({ err: error, segment }, 'a log file that is no longer needed could not be deleted')
-    })
+  /** A segment that cannot be deleted keeps the later ones, because a gap would prevent the next start. */
+  async #unlinkInOrder(): Promise<void> {
+    try {
+      for (const segment of this.#deleting) {
+        await rm(segmentPath(this.#folder, segment), { force: true })
+        this.#deleting.delete(segment)
+      }
+    } catch (err) {
+      this.#logger.warn({ err }, 'a log file that is no longer needed could not be deleted; it will be tried again')
+    }
   }
 }
 

@@ -1,6 +1,9 @@
 /** Verifies all segments at start. A torn last write is removed; any other damage prevents the start. */
+
+import { createWriteStream } from 'node:fs'
 import { open, readdir, readFile, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { FatalError } from '../../../base/fatal-error.ts'
 import type { Logger } from '../../../base/logger.ts'
 import {
@@ -27,6 +30,8 @@ export function segmentPath(folder: string, number: number): string {
  */
 export async function recoverSegments(folder: string, logger: Logger): Promise<Recovered> {
   const scans = await scanSegments(folder)
+  const last = scans.findLast(({ places }) => places.length > 0)
+  if (last) await rewriteLastGroup(last)
   for (const scan of scans) await tidy(scan, logger)
   return {
     segments: scans.filter(({ places }) => places.length > 0),
@@ -46,6 +51,8 @@ type Scan = {
   length: number
   /** Whether an incomplete group follows `end`. */
   torn: boolean
+  /** The bytes that precede `end`. */
+  lastGroup?: Buffer
 }
 
 async function scanSegments(folder: string): Promise<Scan[]> {
@@ -59,7 +66,10 @@ async function scanSegments(folder: string): Promise<Scan[]> {
     const bytes = await readFile(path)
     const torn = scans.find(earlier => earlier.torn)
     if (torn && hasGroupAfter(bytes, 0)) throw damaged(torn.path, torn.end)
-    scans.push(scanSegment(number, path, bytes, scans.at(-1)?.lastSequence ?? 0))
+    const scan = scanSegment(number, path, bytes, scans.at(-1)?.lastSequence ?? 0)
+    // Only the newest group is needed, and each keeps its whole segment in memory.
+    if (scan.lastGroup) for (const earlier of scans) earlier.lastGroup = undefined
+    scans.push(scan)
   }
   return scans
 }
@@ -92,8 +102,14 @@ function scanGroups(scan: Scan, bytes: Buffer): void {
     if (scan.lastSequence > 0 && group.sequence !== scan.lastSequence + 1) throw outOfTurn(scan.path, scan.end)
     for (const place of group.places) scan.places.push({ ...place, offset: scan.end + place.offset })
     scan.lastSequence = group.sequence
+    scan.lastGroup = bytes.subarray(scan.end, scan.end + group.size)
     scan.end += group.size
   }
+}
+
+/** If its sync failed, the last group is only in the system's cache. It must be durable before others follow it. */
+async function rewriteLastGroup({ path, end, lastGroup }: Scan): Promise<void> {
+  await pipeline([lastGroup!], createWriteStream(path, { flags: 'r+', start: end - lastGroup!.length, flush: true }))
 }
 
 /** Removes a torn write, which was never acknowledged, as well as empty segments and preallocated space. */

@@ -52,7 +52,10 @@ export class GroupWriter {
   #waiting: Waiting[] = []
   readonly #rolls: ((rolled: Promise<unknown>) => void)[] = []
   #busy: Promise<void> | undefined
-  #failure: Error | undefined
+  #closed: Error | undefined
+  /** The length of a failed write at the end of the segment, until it has been erased. */
+  #tornBytes = 0
+  #isFailing = false
 
   constructor(folder: string, lastSequence: number, lastNumber: number, written: Written, logger: Logger) {
     this.#folder = folder
@@ -73,7 +76,7 @@ export class GroupWriter {
   }
 
   append(record: LogRecord): Promise<void> {
-    if (this.#failure) return Promise.reject(this.#failure)
+    if (this.#closed) return Promise.reject(this.#closed)
     return new Promise((resolve, reject) => {
       this.#waiting.push({ record, resolve, reject })
       // Wait for the rest of this turn of the event loop: its requests share one write.
@@ -83,10 +86,11 @@ export class GroupWriter {
 
   /** Continues in a new segment, unless the current one is empty. */
   async roll(): Promise<void> {
-    if (this.#failure) throw this.#failure
+    if (this.#closed) throw this.#closed
     if (this.#segment!.end === SEGMENT_HEADER_SIZE) return
     // Appends continue while the new segment is filled.
     this.#prepareSpare()
+    // The switch tries again, and reports its error.
     await this.#spare!.catch(() => (this.#spare = undefined))
     await new Promise<unknown>(resolve => {
       this.#rolls.push(resolve)
@@ -96,15 +100,16 @@ export class GroupWriter {
 
   /** Switches segments between two groups. The callers of `roll` receive any error. */
   async #rollNow(): Promise<void> {
-    const rolled = this.#failure ? Promise.reject(this.#failure) : this.#segmentFor(SEGMENT_SIZE)
+    const rolled = this.#closed ? Promise.reject(this.#closed) : this.#segmentFor(SEGMENT_SIZE)
     for (const resolve of this.#rolls.splice(0)) resolve(rolled)
     await rolled.catch(() => {})
   }
 
   async close(): Promise<void> {
     await this.#busy
-    this.#failure ??= new LogUnavailable('the log is closed')
+    this.#closed ??= new LogUnavailable('the log is closed')
     await this.#segment?.file.close()
+    // A spare that could not be created has left nothing to remove.
     const spare = await this.#spare?.catch(() => undefined)
     if (!spare) return
     await spare.file.close()
@@ -122,7 +127,7 @@ export class GroupWriter {
         this.#sequence + 1,
         group.map(waiting => waiting.record),
       )
-      const segment = await this.#segmentFor(bytes.length).catch(error => this.#noSpace(error, group))
+      const segment = await this.#segmentFor(bytes.length).catch(error => this.#fail(error, group))
       if (!segment) continue
       await this.#writeGroup(segment, bytes, places).then(
         () => this.#acknowledge(segment, places, group),
@@ -133,27 +138,21 @@ export class GroupWriter {
   }
 
   #acknowledge(segment: Segment, places: RecordPlace[], group: Waiting[]): void {
+    if (this.#isFailing) this.#logger.info({}, 'the log accepts writes again')
+    this.#isFailing = false
     for (const [index, waiting] of group.entries()) {
       this.#written(segment.number, places[index]!)
       waiting.resolve()
     }
   }
 
-  /** Handles a failure to create a segment. Nothing was written, so the log can continue once there is space. */
-  #noSpace(error: Error, group: Waiting[]): undefined {
-    this.#logger.error({ err: error }, 'no room for the log; writes are refused until disk space is freed')
-    this.#spare = undefined
-    this.#reject(new LogUnavailable(`no room for the log: ${error.message}`), group)
-  }
-
-  /** After a failed write the file's contents are unknown, so appends are refused until a restart has verified it. */
-  #fail(error: Error, group: Waiting[]): void {
-    this.#logger.error(
-      { err: error },
-      'the log cannot be written; this process takes no more writes until it is restarted',
-    )
-    this.#failure = new LogUnavailable(`the log cannot be written: ${error.message}`)
-    this.#reject(this.#failure, group)
+  /** Rejects the group and all waiting records. The next append tries again. */
+  #fail(cause: Error, group: Waiting[]): undefined {
+    if (!this.#isFailing)
+      this.#logger.error({ err: cause }, 'the log cannot be written; writes fail until the disk accepts them again')
+    this.#isFailing = true
+    const error = new LogUnavailable(`the log cannot be written: ${cause.message}`, { cause })
+    for (const waiting of [...group, ...this.#waiting.splice(0)]) waiting.reject(error)
   }
 
   #takeGroup(): Waiting[] {
@@ -166,9 +165,10 @@ export class GroupWriter {
 
   async #writeGroup(segment: Segment, bytes: Buffer, places: RecordPlace[]): Promise<void> {
     const start = performance.now()
-    const { bytesWritten } = await write(segment.file.fd, bytes, 0, bytes.length, segment.end)
-    this.#count(places.length, bytesWritten, performance.now() - start)
-    if (bytesWritten !== bytes.length) throw new LogUnavailable(`wrote ${bytesWritten} of ${bytes.length} bytes`)
+    this.#tornBytes = bytes.length
+    await writeWhole(segment.file, bytes, segment.end)
+    this.#tornBytes = 0
+    this.#count(places.length, bytes.length, performance.now() - start)
     for (const place of places) place.offset += segment.end
     segment.end += bytes.length
     this.#sequence += 1
@@ -183,10 +183,13 @@ export class GroupWriter {
 
   async #segmentFor(size: number): Promise<Segment> {
     const segment = this.#segment!
+    // Any part of a failed write may be on the disk. Nothing follows it until zeros have durably replaced it.
+    if (this.#tornBytes > 0) await writeWhole(segment.file, Buffer.alloc(this.#tornBytes), segment.end)
+    this.#tornBytes = 0
     // A group that is larger than a segment extends the file.
     if (segment.end + size <= SEGMENT_SIZE || segment.end === SEGMENT_HEADER_SIZE) return segment
-    const next = await (this.#spare ?? this.#allocate())
-    this.#spare = undefined
+    this.#prepareSpare()
+    const next = await this.#spare!.finally(() => (this.#spare = undefined))
     this.#segment = next
     await segment.file.close()
     return next
@@ -200,7 +203,7 @@ export class GroupWriter {
       await syncFolder(this.#folder)
       return { number, file: await open(path, constants.O_RDWR | constants.O_DSYNC), end: SEGMENT_HEADER_SIZE }
     } catch (error) {
-      // An incomplete segment would only waste space.
+      // An incomplete segment only wastes space. If it stays, the next start removes it.
       await unlink(path).catch(() => {})
       throw error
     }
@@ -211,11 +214,12 @@ export class GroupWriter {
     // A failure is handled when the spare is needed.
     this.#spare.catch(() => {})
   }
+}
 
-  /** Rejects the group and all waiting records. */
-  #reject(error: Error, group: Waiting[]): void {
-    for (const waiting of [...group, ...this.#waiting.splice(0)]) waiting.reject(error)
-  }
+/** A short write is continued, so that the system reports its cause. */
+async function writeWhole({ fd }: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+  for (let done = 0; done < bytes.length; )
+    done += (await write(fd, bytes, done, bytes.length - done, at + done)).bytesWritten
 }
 
 /** Fills a segment in small synced pieces, so that concurrent groups wait for at most one piece. */
@@ -223,8 +227,8 @@ async function fillSegment(path: string): Promise<void> {
   const file = await open(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL | constants.O_DSYNC)
   try {
     const piece = Buffer.alloc(512 * 1024)
-    for (let at = 0; at < SEGMENT_SIZE; at += piece.length) await file.write(piece, 0, piece.length, at)
-    await file.write(segmentHeader(), 0, SEGMENT_HEADER_SIZE, 0)
+    for (let at = 0; at < SEGMENT_SIZE; at += piece.length) await writeWhole(file, piece, at)
+    await writeWhole(file, segmentHeader(), 0)
     await file.sync()
   } finally {
     await file.close()

@@ -75,6 +75,7 @@ export class PageReader {
     const file = this.#files.get(path)
     this.#files.delete(path)
     const descriptor = await file?.descriptor
+    // The descriptor has only read, so a failure to close it loses nothing.
     if (descriptor !== undefined) await promisify(close)(descriptor).catch(() => {})
   }
 

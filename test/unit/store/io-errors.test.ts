@@ -1,0 +1,35 @@
+/** Fails the system calls of a partition file and of the local log. TAVOLA_TEST_EVERY_WRITE=1 leaves out none. */
+import { execFile, execFileSync } from 'node:child_process'
+import { constants } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import test from 'ava'
+import { skipped, testUnless, whyMissing } from '../../helpers/skipping.ts'
+import { tempFolder } from '../../helpers/temp.ts'
+
+const run = promisify(execFile)
+const { EIO, ENOSPC } = constants.errno
+const STRIDE = process.env.TAVOLA_TEST_EVERY_WRITE ? 1 : 17
+const missing = whyMissing(() => execFileSync('cc', ['--version'])) && 'A C compiler is needed.'
+const injecting = process.platform === 'linux' ? testUnless(missing, test.serial) : skipped('LD_PRELOAD needs Linux.')
+
+const CASES = {
+  'a sync fails and its bytes are gone at once': ['s', 1, EIO, 0],
+  'a sync fails and its bytes stay in the cache for a while': ['s', 1, EIO, 1],
+  'a write fails with EIO': ['w', STRIDE, EIO, 0],
+  'a write fails with ENOSPC': ['w', STRIDE, ENOSPC, 0],
+}
+
+for (const [title, fault] of Object.entries(CASES))
+  injecting(`no acknowledged write is lost when ${title}`, async t => {
+    t.timeout(900_000)
+    const [folder, sources] = [await tempFolder(t), join(import.meta.dirname, 'io-errors')]
+    const library = join(folder, 'inject.so')
+    await run('cc', ['-shared', '-fPIC', '-o', library, join(sources, 'inject.c')])
+    const env = { ...process.env, LD_PRELOAD: library }
+    const { stdout } = await run(process.execPath, [join(sources, 'workload.ts'), folder, ...fault.map(String)], {
+      env,
+    })
+    t.log(`${stdout.trim().split('\n').length} calls failed`)
+    for (const file of [/\.db$/m, /\.db-wal$/m, /\.log$/m]) t.regex(stdout, file)
+  })
