@@ -64,7 +64,7 @@ export function liveNodes({ nodes }: ClusterState, pool: string): NodeState[] {
   return nodes.filter(node => node.live && node.pool === pool)
 }
 
-const BACKUP_REASONS = ['BackupStoreUnavailable', 'BackupFailed', 'ArchiveLate']
+const BACKUP_REASONS = ['BackupStoreUnavailable', 'BackupFailed', 'ArchiveLate', 'ArchiveGap']
 /** With these problems no write succeeds, even while all partitions have a leader. */
 const OUTAGE_REASONS = ['EtcdUnavailable', 'NatsUnavailable']
 const CLUSTER_REASONS = [

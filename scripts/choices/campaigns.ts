@@ -15,6 +15,7 @@ export const CAMPAIGNS: Choices = {
   partiql: [run('partiql.ts'), 'Statements and the equivalent requests have the same results.'],
   fuzz: [run('fuzz.ts'), 'Malformed requests get proper errors.'],
   faults: [run('faults.ts'), 'A cluster survives process, network and disk faults.'],
+  space: [run('space.ts'), 'Full disks, a full NATS and a full etcd refuse growth, and service returns by itself.'],
   sites: [run('sites.ts'), 'A cluster in three distant sites loses no write when one dies or is cut off.'],
   disasters: [run('disasters.ts'), 'tavola recover brings a cluster back from each disaster.'],
   logs: [run('logs.ts'), 'Both cluster logs fence deposed writers.'],

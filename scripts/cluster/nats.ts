@@ -15,6 +15,8 @@ export type NatsOptions = Distance & {
   port: number
   servers?: number
   maxPayloadMb?: number
+  /** JetStream's `max_file_store`. */
+  storeMb?: number
   /** JetStream's `sync_interval`: `always` or a duration. */
   sync?: string
   /** The zone of each server. */
@@ -27,6 +29,7 @@ type StreamDetail = { name: string; state: { last_seq: number; num_subjects: num
 
 /** The default payload limit in MB. The entry of one transaction can exceed 4 MB. */
 const MAX_PAYLOAD = 16
+export const STORE_MB = 100 * 1024
 
 export class NatsCluster {
   readonly servers: Server[]
@@ -116,7 +119,7 @@ jetstream {
   sync_interval: ${JSON.stringify(this.#sync)}
   unique_tag: "az:"
   max_memory_store: 256MB
-  max_file_store: 100GB
+  max_file_store: ${this.#options.storeMb ?? STORE_MB}MB
 }
 ${
   this.servers.length === 1

@@ -8,7 +8,7 @@ import type { Distance } from '../../server/base/network-timeouts.ts'
 import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { binaries } from './binaries.ts'
 import { EtcdCluster } from './etcd.ts'
-import { NatsCluster } from './nats.ts'
+import { NatsCluster, STORE_MB } from './nats.ts'
 import { isFree } from './ports.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
@@ -22,6 +22,8 @@ export type TavolaClusterOptions = Distance & {
   servers?: number
   /** Where the partitions' logs are. */
   log?: 'jetstream' | 'etcd'
+  /** The size limits of each NATS server and etcd member. */
+  limits?: { storeMb?: number; quotaBytes?: number }
   /** Partitions of a new table. */
   partitions?: number
   /** Additional variables for each Tavola process. */
@@ -75,7 +77,7 @@ export class TavolaCluster {
   private constructor(options: TavolaClusterOptions, programs: { etcd: string; nats: string }) {
     const { port, folder, storageNodes = 3, servers = 2, log = 'jetstream', zones, roundTripMs } = options
     this.#options = options
-    const sites = { zones, roundTripMs, tls: options.tls }
+    const sites = { zones, roundTripMs, tls: options.tls, ...options.limits }
     this.etcd = new EtcdCluster({
       binary: programs.etcd,
       folder: join(folder, 'etcd'),
@@ -182,7 +184,8 @@ export class TavolaCluster {
       },
       log: join(folder, `${name}.log`),
       ready: () => isReady(`http://${flags.host}:${flags.port}`),
-      environment,
+      // Earlier versions would refuse this setting as a flag.
+      environment: { TAVOLA_NATS_STORE_MB: `${this.#options.limits?.storeMb ?? STORE_MB}`, ...environment },
       patienceMs,
     }
     return { server: new Server(program), zone }

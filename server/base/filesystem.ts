@@ -72,3 +72,8 @@ export async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r')
   await handle.sync().finally(() => handle.close())
 }
+
+/** Returns the bytes of a disk that growth may not use: 5 %, between 128 MiB and 1 GiB, and at most a third. */
+export function reserveOf(size: number): number {
+  return Math.floor(Math.min(1024 ** 3, Math.max(size / 20, 128 * 1024 ** 2), size / 3))
+}

@@ -2,6 +2,7 @@
  * The steps of every request, in DynamoDB's order: measure, read, authenticate, decode, authorize, queue, handle, reply.
  * The lean path and Koa both call it.
  */
+
 import { silent } from '../base/logger.ts'
 import type { ExplainFailure } from '../cluster/state/full-etcd.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
@@ -10,6 +11,7 @@ import { overloaded } from '../data/model/throttling.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
 import { Telemetry } from '../telemetry/telemetry.ts'
 import type { Caller } from './access/caller.ts'
+import type { SpaceAdmission } from './admission/space.ts'
 import { type Body, endsConnection, readBody } from './http/body.ts'
 import { SMALL_BODY_BYTES } from './http/limits.ts'
 import { Allocation, type MemoryBudget } from './http/memory-budget.ts'
@@ -28,7 +30,12 @@ import { parseSignature } from './signing/signature.ts'
 import { retryOnStaleCatalog } from './stale-catalog.ts'
 
 export type PipelineDeps = RouteSteps &
-  Pick<Server, 'auth' | 'telemetry'> & { apis: Api[]; explainFailure?: ExplainFailure; isInternal?: boolean }
+  Pick<Server, 'auth' | 'telemetry'> & {
+    apis: Api[]
+    explainFailure?: ExplainFailure
+    space?: SpaceAdmission
+    isInternal?: boolean
+  }
 
 /** `auth` and `caller` are undefined while the request is served without access control. */
 type Invocation = Exchange & {
@@ -152,7 +159,8 @@ export class Pipeline {
     const attempt = () =>
       andThen(this.#authorize(invocation, route, input), authorization => {
         call = this.#callOf(invocation, route, authorization)
-        return route.handle(input, call)
+        const admitting = this.#deps.space?.admit(route.name)
+        return admitting ? admitting.then(() => route.handle(input, call)) : route.handle(input, call)
       })
     let call: unknown
     // Only handlers with a database can find the catalog stale.

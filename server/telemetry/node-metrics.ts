@@ -9,6 +9,7 @@ import type { Leader } from '../engine/replica/leader.ts'
 import type { VectorThreads } from '../engine/vectors/vector-threads.ts'
 import type { AppendMeter } from '../ports/log/append-meter.ts'
 import type { Definition, Reading } from './definition.ts'
+import { type SpaceSource, spaceMetrics } from './space-metrics.ts'
 
 /** The sources of a storage node's metrics. The help texts below explain them. */
 export type PartitionSources = {
@@ -17,6 +18,7 @@ export type PartitionSources = {
   unled(): number
   stopped(): unknown[]
   diskFailing(): boolean
+  space?: SpaceSource
   leader(partition: string): Leader | undefined
   untrimmed(): number
   appends: AppendMeter
@@ -42,6 +44,7 @@ export function partitionMetrics(sources: PartitionSources): Definition[] {
     ...scrubbing(sources),
     ...conversion(sources),
     ...vectors(sources),
+    ...spaceMetrics(sources.space),
     ...expiry(sources),
     ...publishing(sources),
     ...log(sources),

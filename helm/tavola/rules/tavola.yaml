@@ -419,6 +419,73 @@ groups:
             Check the network policies and certificates between the API servers and that node. Restart the node if it
             hangs.
 
+      - alert: TavolaDiskFull
+        expr: max(tavola_problems{reason="DiskFull"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: DiskFull
+          summary: 'A storage disk has only its reserve left, or refuses writes.'
+          action: >-
+            Run `tavola status` to see which. Delete items or tables, or enlarge the disk. Writes resume by themselves.
+
+      - alert: TavolaNatsAlmostFull
+        expr: max(tavola_problems{reason="NatsAlmostFull"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problem: NatsAlmostFull
+          summary: 'NATS uses over 80% of its space.'
+          action: >-
+            Delete other streams, lower `--changes-retention-mb`, or enlarge the volumes of NATS and raise
+            `max_file_store` and `--nats-store-mb`.
+
+      - alert: TavolaNatsFull
+        expr: max(tavola_problems{reason="NatsFull"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: NatsFull
+          summary: 'NATS has only its reserve left, so puts and updates are refused.'
+          action: >-
+            Free space as described for TavolaNatsAlmostFull. Writes resume by themselves.
+
+      - alert: TavolaEtcdReserveReached
+        expr: max(tavola_problems{reason="EtcdFull"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problem: EtcdFull
+          summary: 'etcd uses over 90% of its quota, so requests that add to it are refused.'
+          action: >-
+            Delete tables or backups, or raise `--quota-backend-bytes`.
+
+      - alert: TavolaLogHeld
+        expr: max(tavola_problems{reason="LogHeld"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          problem: LogHeld
+          summary: 'The log of a table is at its size limit, so its puts and updates are refused.'
+          action: >-
+            Run `tavola status` to see which replica, index or backup the log waits for, and repair that.
+
+      - alert: TavolaArchiveGap
+        expr: max(tavola_problems{reason="ArchiveGap"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          problem: ArchiveGap
+          summary: 'A table cannot be restored to some points in time.'
+          action: >-
+            Run `tavola status` to see the period. Make sure that the backup store is available.
+
       - alert: TavolaNodeDraining
         expr: max(tavola_problems{reason="NodeDraining"}) > 0
         for: 6h

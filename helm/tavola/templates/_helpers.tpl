@@ -131,6 +131,9 @@ imagePullSecrets: {{ include "tavola.pullSecrets" $root }}
 {{- /* The variables that values add to all storage pods, as JSON. */ -}}
 {{- define "tavola.storageEnv" -}}
 {{- $env := concat (include "tavola.changes" . | fromJsonArray) (include "tavola.podSecurity" (list . "storage") | fromJson).env -}}
+{{- if .Values.nats.enabled }}
+{{- $env = append $env (dict "name" "TAVOLA_NATS_STORE_MB" "value" (include "tavola.natsStoreMb" .)) }}
+{{- end -}}
 {{- with .Values.storage.processes }}
 {{- $env = append $env (dict "name" "TAVOLA_PROCESSES" "value" (toString .)) }}
 {{- end -}}

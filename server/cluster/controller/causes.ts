@@ -20,7 +20,9 @@ const CAUSES: Partial<Record<ProblemReason, Cause>> = {
     explains: [...OF_REPLICAS, 'ReplicaStopped'],
     told: 'The log of a partition is lost and must be recovered',
   },
+  NatsFull: { explains: ['LogHeld', 'PublishingLate'], told: 'NATS, which stores the writes, is full' },
   NatsUnavailable: { explains: OF_LOGS, told: 'NATS, which stores the writes, has no majority or no leader' },
+  DiskFull: { explains: [...OF_REPLICAS, 'DiskAlmostFull'], told: 'The storage disks are full or refuse writes' },
   EncryptionKeyInaccessible: { explains: OF_REPLICAS },
   EncryptionKeyFailed: { explains: OF_REPLICAS },
   ReplicaStopped: { explains: ['PartitionWithoutLeader'], told: 'The replicas of a partition have stopped' },
@@ -30,7 +32,7 @@ const CAUSES: Partial<Record<ProblemReason, Cause>> = {
     explains: ['PartitionWithoutLeader', 'ReplicasMissing'],
     told: 'A partition has no leader, because a storage node is down',
   },
-  BackupStoreUnavailable: { explains: ['ArchiveLate', 'BackupFailed'] },
+  BackupStoreUnavailable: { explains: ['ArchiveLate', 'ArchiveGap', 'BackupFailed'] },
 }
 
 const DEPTHS = Object.keys(CAUSES)

@@ -12,10 +12,11 @@ import { DELETED_TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { partitionKey, type Realm, realmOf } from '../state/records.ts'
+import { readFullTables } from '../state/shortages.ts'
 import { ownPartitionIds } from '../state/table-partitions.ts'
 import { lastRetention } from '../state/table-streams.ts'
 
-const CHECK_MS = 60_000
+const CHECK_MS = 10_000
 /** An account keeps only this many deleted tables, because their partitions stay open. The oldest go first. */
 const MAX_TABLES = 250
 
@@ -24,6 +25,7 @@ type DeletedTable = { entry: MetadataEntry; record: TableRecord }
 export class DeletedTables {
   readonly #metadata: Metadata
   readonly #clock: Clock
+  readonly #logger: Logger
   readonly #tables: WatchedMap<DeletedTable>
   /** The controller task that removes expired tables. */
   readonly cleanup: Periodic
@@ -31,6 +33,7 @@ export class DeletedTables {
   constructor(metadata: Metadata, { region }: Pick<Realm, 'region'>, clock: Clock, logger: Logger) {
     this.#metadata = metadata
     this.#clock = clock
+    this.#logger = logger
     this.#tables = new WatchedMap(DELETED_TABLES, entry =>
       realmOf(entry.key).region === region ? { entry, record: JSON.parse(entry.value) } : undefined,
     )
@@ -55,16 +58,21 @@ export class DeletedTables {
     return [...this.#tables.values()].map(({ record }) => record).filter(record => accountOf(record) === account)
   }
 
-  /** Removes the tables whose streams have expired, together with their partitions. */
+  /** Removes the tables whose streams have expired or whose disks are full, together with their partitions. */
   async clear(): Promise<void> {
+    if (this.#tables.size === 0) return
+    const full = await readFullTables(this.#metadata)
     const byAccount = Map.groupBy(this.#tables.values(), ({ record }) => accountOf(record))
-    for (const tables of byAccount.values()) await this.#clearAccount(tables)
+    for (const tables of byAccount.values()) await this.#clearAccount(tables, full)
   }
 
-  async #clearAccount(tables: DeletedTable[]): Promise<void> {
+  async #clearAccount(tables: DeletedTable[], full: Set<string>): Promise<void> {
     const latest = tables.toSorted((a, b) => b.record.deletedAt! - a.record.deletedAt!)
     for (const [place, { entry, record }] of latest.entries()) {
-      if (place < MAX_TABLES && lastRetention(record)! > this.#clock.now()) continue
+      const isReadable = place < MAX_TABLES && lastRetention(record)! > this.#clock.now()
+      if (isReadable && !full.has(record.id)) continue
+      if (isReadable)
+        this.#logger.warn({ table: record.name }, 'the stream of a deleted table is removed early: its disks are full')
       const { key, version } = entry
       const partitions = ownPartitionIds(record).map(partitionKey)
       await this.#metadata.commit({ guards: [{ key, version }], deletes: [key, ...partitions] })

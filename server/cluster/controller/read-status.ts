@@ -14,6 +14,7 @@ import { progressKey, type ReplicaProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
+import { readShortages } from '../state/shortages.ts'
 import { withCauses } from './causes.ts'
 import { type ClusterStatus, statusOf } from './cluster-status.ts'
 import { diagnosisOf, type Tolerance } from './diagnosis.ts'
@@ -22,6 +23,7 @@ import { askForQuorum, type QuorumStatus, quorumProblems, serviceName, tolerance
 import { clusterViewOf } from './rebalance/cluster-view.ts'
 import { scalingProblems } from './rebalance/problems.ts'
 import { peerStatuses, replicationProblems } from './replication-status.ts'
+import { spaceProblems } from './space-problems.ts'
 
 export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock }
 
@@ -56,8 +58,9 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     readProcessProblems(metadata, clock.now()),
     metadata.list(SCALING_PLANS),
     readInstallation(metadata),
+    readShortages(metadata),
   ])
-  const [state, serviceProblems, ofProcesses, plans, installation] = await Promise.race([
+  const [state, serviceProblems, ofProcesses, plans, installation, shortages] = await Promise.race([
     reading,
     ownView.then(etcd => unlessUnavailable(reading, etcd, clock)),
   ])
@@ -78,6 +81,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...ofProcesses,
     ...status.problems,
     ...serviceProblems,
+    ...spaceProblems(shortages, state),
     ...ofPeers,
     ...scalingProblems(scaling),
   ])

@@ -3,11 +3,12 @@
  * that `tavola status` needs no access to the backup store. A full etcd accepts no records and is asked directly.
  */
 
-import { type EtcdSpace, FREE_ETCD_SPACE, usedShare } from '../../ports/etcd/space.ts'
+import { type EtcdSpace, FREE_ETCD_SPACE, liveShare } from '../../ports/etcd/space.ts'
 import { PROBLEMS } from '../../ports/metadata/keys.ts'
 import { type Metadata, RESTORE_METADATA } from '../../ports/metadata/metadata.ts'
 import { isLogFull } from './full-etcd.ts'
 import { readStrangers, type Stranger } from './installation.ts'
+import { SHARES } from './shortages.ts'
 
 export type ServiceProblem = {
   reason:
@@ -15,6 +16,7 @@ export type ServiceProblem = {
     | 'BackupFailed'
     | 'FinalBackupMissing'
     | 'ArchiveLate'
+    | 'ArchiveGap'
     | 'EtcdAlmostFull'
     | 'EtcdFull'
     | 'MetadataLost'
@@ -35,7 +37,6 @@ export type ProblemRecord = ServiceProblem & { expiresAt?: number }
 
 export const ENCRYPTION_PROBLEMS = `${PROBLEMS}Encryption`
 export const RECOVERY_PROBLEM = `${PROBLEMS}RecoveryPending/`
-const ALMOST_FULL = 0.8
 const LOG_FULL: ServiceProblem = {
   reason: 'EtcdFull',
   level: 'down',
@@ -75,8 +76,14 @@ function etcdProblems(space: EtcdSpace): ServiceProblem[] {
     const what = 'etcd is full (alarm NOSPACE): tables cannot be changed and leaders cannot be elected'
     return [{ reason: 'EtcdFull', level: 'down', what, doing: FREE_ETCD_SPACE }]
   }
-  if (usedShare(space) < ALMOST_FULL) return []
-  const what = `etcd uses ${Math.floor(usedShare(space) * 100)}% of its quota and will refuse writes at 100%`
-  const doing = 'compact and defragment etcd, or raise its --quota-backend-bytes'
+  const share = liveShare(space)
+  if (share < SHARES.low) return []
+  const use = `etcd uses ${Math.floor(share * 100)}% of its quota`
+  const doing = 'delete tables or backups, or raise its --quota-backend-bytes'
+  if (share >= SHARES.full)
+    return [
+      { reason: 'EtcdFull', level: 'down', what: `${use}, so new tables, backups and triggers are refused`, doing },
+    ]
+  const what = `${use}; from ${SHARES.full * 100}%, new tables, backups and triggers are refused`
   return [{ reason: 'EtcdAlmostFull', level: 'risk', what, doing }]
 }

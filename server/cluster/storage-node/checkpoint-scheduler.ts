@@ -17,6 +17,16 @@ const MAX_AGE_MS = 60_000
 /** A partition is also checkpointed when its WAL exceeds this size, because a long WAL slows down reads. */
 const MAX_UNSAVED_BYTES = 64 * 1024 * 1024
 
+/** While space is tight, a WAL is checkpointed at this size, and any change at this age. */
+const TIGHT = { bytes: 1024 * 1024, ageMs: 5000 }
+
+export type DiskState = {
+  /** Whether the disk or the log's service is close to its reserve. */
+  isTight(): boolean
+  /** Returns whether the disk caused the error, which is then logged once for all partitions. */
+  reportError(error: Error): boolean
+}
+
 export class CheckpointScheduler extends Periodic {
   /** The durations of checkpoints, in seconds. */
   readonly checkpoints = new Histogram(DURATIONS)
@@ -25,13 +35,15 @@ export class CheckpointScheduler extends Periodic {
   readonly #logs: LogStore
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #disk: DiskState | undefined
   #fullRoundAt = 0
   #running: Promise<void> = Promise.resolve()
 
-  constructor(replicas: () => Replica[], logs: LogStore, clock: Clock, logger: Logger) {
+  constructor(replicas: () => Replica[], logs: LogStore, clock: Clock, logger: Logger, disk?: DiskState) {
     super(clock, FLUSH_MS, () => (this.#running = this.#round()))
     this.#replicas = replicas
     this.#logs = logs
+    this.#disk = disk
     this.#clock = clock
     this.#logger = logger
   }
@@ -64,15 +76,22 @@ export class CheckpointScheduler extends Periodic {
       await replica.writable()
       if (replica.closed) return
       replica.commit()
+      replica.checkpoints.savesSpace = this.#disk?.isTight() ?? false
       if (isFullRound && isDue(replica, long)) return await this.#checkpoint(replica)
       if (isFullRound) await replica.trim()
       await replica.flush()
     } catch (error) {
+      if (this.#isExplained(replica, error)) return
       this.#logger.warn(
         { err: error, partition: replica.partition },
         'writing a partition file failed; the entries will be replayed from the log',
       )
     }
+  }
+
+  /** A replica reports its own damage, and closing it interrupts this work without harm. */
+  #isExplained(replica: Replica, error: unknown): boolean {
+    return replica.closed || replica.damage !== undefined || this.#disk?.reportError(error as Error) === true
   }
 
   async #checkpoint(replica: Replica): Promise<void> {
@@ -82,6 +101,7 @@ export class CheckpointScheduler extends Periodic {
       this.checkpoints.observe((this.#clock.monotonic() - start) / 1000)
     } catch (error) {
       this.failedCheckpoints += 1
+      if (this.#isExplained(replica, error)) return
       this.#logger.warn({ err: error, partition: replica.partition }, 'a checkpoint failed; it will be tried again')
     }
   }
@@ -91,6 +111,8 @@ function isDue(replica: Replica, long: boolean): boolean {
   const { checkpoints } = replica
   // Background encryption fills the WAL without applying entries.
   if (replica.encryption.state?.phase === 'rows' && checkpoints.unsavedBytes > MAX_UNSAVED_BYTES) return true
+  if (checkpoints.savesSpace && (checkpoints.unsaved > 0 || checkpoints.hasSpareSpace))
+    return checkpoints.age > TIGHT.ageMs || checkpoints.unsavedBytes > TIGHT.bytes
   if (checkpoints.unsaved === 0) return checkpoints.age > MAX_AGE_MS && checkpoints.hasSpareSpace
   return (long && replica.holdsLog) || checkpoints.age > MAX_AGE_MS || checkpoints.unsavedBytes > MAX_UNSAVED_BYTES
 }

@@ -1,6 +1,7 @@
 /**
- * Replaces the files of this process's replicas with rewritten copies, one at a time. Re-encryption and the conversion
- * to a new format differ only in how the copy is written. The replica serves until the copy has nearly caught up.
+ * Replaces the files of this process's replicas with rewritten copies, one at a time. Re-encryption, shrinking and the
+ * conversion to a new format differ only in how the copy is written.
+ * The replica serves until the copy has nearly caught up.
  *
  * The replica's own file is untouched until one rename replaces it. A crash at any point therefore leaves a complete
  * file, and the next start deletes the unfinished copy.
@@ -8,6 +9,7 @@
 
 import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
+import { reserveOf } from '../../base/filesystem.ts'
 import { pause } from '../../base/signal.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { CompactedCopy } from '../../engine/replica/compaction.ts'
@@ -26,6 +28,8 @@ const STOP_MS = 2000
 export type Compaction = {
   /** The free space that the copy needs, as a multiple of the file's size. */
   space: number
+  /** A copy that frees space may use half of the disk's reserve. */
+  freesSpace?: boolean
   /** Writes the committed rows of `from` to the new file `to`. Long work calls `check`, which throws to end it. */
   write(from: string, to: string, check: () => Promise<void>): Promise<void>
   /** Whether the replica may be closed now. */
@@ -50,6 +54,7 @@ export class Compactor {
   async stop(): Promise<void> {
     this.#stopping.abort(new Abandoned('this process is stopping'))
     const ended = this.#inTurn(() => {})
+    // The next start deletes a copy that has not ended in time.
     await withTimeout(this.#clock, STOP_MS, ended).catch(() => {})
   }
 
@@ -66,15 +71,19 @@ export class Compactor {
   async #run(hosted: HostedPartition, replica: Replica, compaction: Compaction): Promise<void> {
     const files = this.#files
     const path = files.outgoing(hosted.id)
+    const room = async () => {
+      const { size, free } = await files.space()!
+      return free - reserveOf(size) / (compaction.freesSpace ? 2 : 1)
+    }
     const check = async () => {
       // The WAL and the log grow meanwhile, and other processes may write copies too.
-      await files.checkRoom('a new copy of a partition file')
+      if ((await room()) <= 0) throw new NoRoom('the disk has too little room for a new copy of a partition file')
       this.#stopping.signal.throwIfAborted()
       if (replica.closed || replica.damage || !hosted.holds(replica)) throw new Abandoned('the replica was closed')
     }
     await files.measure([hosted.id])
     const needed = Math.ceil(compaction.space * files.sizes(hosted.id).bytes)
-    if (files.room! < needed)
+    if ((await room()) < needed)
       throw new NoRoom(`the disk has too little room for a new copy of a partition file, which needs ${needed} bytes`)
     hosted.outgoingCopies += 1
     try {

@@ -25,7 +25,7 @@ export class DiskHealth {
   readonly #fileSystem: FileSystem
   readonly #logger: Logger
   readonly #hooks: DiskHooks
-  #isFailing = false
+  #failure: Error | undefined
   #stopped = false
   readonly #periodic: Periodic
 
@@ -39,14 +39,18 @@ export class DiskHealth {
   }
 
   get isFailing(): boolean {
-    return this.#isFailing
+    return this.#failure !== undefined
+  }
+
+  get failure(): Error | undefined {
+    return this.#failure
   }
 
   /** Returns whether the disk caused the error, and marks the disk as failing if so. */
   reportError(error: Error): boolean {
     if (!isDiskFailure(error)) return false
-    if (this.#isFailing || this.#stopped) return true
-    this.#isFailing = true
+    if (this.#failure || this.#stopped) return true
+    this.#failure = error
     this.#logger.error(
       { err: error, folder: this.#folder },
       'the disk refuses writes, so this node gives up leadership; no data is lost. Free space or enlarge the disk',
@@ -64,7 +68,7 @@ export class DiskHealth {
   async #probe(): Promise<void> {
     if (!(await this.#takesWrites()) || this.#stopped) return
     this.#periodic.stop()
-    this.#isFailing = false
+    this.#failure = undefined
     this.#logger.warn({ folder: this.#folder }, 'the disk accepts writes again')
     this.#hooks.recovered()
   }
@@ -76,8 +80,10 @@ export class DiskHealth {
       await this.#fileSystem.write(path, probe())
       return true
     } catch {
+      // The failure that began the probing is already reported.
       return false
     } finally {
+      // The next probe overwrites a file that stays.
       await this.#fileSystem.remove(path).catch(() => {})
     }
   }

@@ -38,7 +38,15 @@ export type FollowerProgressDeps = {
 }
 
 /** `isHeard` tells whether the replica was running when its node last answered about it. */
-type Progress = { node: string; durable: Position; at: number; isHeard: boolean }
+type Progress = {
+  node: string
+  durable: Position
+  at: number
+  isHeard: boolean
+  isComing?: boolean
+  /** The log is not kept for the follower while `durable` has this value. */
+  revokedAt?: Position
+}
 type Led = { applied(): Position; followers: Progress[] }
 
 export class FollowerProgress extends Periodic {
@@ -70,14 +78,21 @@ export class FollowerProgress extends Periodic {
 
   /** Returns the position that is durable in the files of all followers that still hold the log. */
   durable(partition: string): Position {
-    const followers = this.#led.get(partition)?.followers
-    if (!followers?.length) return Number.POSITIVE_INFINITY
+    return Math.min(...this.holds(partition).map(({ durable }) => durable))
+  }
+
+  /** Returns those followers. A hold cannot be revoked if it is the furthest, or if a running copy depends on it. */
+  holds(partition: string): { node: string; durable: Position; revoke?(): void }[] {
+    const followers = this.#led.get(partition)?.followers ?? []
     const now = this.#deps.clock.monotonic()
-    let [furthest, least] = [0, Number.POSITIVE_INFINITY]
-    for (const { durable } of followers) furthest = Math.max(furthest, durable)
-    for (const { durable, at } of followers)
-      if (durable < furthest && this.#holdsLog(now - at)) least = Math.min(least, durable)
-    return Math.min(furthest, least)
+    const furthest = Math.max(...followers.map(({ durable }) => durable))
+    return followers.flatMap(progress => {
+      const { node, durable, at, isComing, revokedAt } = progress
+      if (durable === furthest) return { node, durable }
+      if (durable === revokedAt || !this.#holdsLog(now - at)) return []
+      if (isComing && now - at <= SHORT_GRACE_MS) return { node, durable }
+      return { node, durable, revoke: () => void (progress.revokedAt = durable) }
+    })
   }
 
   /** The size of the logs is a sum over all partitions, so it is computed only if it matters. */
@@ -115,7 +130,7 @@ export class FollowerProgress extends Periodic {
     for (const [partition, progress] of asked) {
       const standing = standings.get(partition)
       progress.isHeard = standing !== undefined && !standing.isStopped
-      if (progress.isHeard) Object.assign(progress, { durable: standing!.durable, at })
+      if (progress.isHeard) Object.assign(progress, { durable: standing!.durable, isComing: standing!.isComing, at })
     }
   }
 }

@@ -16,6 +16,7 @@ import { FIRST_FORMAT, FORMAT } from '../../engine/store/format.ts'
 import { type OpenStore, Store } from '../../engine/store/store.ts'
 import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import { LogLost, type Position } from '../../ports/log/log.ts'
+import type { LogSpaceReader } from '../../ports/log/log-space.ts'
 import { LEADERS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { EndsAnswer } from '../state/leaders.ts'
@@ -45,6 +46,8 @@ import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf, standingOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
+import { Shrinker } from './space/shrinker.ts'
+import { SpaceGuard } from './space/space-guard.ts'
 import { Turns } from './turns.ts'
 
 const CONCURRENT_TRANSFERS = 2
@@ -68,6 +71,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   folder: string | undefined
   fileSystem?: FileSystem
   converter?: Converter
+  logSpace?: LogSpaceReader
   grace?: Grace
   idleLimits?: IdleLimits
   /** The limit for copying replicas to this node, and for converting files, in bytes per second. */
@@ -86,6 +90,8 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
 
 export class PartitionHost {
   readonly scrubber: Scrubber
+  readonly space: SpaceGuard
+  readonly shrinker: Shrinker
   readonly recovery: ReplicaRecovery
   readonly logWatch: Periodic
   readonly followerProgress: FollowerProgress
@@ -109,6 +115,7 @@ export class PartitionHost {
     folder,
     fileSystem,
     converter = new ThreadConverter(),
+    logSpace,
     grace = GRACE,
     idleLimits,
     copyRate = COPY_RATE,
@@ -162,6 +169,8 @@ export class PartitionHost {
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     const compactor = new Compactor(files, clock)
+    this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
+    this.shrinker = new Shrinker({ ...this.#deps, compactor, hosted, isNeeded: () => this.space.isDiskTight })
     if (deps.encryption?.isEnabled)
       this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, compactor, hosted })
     if (formats && folder !== undefined) {
@@ -241,6 +250,11 @@ export class PartitionHost {
   /** Whether the disk currently refuses writes. */
   get isDiskFailing(): boolean {
     return this.#deps.disk.isFailing
+  }
+
+  /** See `DiskHealth.reportError`. */
+  reportDiskError(error: Error): boolean {
+    return this.#deps.disk.reportError(error)
   }
 
   /** Counts the partitions on this node that have no known leader. */

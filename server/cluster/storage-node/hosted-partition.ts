@@ -17,6 +17,7 @@ import type { Lease } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
 import { ElectionDelay } from './election-delay.ts'
+import { allowDeletion, isBeingDeleted } from './leaderless-deletion.ts'
 import { Leadership } from './leadership.ts'
 import { IncomingTransfer } from './leadership-transfer.ts'
 import { approveRepair, examineShortLog, haltUnlessConfirmed, isDivergence } from './log-history.ts'
@@ -119,6 +120,10 @@ export class HostedPartition {
   /** The nodes that may lead the partition. */
   get replicas(): string[] {
     return this.#record.replicas
+  }
+
+  get tableId(): string {
+    return this.#record.tableId
   }
 
   /** The nodes that have the partition's file or are copying it. */
@@ -311,7 +316,7 @@ export class HostedPartition {
     if (this.#replica?.damage instanceof SyncFailed && !this.isStopped) {
       // INV-F2: the file is recovered only when no copy has it open.
       if (this.outgoingCopies > 0) return this.#later(RETRY_MS)
-      await this.#startOver()
+      await this.#replica.close('its file could not be synced').finally(() => this.#setReplica(undefined))
     }
     if (this.isStopped)
       return this.#repair().catch(err => {
@@ -325,6 +330,10 @@ export class HostedPartition {
       return this.#awaitLog(replica)
     const { lease } = this.#deps.leaseKeeper
     if (!lease) return this.#leadership.follow(this.#replica, 'there is no lease')
+    if (this.#deps.disk.isFailing && !replica.leader && isBeingDeleted(this.#record)) {
+      this.#later(RETRY_MS)
+      if (await this.#allowDeletion(replica)) return
+    }
     const holder = await this.#leadership.key.holder(lease)
     if (replica.log.isShort) await examineShortLog(replica, holder, this.#deps)
     this.#isLedElsewhere = holder.kind === 'other'
@@ -460,19 +469,8 @@ export class HostedPartition {
     this.#later(0)
   }
 
-  /**
-   * Reports a partition that nobody can read as closed when its table is deleted, because the deletion would otherwise
-   * wait forever. As with a lost node, its transaction decisions are lost. Returns whether this node has reported it.
-   */
-  async #allowDeletion(): Promise<boolean> {
-    const { schema } = this.#record
-    const { lease } = this.#deps.leaseKeeper
-    if (!lease || !schema?.closing || schema.retired) return false
-    const { key } = this.#leadership
-    const holder = await key.holder(lease)
-    if (holder.kind !== 'free') return holder.kind === 'own'
-    // The controller ignores a report with the epoch 0.
-    return key.take(lease, holder.next, { epoch: 1, schemaVersion: schema.version, built: [], closed: true })
+  #allowDeletion(replica?: Replica): Promise<boolean> {
+    return allowDeletion(this.#record, this.#leadership.key, this.#deps, replica)
   }
 
   /** Closes a replica whose next entry is already trimmed. Reopening it copies another replica's file. */

@@ -9,7 +9,7 @@ import { type LeaderRecord, leaderKey, nextKey } from '../state/records.ts'
 /** The owner of the key. `next` is the node that should take a free key first. */
 export type Holder =
   | { kind: 'free'; next: string | undefined }
-  | { kind: 'own' }
+  | { kind: 'own'; isClosed?: true }
   | { kind: 'other'; node: string; isServing: boolean }
 
 export type Report = Pick<LeaderRecord, 'epoch' | 'schemaVersion' | 'built' | 'closed'>
@@ -36,7 +36,7 @@ export class LeaderKey {
     if (!entry) return { kind: 'free', next: (await this.#metadata.get(nextKey(this.#partition)))?.value }
     const record = recordOf(entry)
     return record.lease === lease.id
-      ? { kind: 'own' }
+      ? { kind: 'own', ...(record.closed && { isClosed: true }) }
       : { kind: 'other', node: record.node, isServing: record.epoch > 0 }
   }
 

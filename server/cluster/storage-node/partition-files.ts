@@ -1,7 +1,7 @@
 /** Manages a node's partition files, and the marks in the metadata that distinguish a lost file from a new one. */
 
 import { join } from 'node:path'
-import { type FileSystem, systemFiles } from '../../base/filesystem.ts'
+import { type FileSystem, reserveOf, systemFiles } from '../../base/filesystem.ts'
 import { type Checkpointer, noCheckpointer } from '../../engine/store/checkpointer.ts'
 import { FORMAT } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
@@ -16,10 +16,6 @@ const INCOMING = '.incoming'
 const ASIDE = '.stopped'
 /** The suffix of a copy that is being sent or compacted. */
 const OUTGOING = '.outgoing'
-
-/** The smaller of these two amounts is kept free for the existing partitions. */
-const RESERVE_BYTES = 1024 ** 3
-const RESERVE_SHARE = 0.05
 
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
@@ -80,9 +76,9 @@ export class PartitionFiles {
   }
 
   /** Throws NoRoom if only the reserve is left. */
-  async checkRoom(purpose = 'the file of another replica'): Promise<void> {
+  async checkRoom(): Promise<void> {
     await this.#measureRoom()
-    if (this.#room === 0) throw new NoRoom(`the disk has too little room for ${purpose}`)
+    if (this.#room === 0) throw new NoRoom('the disk has too little room for the file of another replica')
   }
 
   /** Returns the last measured sizes of the partition's file and of a copy that is being received. */
@@ -102,7 +98,12 @@ export class PartitionFiles {
 
   async #measureRoom(): Promise<void> {
     const { size, free } = await this.fileSystem.space(this.#folder!)
-    this.#room = Math.max(0, free - Math.min(RESERVE_BYTES, size * RESERVE_SHARE))
+    this.#room = Math.max(0, free - reserveOf(size))
+  }
+
+  /** Returns the total and available bytes of the disk, or undefined for in-memory partitions. */
+  space(): Promise<{ size: number; free: number }> | undefined {
+    return this.#folder === undefined ? undefined : this.fileSystem.space(this.#folder)
   }
 
   /** Checks the format and owner of a closed file, and returns what it has applied. Errors: those of `Store`. */

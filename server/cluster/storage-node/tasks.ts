@@ -19,6 +19,8 @@ export function storageNodeTasks(host: PartitionHost, others?: ProcessTasks): Ba
     host.scrubber,
     host.formatUpgrade,
     host.diskUsage,
+    host.space,
+    host.shrinker,
     host.reencryption,
     host.conversion,
     others?.checkpoints,

@@ -10,7 +10,25 @@ const OVERLOADS = {
   'server-connection': 'ServerConnectionLimitExceeded',
   'request-memory': 'RequestMemoryLimitExceeded',
   'server-queue': 'ServerOverloaded',
+  'disk-full': 'StorageDiskFull',
+  'nats-full': 'NatsFull',
+  'etcd-full': 'EtcdFull',
+  'log-held': 'TableLogLimitExceeded',
 }
+
+/** The messages of the causes that are a lack of space. */
+const SHORTAGES = {
+  'disk-full':
+    'The storage disks of this table are full, so it cannot grow. Reads and deletes still work. Delete items or tables, or enlarge the disks.',
+  'nats-full':
+    'NATS, which stores the logs of the tables, is full. Writes resume when it has space again; `tavola status` has the details.',
+  'etcd-full':
+    'etcd, which stores the logs of the tables, is full. Writes resume when it has space again; `tavola status` has the details.',
+  'log-held':
+    'The log of this table has reached its size limit, because a replica, an index or a backup is behind. Writes resume when it is trimmed; `tavola status` has the details.',
+}
+
+export type ShortageCause = keyof typeof SHORTAGES
 
 /** The end of the reason for each capacity limit. */
 const LIMITS = {
@@ -21,7 +39,7 @@ const LIMITS = {
   'account-quota': 'AccountLimitExceeded',
 }
 
-/** The cause names the queue that was full. */
+/** The cause names the queue or the store that was full. */
 export type OverloadCause = keyof typeof OVERLOADS
 export type LimitCause = keyof typeof LIMITS
 export type ThrottleCause = OverloadCause | LimitCause | 'simulated'
@@ -95,7 +113,8 @@ function reasonsMember(code: string): string {
 
 /** `index` is the id of the global index that is behind. */
 export function overloaded(cause: OverloadCause, index?: string): Throttled {
-  return new Throttled({ code: GENERAL_CODE, message: MESSAGES.scaling, cause, reason: OVERLOADS[cause], index })
+  const message = SHORTAGES[cause as ShortageCause] ?? MESSAGES.scaling
+  return new Throttled({ code: GENERAL_CODE, message, cause, reason: OVERLOADS[cause], index })
 }
 
 export function isOverloadCause(cause: string): cause is OverloadCause {

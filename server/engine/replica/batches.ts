@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts'
 import { atEndOfTurn } from '../../base/end-of-turn.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
+import { overloaded, type ShortageCause, type Throttled } from '../../data/model/throttling.ts'
 import { oldToUndo } from '../partition/changes.ts'
 import { type Effect, effectBytes } from '../partition/entry.ts'
 import type { CurrentRow } from '../partition/evaluate.ts'
@@ -42,7 +43,11 @@ type Batch = {
   settle: ((error?: Error) => void)[]
 }
 
+/** A lack of space refuses puts and updates. Deletes are refused only when the log cannot take them either. */
+export type Shortage = { cause: ShortageCause; refusesDeletes?: boolean }
+
 export class Batches {
+  shortage: Shortage | undefined
   readonly origins = new TraceParents()
   readonly #reader: StoreReader
   readonly #stamps: StampReader
@@ -117,9 +122,11 @@ export class Batches {
     return this.#batches.size === 0
   }
 
-  /** Whether writes must be throttled because the log cannot keep up. */
-  get isFull(): boolean {
-    return this.#waitingBytes > MAX_WAITING_BYTES
+  /** Returns the error for a new change if the log cannot keep up, or if space is short. */
+  throttle(mayGrow: boolean): Throttled | undefined {
+    const { shortage } = this
+    if (shortage && (mayGrow || shortage.refusesDeletes)) return overloaded(shortage.cause)
+    return this.#waitingBytes > MAX_WAITING_BYTES ? overloaded('log-backlog') : undefined
   }
 
   /** Refuses all further writes and those not yet proposed. None of them takes effect. */

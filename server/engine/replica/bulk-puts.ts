@@ -6,7 +6,6 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
-import { overloaded } from '../../data/model/throttling.ts'
 import {
   type BulkAnswer,
   type BulkPut,
@@ -69,9 +68,8 @@ export class BulkPuts {
     const keys = request.puts.map(({ command }) => command.key)
     await store.items.with(keys, () => (keys.length > 0 ? room() : undefined), { token })
     const isSealed = batches.isSealed && keys.length === 0
-    const refusal = isSealed ? undefined : batches.refusal()
+    const refusal = (isSealed ? undefined : batches.refusal()) ?? batches.throttle(keys.length > 0)
     if (refusal) throw refusal
-    if (batches.isFull) throw overloaded('log-backlog')
     const stored = store.transactions.token(token)
     const receipt = stored ? (JSON.parse(stored.request) as Receipt) : NO_RECEIPT
     if (request.call <= receipt.call || clock.now() - request.sentAt > CALL_WINDOW_MS)

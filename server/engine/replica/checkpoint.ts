@@ -17,6 +17,8 @@ const PAUSE_MS = 3000
 const FLUSH_BYTES = 1024 * 1024
 
 export class ReplicaCheckpoint {
+  /** While this is set, every checkpoint frees the space of the WAL. */
+  savesSpace = false
   readonly #store: Store
   readonly #applier: Applier
   readonly #checkpointer: Checkpointer
@@ -53,6 +55,16 @@ export class ReplicaCheckpoint {
     return this.#store.unsaved().bytes
   }
 
+  /** The most that the next checkpoint adds to the file, as of the last flush. */
+  get pendingBytes(): number {
+    return this.#flushed
+  }
+
+  /** The free space within the file. Errors: those of the disk. */
+  get reusableBytes(): number {
+    return this.#store.reusableBytes()
+  }
+
   /** Whether the WAL still occupies disk space that the next checkpoint would free. */
   get hasSpareSpace(): boolean {
     return this.#hasSpareSpace
@@ -84,6 +96,7 @@ export class ReplicaCheckpoint {
     if (position === undefined) return false
     await save?.(position)
     this.#durable = position
+    this.#flushed = 0
     return true
   }
 
@@ -93,7 +106,7 @@ export class ReplicaCheckpoint {
     await guard.writable()
     commit()
     // A busy WAL keeps its space, because freeing it takes longer than overwriting it.
-    const truncate = this.unsavedBytes <= SMALL_BYTES
+    const truncate = this.savesSpace || this.unsavedBytes <= SMALL_BYTES
     for (let round = 0; round < ROUNDS && this.#store.unsaved().uncopied > PAUSE_BYTES; round++) {
       this.#pinWal()
       await this.#checkpointer.checkpoint(this.#store.path)

@@ -23,6 +23,7 @@ export const HOLD_MS = 10 * 60_000
 /** The archive's hold expires after this time without progress, because writes need the space. */
 export const ARCHIVE_PATIENCE_MS = 6 * 3600_000
 
+const REVOKED = Number.NEGATIVE_INFINITY
 const PAGE_BYTES = 256 * 1024
 const ALL = hashRange(0, 2 ** 32)
 
@@ -83,7 +84,8 @@ export class History {
   retain(holder: string, after: Position = this.#deps.applier.state.position): Position {
     const now = this.#deps.clock.monotonic()
     const until = holder === ARCHIVE ? this.#archiveUntil(after, now) : now + HOLD_MS
-    this.#held.set(holder, { position: after, until })
+    const before = this.#held.get(holder)
+    if (before?.until !== REVOKED || before.position !== after) this.#held.set(holder, { position: after, until })
     return after
   }
 
@@ -97,13 +99,24 @@ export class History {
     this.#held.delete(holder)
   }
 
-  /** Returns the position up to which no holder needs the log (INV-R6). */
-  released(): Position {
+  /** Ends a hold until it is moved. Its holder finds out when it reads entries that are trimmed. */
+  revoke(holder: string): void {
+    this.#held.set(holder, { position: this.#held.get(holder)?.position ?? 0, until: REVOKED })
+  }
+
+  /** Returns the holds that are in force. */
+  holds(): [holder: string, after: Position][] {
     const { applier, clock } = this.#deps
     const isArchived = applier.schema?.archived === true
-    if (isArchived && !this.#held.has(ARCHIVE)) return 0
     const now = clock.monotonic()
-    const held = [...this.#held].filter(([holder, { until }]) => until > now && (holder !== ARCHIVE || isArchived))
-    return Math.min(Number.MAX_SAFE_INTEGER, ...held.map(([, { position }]) => position))
+    const holds: [string, Position][] = isArchived && !this.#held.has(ARCHIVE) ? [[ARCHIVE, 0]] : []
+    for (const [holder, { position, until }] of this.#held)
+      if (until > now && (holder !== ARCHIVE || isArchived)) holds.push([holder, position])
+    return holds
+  }
+
+  /** Returns the position up to which no holder needs the log (INV-R6). */
+  released(): Position {
+    return Math.min(Number.MAX_SAFE_INTEGER, ...this.holds().map(([, position]) => position))
   }
 }

@@ -15,7 +15,7 @@ import type { RowTable } from '../store/layout/keyed-rows.ts'
 import type { Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
-import { Batches } from './batches.ts'
+import { Batches, type Shortage } from './batches.ts'
 import { BulkPuts } from './bulk-puts.ts'
 import { NotLeading } from './errors.ts'
 import { History } from './history.ts'
@@ -319,6 +319,20 @@ export class Leader {
   /** Returns the position up to which no index, backup or archive needs the log. */
   acknowledged(): Position {
     return Math.min(this.#senders.acknowledged(), this.history.released())
+  }
+
+  get log(): Pick<PartitionLog, 'bytesAfter' | 'pinnedAfter'> {
+    return this.#deps.log
+  }
+
+  /** The position up to which the indexes, and the successors of a split or merge, have their rows. */
+  get delivered(): Position {
+    return this.#senders.acknowledged()
+  }
+
+  /** Refuses growth and pauses backfills until it is called without a shortage. */
+  limit(shortage: Shortage | undefined): void {
+    this.#batches.shortage = shortage
   }
 
   /** Steps down because the store has failed. The next leader replays the log. */

@@ -1,5 +1,6 @@
 /** How a replica's log relates to the entries in its file. */
 
+import { type Closing, closeInLog } from './closing.ts'
 import { LogUnavailable, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
@@ -45,6 +46,11 @@ export class ReplicaLog {
   /** Whether the file still keeps the entries that a short log lacks. */
   get isRestorable(): boolean {
     return isRestorable(this.#store, this.#log)
+  }
+
+  /** See `closeInLog`. */
+  closePartition(closing: Closing): ReturnType<typeof closeInLog> {
+    return closeInLog(this.#store, this.#log, this.#applier, closing)
   }
 
   /** Asks for the log again. `isMissing` then shows the result. */

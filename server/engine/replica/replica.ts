@@ -4,6 +4,7 @@ import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import type { FileEncryption } from '../store/encryption.ts'
+import { SyncFailed } from '../store/failure.ts'
 import type { Image, Page } from '../store/rows.ts'
 import { type Store, unreadableFile } from '../store/store.ts'
 import type { Suspension } from '../store/suspension.ts'
@@ -172,9 +173,9 @@ export class Replica {
     return !this.#leader && (this.#log.isSilent || this.#applier.isStalled || this.#follower?.lacksKey === true)
   }
 
-  /** Whether a failed commit has undone entries. */
+  /** Whether a failed commit or sync has undone entries. */
   get hasRolledBack(): boolean {
-    return this.#losses > 0
+    return this.#losses > 0 || this.#damage instanceof SyncFailed
   }
 
   get salvager(): Salvager {

@@ -2,7 +2,6 @@
 
 import type { Tracer } from '../../base/tracer.ts'
 import { dynamo } from '../../data/model/errors.ts'
-import { overloaded } from '../../data/model/throttling.ts'
 import type { WriteCommand, WriteOutcome } from '../partition/command.ts'
 import { type Evaluation, evaluate } from '../partition/evaluate.ts'
 import type { Batches } from './batches.ts'
@@ -25,8 +24,7 @@ export class Writes {
   /** Errors: DynamoError from the evaluation, TransactionConflictException, ThrottlingException; NotLeading. */
   write(command: WriteCommand): Promise<WriteOutcome> {
     const batches = this.#batches
-    if (batches.isFull) return Promise.reject(overloaded('log-backlog'))
-    const refusal = batches.refusal()
+    const refusal = batches.throttle(command.kind !== 'delete') ?? batches.refusal()
     if (refusal) return Promise.reject(refusal)
     if (this.#locks.size > 0 && this.#locks.holder(command.key)) return this.#meetHolder(command)
     const span = this.#tracer.current()

@@ -67,6 +67,8 @@ export class Store {
   readonly loader: Loader
   readonly writePages: WritePages
   readonly suspension: Suspension
+  /** Returns the bytes of the file that deleted rows have left, and that new rows use first. */
+  readonly reusableBytes: () => number
   readonly #readTransaction: ReadTransaction
   readonly #unsaved: Statement
 
@@ -84,6 +86,8 @@ export class Store {
       const { connection } = this
       this.#readTransaction = new ReadTransaction(connection)
       this.#unsaved = connection.prepare('PRAGMA wal_checkpoint(NOOP)')
+      const freePages = () => connection.cached('PRAGMA freelist_count').get()!.freelist_count as number
+      this.reusableBytes = connection.remember(() => freePages() * PAGE_SIZE).get
       this.layout = new Layout(connection)
       this.suspension = new Suspension({
         ...{ path, connection, readTransaction: this.#readTransaction },

@@ -27,6 +27,7 @@ import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadat
 import { NatsMembers } from '../../ports/nats/members.ts'
 import type { StorageBackend } from '../storage/storage-host.ts'
 import { partitionsFolder } from './data-folder.ts'
+import { openLogSpace } from './log-space.ts'
 import { natsTls } from './nats.ts'
 import { tlsFailure } from './tls-failure.ts'
 
@@ -50,6 +51,8 @@ export type LogOptions = {
   logEtcd?: string[]
   /** The number of replicas of each JetStream stream. */
   logReplicas: number
+  /** The `max_file_store` of the NATS servers, in MiB. */
+  natsStoreMb?: number
   dataDir: string
   logger: Logger
 }
@@ -126,7 +129,15 @@ export async function openStorageBackend(
   const folder = await partitionsFolder(options.dataDir)
   const logs = await openLogs(options, metadata, tls)
   const logService = logServiceOf(options, tls)
-  return { logs, logService, checkpointer: new ThreadCheckpointer(), folder, diskMetrics: { folder: options.dataDir } }
+  const logSpace = openLogSpace(options, logs)
+  return {
+    logs,
+    logService,
+    logSpace,
+    checkpointer: new ThreadCheckpointer(),
+    folder,
+    diskMetrics: { folder: options.dataDir },
+  }
 }
 
 /** Errors: FatalError, if the log can't be reached. */

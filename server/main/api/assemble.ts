@@ -20,6 +20,7 @@ import { accountOf, type TableName } from '../../data/model/account.ts'
 import { tableArn } from '../../data/model/arn.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
 import type { AdmissionOptions } from '../../gateway/admission/options.ts'
+import { SpaceAdmission } from '../../gateway/admission/space.ts'
 import { createApp } from '../../gateway/app.ts'
 import type { ConsoleOptions } from '../../gateway/http/console.ts'
 import { MemoryBudget } from '../../gateway/http/memory-budget.ts'
@@ -203,6 +204,7 @@ export async function assembleApi(
       auth,
       telemetry,
       explainFailure,
+      space: new SpaceAdmission(metadata, clock),
       queue,
       synchronize,
       console,

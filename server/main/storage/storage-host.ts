@@ -33,6 +33,8 @@ import { peersOf } from '../api/routing.ts'
 /** The logs and files in which partitions are stored. */
 export type StorageBackend = {
   logs: LogStore
+  /** It is absent if the logs are on the node's own disk. */
+  logSpace?: HostDeps['logSpace']
   /** The NATS or the separate etcd that stores the logs. */
   logService?: { quorum(): Promise<Quorum>; close(): unknown }
   checkpointer: Checkpointer
@@ -142,7 +144,10 @@ export function createStorageHost(
   const published = publish?.(partition => host.leader(partition), shutdown)
   const until = (partition: string) => published!.publishing.until(partition)
   const sweeper = new TtlSweeper(led, sweepMs, clock, logger)
-  const checkpoints = new CheckpointScheduler(() => host.replicas(), logs, clock, logger)
+  const checkpoints = new CheckpointScheduler(() => host.replicas(), logs, clock, logger, {
+    isTight: () => host.space.isTight(),
+    reportError: error => host.reportDiskError(error),
+  })
   const streamRetention = new Retention(led, clock, logger, published && { until, limitMs: published.limitMs })
   const tasks = storageNodeTasks(host, { checkpoints, streamRetention, ttlSweeper: sweeper })
   const start = async (record: NodeRecord) => {
@@ -159,6 +164,7 @@ export function createStorageHost(
     await published?.start()
   }
   shutdown.add(() => logs.close())
+  shutdown.add(() => backend.logSpace?.close?.())
   shutdown.add(() => logService?.close())
   shutdown.add(() => checkpointer.close())
   const sources = {
@@ -171,6 +177,7 @@ export function createStorageHost(
     untrimmed: () => logs.size(),
     checkpoints,
     scrubber: host.scrubber,
+    space: host.space,
     conversion: host.conversion,
     vectors: vectorThreads,
     expired: sweeper.deleted,

@@ -1,4 +1,4 @@
-/** Measures how close etcd is to its quota. */
+/** Measures how close etcd is to its quota, and compacts its history when it is close. */
 import type { IncomingMessage } from 'node:http'
 import type { Etcd3 } from 'etcd3'
 
@@ -6,6 +6,8 @@ import type { Etcd3 } from 'etcd3'
 export type EtcdSpace = {
   /** The quota applies to this size of the database file, which includes free pages. */
   sizeBytes: number
+  /** The size without free pages. etcd reuses those before its file grows. */
+  usedBytes?: number
   /** The quota is undefined if the member does not serve `/metrics` on its client URL. */
   quotaBytes: number | undefined
   /** True while the NOSPACE alarm is raised. */
@@ -18,13 +20,19 @@ export const FREE_ETCD_SPACE =
   'run "etcdctl compact REVISION", "etcdctl defrag --cluster" and "etcdctl alarm disarm", then enable auto-compaction or raise --quota-backend-bytes'
 
 const TIMEOUT_MS = 1000
-const CACHE_MS = 5000
+const CACHE_MS = 2000
+/** The quota changes only when a member restarts. */
+const QUOTA_MS = 30_000
+const COMPACT_SHARE = 0.6
 
 export class SpaceReader {
   readonly #endpoints: string[]
   readonly #tls: Tls | undefined
   /** The last known quota of each endpoint is kept, so that one slow answer does not reset an alert. */
   readonly #quotas = new Map<string, number>()
+  #quotasUntil = 0
+  /** The revision at the previous reading, if etcd was above COMPACT_SHARE then. */
+  #compactable: number | undefined
   #cached: { until: number; space: Promise<EtcdSpace | undefined> } | undefined
 
   constructor(endpoints: string[], tls: Tls | undefined) {
@@ -44,23 +52,40 @@ export class SpaceReader {
     const results = await Promise.allSettled(members.map((member, i) => this.#readMember(member, this.#endpoints[i]!)))
     const spaces = results.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
     const [fullest] = spaces.toSorted((a, b) => usedShare(b) - usedShare(a) || b.sizeBytes - a.sizeBytes)
-    return fullest && { ...fullest, isFull: spaces.some(({ isFull }) => isFull) }
+    if (!fullest) return undefined
+    if (performance.now() > this.#quotasUntil) this.#quotasUntil = performance.now() + QUOTA_MS
+    const { member, revision, ...sizes } = fullest
+    const space = { ...sizes, isFull: spaces.some(({ isFull }) => isFull) }
+    const isCrowded = !space.isFull && liveShare(space) > COMPACT_SHARE
+    // Deleted keys take space until a compaction, and etcd's own one may wait for writes that are being refused.
+    // A failure means that another process was faster, or else the next reading tries again.
+    if (isCrowded && this.#compactable) member.kv.compact({ revision: this.#compactable }).catch(() => {})
+    this.#compactable = isCrowded ? revision : undefined
+    return space
   }
 
-  async #readMember(member: Etcd3, endpoint: string): Promise<EtcdSpace> {
-    const [{ dbSize, errors }, quota] = await Promise.all([
+  async #readMember(member: Etcd3, endpoint: string): Promise<EtcdSpace & { member: Etcd3; revision: number }> {
+    const isQuotaDue = performance.now() > this.#quotasUntil || !this.#quotas.has(endpoint)
+    const [{ dbSize, dbSizeInUse, errors, header }, quota] = await Promise.all([
       member.maintenance.status({ deadline: Date.now() + TIMEOUT_MS }),
-      readQuota(endpoint, this.#tls).catch(() => undefined),
+      // Not every etcd serves its metrics here. The quota is unknown then.
+      isQuotaDue ? readQuota(endpoint, this.#tls).catch(() => undefined) : undefined,
     ])
     if (quota !== undefined) this.#quotas.set(endpoint, quota)
     const isFull = errors.some(error => error.includes('NOSPACE'))
-    return { sizeBytes: Number(dbSize), quotaBytes: this.#quotas.get(endpoint), isFull }
+    const sizes = { sizeBytes: Number(dbSize), usedBytes: Number(dbSizeInUse), quotaBytes: this.#quotas.get(endpoint) }
+    return { ...sizes, isFull, member, revision: Number(header.revision) }
   }
 }
 
 /** Returns the used fraction of the quota, or 0 if the quota is unknown. */
 export function usedShare({ sizeBytes, quotaBytes }: EtcdSpace): number {
   return quotaBytes ? sizeBytes / quotaBytes : 0
+}
+
+/** Works like `usedShare`, but counts free pages as free. */
+export function liveShare({ sizeBytes, usedBytes = sizeBytes, quotaBytes }: EtcdSpace): number {
+  return quotaBytes ? usedBytes / quotaBytes : 0
 }
 
 /** The status message of the etcd3 client has no quota, so it is read from the member's metrics. */

@@ -33,6 +33,10 @@ export interface PartitionLog {
    * has this method. Errors: LogUnavailable.
    */
   storedEnd?(): Promise<Position>
+  /** Estimates the bytes of the untrimmed entries after a position. Without it, holds on the log have no limit. */
+  bytesAfter?(position: Position): number
+  /** Works like `bytesAfter`, but adds the entries of other partitions that cannot be deleted before these. */
+  pinnedAfter?(position: Position): number
   /** Position of the oldest entry still readable; `end() + 1` when there is none. */
   start(): Position
   /**

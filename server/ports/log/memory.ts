@@ -1,4 +1,5 @@
 /** An in-memory log for `--in-memory` and tests. */
+import { EntrySizes } from './entry-sizes.ts'
 import {
   type LoggedEntry,
   type LogStore,
@@ -12,7 +13,7 @@ import { Waiters } from './waiters.ts'
 class MemoryLog implements PartitionLog {
   #first: Position
   #entries: Uint8Array[] = []
-  #bytes = 0
+  readonly #sizes = new EntrySizes()
   readonly depth = 4
   readonly isSilent = false
   readonly waiters = new Waiters()
@@ -32,7 +33,7 @@ class MemoryLog implements PartitionLog {
   async append(bytes: Uint8Array, expected: Position): Promise<void> {
     if (expected !== this.end()) throw new PositionConflict(`expected ${expected}, the log ends at ${this.end()}`)
     this.#entries.push(bytes)
-    this.#bytes += bytes.length
+    this.#sizes.set(this.end(), bytes.length)
     this.waiters.wake(this.end())
   }
 
@@ -50,8 +51,13 @@ class MemoryLog implements PartitionLog {
   trim(upTo: Position): void {
     const count = Math.min(upTo, this.end()) - this.#first + 1
     if (count <= 0) return
-    for (const entry of this.#entries.splice(0, count)) this.#bytes -= entry.length
+    this.#entries.splice(0, count)
     this.#first += count
+    this.#sizes.trim(this.#first - 1)
+  }
+
+  bytesAfter(position: Position): number {
+    return this.#sizes.after(Math.max(position, this.#first - 1))
   }
 
   async refresh(): Promise<void> {}
@@ -65,7 +71,7 @@ class MemoryLog implements PartitionLog {
   }
 
   size(): number {
-    return this.#bytes
+    return this.#sizes.total
   }
 }
 

@@ -65,6 +65,10 @@ export abstract class RemoteLog {
     return this.#end
   }
 
+  bytesAfter(position: Position): number {
+    return this.sizes.after(Math.max(position, this.#first - 1))
+  }
+
   get isTrimming(): boolean {
     return this.#trimming !== undefined
   }

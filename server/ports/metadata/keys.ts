@@ -91,6 +91,7 @@ export const CONVERSIONS = key('conversions/<partition>', 'The node that is conv
 
 // Processes
 export const NODES = key('nodes/<node>', 'A live storage node.', LEASED)
+export const SHORTAGES = key('shortages/<node>/<process>', 'What a storage process is short of, while it is.', LEASED)
 export const DOWN_NODES = key('absences/<node>', 'A node that holds replicas and is down, and since when.', {
   copied: 'no',
 })

@@ -6,7 +6,7 @@
 import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { syncFolder } from '../../base/filesystem.ts'
+import { reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
 import type { Random } from '../../base/random.ts'
 import {
   BucketDenied,
@@ -44,6 +44,9 @@ export class FolderObjectStore implements ObjectStore {
     const folder = dirname(path)
     await makeFolder(folder)
     await mkdir(join(this.#root, UNFINISHED), { recursive: true })
+    // A single process keeps its tables on the same disk, and needs the rest of the reserve to delete anything.
+    const { size, free } = await systemFiles.space(folder)
+    if (size > 0 && free - bytes.length < reserveOf(size) / 2) throw new Error(`the disk of ${this.#root} is full`)
     const unfinished = join(this.#root, UNFINISHED, this.#random.uuid())
     try {
       await writeFile(unfinished, bytes, { flag: 'wx', flush: true })

@@ -38,11 +38,15 @@ export type ArchiveRecord = {
   since: number
   /** The latest restorable time, in epoch milliseconds. */
   latest: number
+  /** The periods whose entries were trimmed before they were archived. Their bounds can be restored. */
+  gaps?: Gap[]
   /** While the table takes no writes, the shared time with this name continues `latest`. */
   idleIn?: string
   /** The store has lost what followed `latest`. */
   isCut?: boolean
 }
+
+export type Gap = { from: number; to: number }
 
 export type Base = { time: number; manifest: ObjectRef; bytes: number }
 

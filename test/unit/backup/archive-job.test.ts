@@ -6,6 +6,7 @@ import { jobsPrefix } from '../../../server/cluster/jobs/account-jobs.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
 import { ARCHIVES, EXPORTS } from '../../../server/ports/metadata/keys.ts'
+import { gapWithin } from '../../../server/services/backup/archives/gaps.ts'
 import { HealthJob } from '../../../server/services/backup/backups/health-job.ts'
 import { Exports } from '../../../server/services/backup/exports/exports.ts'
 import { Damaged } from '../../../server/services/backup/snapshots/verified-objects.ts'
@@ -210,6 +211,13 @@ test('after lost entries, the archive continues from a new base', async t => {
   t.deepEqual(await world.at(history[0]!.time), history[0]!.rows)
   await t.throwsAsync(world.at(inGap), { instanceOf: Damaged })
   t.is((await world.at(later)).length, 8)
+  const window = { earliest: 0, ...(await world.record()) }
+  const periods = [[history[0]!.time], [inGap], [later], [history[0]!.time, later]]
+  t.deepEqual(
+    periods.map(([from, to]) => Boolean(gapWithin(window, from!, to))),
+    [false, true, false, true],
+  )
+  t.like(await readServiceProblems(world.metadata, later), [{ reason: 'ArchiveGap', level: 'note' }])
 })
 
 test('a missing log is an error only while its table exists', async t => {

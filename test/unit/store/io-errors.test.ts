@@ -1,4 +1,4 @@
-/** Fails the system calls of a partition file and of the local log. TAVOLA_TEST_EVERY_WRITE=1 leaves out none. */
+/** Fails the system calls of a partition file and of the local log. TAVOLA_TEST_EVERY_CALL=1 leaves out none. */
 import { execFile, execFileSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { join } from 'node:path'
@@ -9,15 +9,15 @@ import { tempFolder } from '../../helpers/temp.ts'
 
 const run = promisify(execFile)
 const { EIO, ENOSPC } = constants.errno
-const STRIDE = process.env.TAVOLA_TEST_EVERY_WRITE ? 1 : 17
+const every = (nth: number) => (process.env.TAVOLA_TEST_EVERY_CALL ? 1 : nth)
 const missing = whyMissing(() => execFileSync('cc', ['--version'])) && 'A C compiler is needed.'
 const injecting = process.platform === 'linux' ? testUnless(missing, test.serial) : skipped('LD_PRELOAD needs Linux.')
 
 const CASES = {
-  'a sync fails and its bytes are gone at once': ['s', 1, EIO, 0],
-  'a sync fails and its bytes stay in the cache for a while': ['s', 1, EIO, 1],
-  'a write fails with EIO': ['w', STRIDE, EIO, 0],
-  'a write fails with ENOSPC': ['w', STRIDE, ENOSPC, 0],
+  'a sync fails and its bytes are gone at once': ['s', every(3), EIO, 0],
+  'a sync fails and its bytes stay in the cache for a while': ['s', every(2), EIO, 1],
+  'a write fails with EIO': ['w', every(17), EIO, 0],
+  'a write fails with ENOSPC': ['w', every(23), ENOSPC, 0],
 }
 
 for (const [title, fault] of Object.entries(CASES))

@@ -3,6 +3,10 @@
 {{- empty (include "tavola.dialsTls" .) | ternary 6222 6223 }}
 {{- end }}
 
+{{- define "tavola.natsStoreMb" -}}
+{{- div (mul (include "tavola.mebibytes" .Values.nats.size) 85) 100 }}
+{{- end }}
+
 {{- /* With sync_interval always, a write is acknowledged after a majority has synced it. 0.0.0.0 includes IPv6. */ -}}
 {{- define "tavola.natsConfig" -}}
 {{- $name := printf "%s-nats" (include "tavola.fullname" .) -}}
@@ -30,8 +34,8 @@ jetstream {
   unique_tag: "az:"
   {{- end }}
   max_memory_store: 256MB
-  # A full disk stops JetStream, whereas this limit only refuses new messages. MB means MiB here.
-  max_file_store: {{ div (mul (include "tavola.mebibytes" .Values.nats.size) 85) 100 }}MB
+  # JetStream stops at this limit, so storage nodes refuse writes before it is reached. MB means MiB here.
+  max_file_store: {{ include "tavola.natsStoreMb" . }}MB
 }
 cluster {
   name: {{ $name }}

@@ -30,6 +30,7 @@ export type IndexBuildDeps = {
 }
 
 const DELIVERY_CHECK_MS = 5
+const SPACE_CHECK_MS = 250
 /** The limit of undelivered pages. It is far below the backlog at which writes wait. */
 const MADE_PAGES = 4
 
@@ -71,9 +72,9 @@ async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
       waiting.push(await pipeline.propose(body))
     },
     async room() {
-      for (; !signal.aborted; await sleep(clock, DELIVERY_CHECK_MS)) {
+      for (; !signal.aborted; await sleep(clock, batches.shortage ? SPACE_CHECK_MS : DELIVERY_CHECK_MS)) {
         while (waiting.length > 0 && waiting[0]! <= senders.acknowledged(rows.id)) waiting.shift()
-        if (waiting.length < MADE_PAGES) return
+        if (waiting.length < MADE_PAGES && !batches.shortage) return
       }
     },
     signal,

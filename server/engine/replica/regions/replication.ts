@@ -1,7 +1,6 @@
 /** A leader's part in a global table: it offers its versions to other regions, and merges theirs. */
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { addUnits, noUnits } from '../../../data/capacity/units.ts'
-import { overloaded } from '../../../data/model/throttling.ts'
 import { imageChange } from '../../partition/evaluate.ts'
 import {
   type DifferencesRequest,
@@ -139,8 +138,7 @@ export class Replication {
       versions.map(({ key }) => key),
       room,
     )
-    if (batches.isFull) throw overloaded('log-backlog')
-    const refusal = batches.refusal()
+    const refusal = batches.throttle(versions.some(({ image }) => image)) ?? batches.refusal()
     if (refusal) throw refusal
     const own = batches.table.replica
     // INV-W3: once this partition knows that a member is gone, no version that was read from it can still arrive.

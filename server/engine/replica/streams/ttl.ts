@@ -76,7 +76,9 @@ export class Expiries {
 
   #maySweep(): boolean {
     const { batches, signal } = this.#deps
-    return !signal.aborted && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.isFull
+    return (
+      !signal.aborted && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.throttle(false)
+    )
   }
 
   /** @returns the number of the batch that deletes the item; undefined if it stays */

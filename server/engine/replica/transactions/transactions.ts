@@ -2,7 +2,6 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { overloaded } from '../../../data/model/throttling.ts'
 import type { EntryBody } from '../../partition/entry.ts'
 import type {
   Action,
@@ -174,8 +173,8 @@ export class Transactions {
     for (const key of keys) load.count(key)
     const wait = store.items.with(keys, room, { transaction, token: token?.token })
     if (wait) await wait
-    if (batches.isFull) throw overloaded('log-backlog')
-    const refusal = batches.refusal()
+    const mayGrow = actions.some(({ kind }) => kind === 'put' || kind === 'update')
+    const refusal = batches.throttle(mayGrow) ?? batches.refusal()
     if (refusal) throw refusal
   }
 }

@@ -170,6 +170,11 @@ export const storageOptions = () => [
     'limit for comparing replicas, in MB per second; 0 disables it',
     integer(0, 10_000),
   ).default(1),
+  option(
+    '--nats-store-mb <n>',
+    'max_file_store of the NATS servers, of which a reserve is kept',
+    integer(1, 2 ** 30),
+  ).default(undefined, 'the limit of the NATS account'),
   vectorMemoryOption(),
   option('--rpc-port <port>', 'port for calls from servers and other storage nodes', integer(0, 65_535)).default(9100),
   option('--rpc-host <host>', 'address to listen on for these calls').default('127.0.0.1'),

@@ -4,6 +4,7 @@ import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { syncFolder } from '../../../base/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { EntrySizes } from '../entry-sizes.ts'
 import {
   type LoggedEntry,
   type LogStore,
@@ -17,10 +18,13 @@ import type { RecordPlace } from './frame.ts'
 import { type Recovered, recoverSegments, segmentPath } from './recovery.ts'
 import { GroupWriter, type LogActivity } from './writer.ts'
 
-type Place = { segment: number; offset: number; length: number }
+/** `before` is the value of `LocalLogStore.written` before the entry. */
+type Place = { segment: number; offset: number; length: number; before: number }
 
 export class LocalLogStore implements LogStore {
   readonly isShared = false
+  /** @internal The bytes of all entries that were recovered or written, including trimmed ones. */
+  written = 0
   readonly #folder: string
   readonly #logs = new Map<string, LocalLog>()
   /** The number of untrimmed entries in each segment, oldest segment first. */
@@ -126,7 +130,8 @@ export class LocalLogStore implements LogStore {
 
   /** `log` is undefined if the partition was dropped while the entry was being written. */
   #placed(log: LocalLog | undefined, segment: number, { position, offset, length }: RecordPlace): void {
-    const place = { segment, offset, length }
+    const place = { segment, offset, length, before: this.written }
+    this.written += length
     this.count(place, 1)
     if (log) log.placed(position, place)
     else this.count(place, -1)
@@ -158,6 +163,7 @@ class LocalLog implements PartitionLog {
   readonly #store: LocalLogStore
   /** The locations of the entries, starting with `#first`. */
   #places: Place[] = []
+  readonly #sizes = new EntrySizes()
   #first: Position = 1
   /** The position of the last append, which may not be durable yet. */
   #tail: Position = 0
@@ -218,7 +224,17 @@ class LocalLog implements PartitionLog {
     if (count <= 0) return
     for (const place of this.#places.splice(0, count)) this.#store.count(place, -1)
     this.#first += count
+    this.#sizes.trim(this.#first - 1)
     this.#store.deleteUnused()
+  }
+
+  bytesAfter(position: Position): number {
+    return this.#sizes.after(Math.max(position, this.#first - 1))
+  }
+
+  pinnedAfter(position: Position): number {
+    const next = this.#places[Math.max(0, position + 1 - this.#first)]
+    return next ? this.#store.written - next.before : 0
   }
 
   async refresh(): Promise<void> {}
@@ -246,6 +262,7 @@ class LocalLog implements PartitionLog {
       `the log of partition ${this.#partition} jumps from ${this.end()} to ${position}`,
     )
     this.#places.push(place)
+    this.#sizes.set(position, place.length)
     if (position > this.#tail) this.#tail = position
     this.waiters.wake(position)
   }

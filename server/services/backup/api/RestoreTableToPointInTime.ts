@@ -6,6 +6,7 @@ import { bareTableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { findForBackup } from '../../dynamodb/tables/find.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { gapWithin } from '../archives/gaps.ts'
 import type { BackupCall } from '../services.ts'
 import { checkRecovery } from './continuous.ts'
 import { restoreFrom } from './permissions.ts'
@@ -73,6 +74,8 @@ async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTi
   const window = await call.backup.archives.windowUpTo(source, time)
   if (!window) throw dynamo('InvalidRestoreTimeException', `Nothing of table '${source.name}' can be restored yet`)
   if (RestoreDateTime === undefined) return window.latest
+  const gap = gapWithin(window, time)
+  if (gap) throw dynamo('InvalidRestoreTimeException', gap)
   if (time >= window.earliest && time <= window.latest) return time
   const [iso, earliest, latest] = [time, window.earliest, window.latest].map(value => new Date(value).toISOString())
   throw dynamo(

@@ -4,6 +4,7 @@ import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { enumeration, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { gapWithin } from '../archives/gaps.ts'
 import type { ExportRecord, ExportRequest } from '../exports/exports.ts'
 import type { BackupCall } from '../services.ts'
 import { parseJobArn } from './arn.ts'
@@ -67,6 +68,8 @@ export async function exportTimes(
     if (!window) throw invalid('Export Time is invalid')
     const time = ExportTime === undefined ? window.latest : wanted
     if (time < window.earliest || time > window.latest) throw invalid('Export Time is invalid')
+    const gap = gapWithin(window, time)
+    if (gap) throw invalid(gap)
     return { time }
   }
   const from = Math.round(incremental.ExportFromTime! * SECOND)
@@ -74,6 +77,8 @@ export async function exportTimes(
   checkPeriod(table, from, to, now)
   const window = await call.backup.archives.windowUpTo(table, to)
   if (!window || from < window.earliest || to > window.latest) throw invalid('Export Time is invalid')
+  const gap = gapWithin(window, from, to)
+  if (gap) throw invalid(gap)
   return { from, time: to, view: incremental.ExportViewType ?? 'NEW_AND_OLD_IMAGES' }
 }
 

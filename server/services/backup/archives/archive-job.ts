@@ -24,6 +24,7 @@ import { packEntries } from '../snapshots/segment.ts'
 import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snapshots/snapshot.ts'
 import { putVerified } from '../snapshots/verified-objects.ts'
 import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
+import { reportGap } from './gaps.ts'
 import { IdleArchives } from './idle-archives.ts'
 import { readArchive } from './latest-time.ts'
 
@@ -156,8 +157,12 @@ export class ArchiveJob implements JobSource {
     const record = entry?.record ?? { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
     const archivedBefore = JSON.stringify(record.archived)
     const isComplete = await this.#retainLogs(table, record)
+    const from = isComplete || record.bases.length === 0 ? undefined : record.latest || record.bases[0]!.time
+    if (from !== undefined) await reportGap(this.#deps, table, from)
     if (!isComplete || record.since > Math.max(this.#baseBytes, record.bases.at(-1)?.bytes ?? 0))
       await this.#takeBase(table, record, signal)
+    const gap = from !== undefined && { from, to: record.bases.at(-1)!.time }
+    if (gap) record.gaps = [...(record.gaps ?? []).filter(({ to }) => to > record.bases[0]!.time), gap]
     const time = clock.now()
     for (const { id } of unarchived(table, id => record.archived[id] !== undefined))
       await this.#copy(record, id, time, signal)
@@ -170,6 +175,7 @@ export class ArchiveJob implements JobSource {
     // The guard fails if another process has changed or removed the archive.
     if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return
     this.#rounds.set(table.id, clock.monotonic())
+    if (gap) await reportGap(this.#deps, table, gap.from, gap.to)
     if (!entry) this.#tidy = undefined
     await this.#markRetiredArchived(table)
     // Only a round that has copied nothing has released all entries of the logs.
@@ -211,10 +217,6 @@ export class ArchiveJob implements JobSource {
       if ((next?.position ?? end + 1) > after + 1) {
         if (!(await this.#isStillArchived(table)))
           throw new Error(`the table ${qualifiedName(table)} is no longer archived`)
-        this.#deps.logger.error(
-          { partition: id, table: qualifiedName(table) },
-          'entries were lost before they were archived: a point in time between them cannot be recovered',
-        )
         isComplete = false
         record.archived[id] = await history.retain(ARCHIVE)
       } else record.archived[id] = after

@@ -4,7 +4,7 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects } from '../records.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects, type Gap } from '../records.ts'
 import type { Segment } from '../snapshots/segment.ts'
 import { readManifest } from '../snapshots/snapshot.ts'
 import type { Moment } from '../snapshots/state.ts'
@@ -19,7 +19,7 @@ type ArchiveDeps = DepsWith<'objects'> & {
 }
 
 /** Both bounds are inclusive, in epoch milliseconds. */
-export type Window = { earliest: number; latest: number }
+export type Window = { earliest: number; latest: number; gaps?: Gap[] }
 
 export const DAY_MS = 24 * 3600 * 1000
 const SETTLE_MS = 2000
@@ -69,7 +69,8 @@ export class Archives {
       record = (await readArchive(metadata, key))?.record
     }
     if (!record || record.bases.length === 0) return undefined
-    return { earliest: Math.max(record.bases[0]!.time, clock.now() - days * DAY_MS), latest: record.latest }
+    const { bases, latest, gaps } = record
+    return { earliest: Math.max(bases[0]!.time, clock.now() - days * DAY_MS), latest, ...(gaps && { gaps }) }
   }
 }
 

@@ -7,6 +7,7 @@ import { causeOf } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
 import { problemEntry } from '../../../cluster/state/service-problems.ts'
+import { readFullTables } from '../../../cluster/state/shortages.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'
@@ -112,7 +113,7 @@ export class BackupJob implements JobSource {
     try {
       await this.#takeFinalBackup(table, signal, count)
     } catch (error) {
-      if (signal.aborted || this.#retriesFinalBackup(table)) throw error
+      if (signal.aborted || (await this.#retriesFinalBackup(table))) throw error
       await this.#report(
         'FinalBackupMissing',
         table,
@@ -127,12 +128,14 @@ export class BackupJob implements JobSource {
     this.#failingSince.delete(table.id)
   }
 
-  #retriesFinalBackup({ id, farewell }: TableRecord): boolean {
-    const { objects, clock } = this.#deps
+  /** Full disks cannot wait for hours, because deleting a table is the way to free them. */
+  async #retriesFinalBackup({ id, farewell }: TableRecord): Promise<boolean> {
+    const { objects, clock, metadata } = this.#deps
     if (objects === NO_STORE) return false
     const since = this.#failingSince.get(id) ?? clock.now()
     this.#failingSince.set(id, since)
-    return clock.now() < Math.max(farewell!.time + RETRY_LIMIT_MS, since + MIN_RETRY_MS)
+    if (clock.now() < since + MIN_RETRY_MS) return true
+    return clock.now() < farewell!.time + RETRY_LIMIT_MS && !(await readFullTables(metadata)).has(id)
   }
 
   /** Logs an abandoned backup and shows it in the cluster status for a day. */

@@ -105,7 +105,8 @@ export class HealthJob implements JobSource {
     const failed = new Set<string | undefined>()
     for (const { key, value, version } of await metadata.list(PROBLEMS)) {
       if (key.startsWith(ENCRYPTION_PROBLEMS) || key === RECOVERY_PROBLEM) continue
-      const { expiresAt = 0, table } = JSON.parse(value) as ProblemRecord
+      const { expiresAt = 0, table, reason } = JSON.parse(value) as ProblemRecord
+      if (expiresAt > clock.now() && reason === 'ArchiveGap') continue
       if (expiresAt > clock.now()) failed.add(table)
       else if (!unsaved.has(key)) await metadata.commit({ guards: [{ key, version }], deletes: [key] })
       else if (unsaved.get(key)!.value === value) unsaved.delete(key)
