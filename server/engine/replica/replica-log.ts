@@ -1,9 +1,9 @@
 /** How a replica's log relates to the entries in its file. */
 
-import { type Closing, closeInLog } from './closing.ts'
 import { LogUnavailable, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
+import { type Closing, closeInLog } from './closing.ts'
 import { checkLogMatches, isRestorable } from './log-recovery.ts'
 import { MissingLog } from './lost-log.ts'
 import type { AppliedEnd } from './replica-progress.ts'

@@ -2,7 +2,7 @@
 import { systemClock } from '../../base/clock.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import type { LogSpaceReader } from '../../ports/log/log-space.ts'
-import { NatsSpace } from '../../ports/nats/space.ts'
+import { NatsSpace } from '../../ports/log/nats-space.ts'
 import { natsTls } from './nats.ts'
 
 type LogSpaceOptions = {

@@ -6,8 +6,8 @@
  */
 import type { JetStreamAccountStats, StreamInfo } from '@nats-io/jetstream'
 import type { Clock } from '../../base/clock.ts'
-import { LOG_OVERHEAD, type LogSpace, type LogSpaceReader } from '../log/log-space.ts'
-import { NatsLink, type NatsPlace } from './link.ts'
+import { NatsLink, type NatsPlace } from '../nats/link.ts'
+import { LOG_OVERHEAD, type LogSpace, type LogSpaceReader } from './log-space.ts'
 
 export type NatsSpaceOptions = NatsPlace & { prefix: string; replicas: number; limitBytes: number | undefined }
 
