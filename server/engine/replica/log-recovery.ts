@@ -40,7 +40,7 @@ export function checkStart({ path, tail }: Store, start: Position, applied: Posi
   if (tail) throw new Behind(`The partition file ${path} must be replaced with a newer one: ${what}.`)
   throw new Behind(
     `The partition file ${path} and its log disagree: ${what}. The file is outdated and lacks acknowledged writes. ` +
-      'Put the current file back, or restore the whole data folder from one backup; nothing was changed.',
+      'To continue, put the current file back, or restore the whole data folder from one backup; nothing was changed.',
   )
 }
 

@@ -39,6 +39,8 @@ export class Load {
   readonly #excused = new Set<string>()
   #receiver: Receiver | undefined
   #count = 0
+  /** The trigger need not get the orders with a lower number. */
+  #triggeredFrom = 0
   #writers: Promise<void>[] = []
   #isRunning = false
 
@@ -105,6 +107,11 @@ export class Load {
   async progress(writes: number): Promise<void> {
     const goal = this.#acknowledged.size + writes
     await until('writes are acknowledged', async () => this.#acknowledged.size >= goal)
+  }
+
+  /** Both histories of a fork use the same sequence numbers, so the trigger skips some changes of the second. */
+  excuseTrigger(): void {
+    this.#triggeredFrom = this.#count
   }
 
   async stop(): Promise<void> {
@@ -183,7 +190,7 @@ export class Load {
       const records = this.#receiver!.bodies<{ Records: StreamRecord[] }>().flatMap(({ Records }) => Records)
       const delivered = new Set(records.map(({ dynamodb }) => dynamodb.Keys.id.S))
       assert.deepEqual(
-        expected.filter(id => !delivered.has(id)),
+        expected.filter(id => !delivered.has(id) && Number(id.split('-')[1]) >= this.#triggeredFrom),
         [],
       )
     })

@@ -154,14 +154,18 @@ async function fork(site: Site): Promise<Allowance> {
   const after = Date.now() - LAST_MOMENTS_MS
   await snapshot(site, natsOf(site))
   await load.progress(100)
+  // Otherwise the answer to a transaction of the first history could arrive at any later time.
+  await load.stop()
   await first!.stop()
-  const before = Date.now() + 1000
+  const before = Date.now()
+  load.start()
   await swap(site, natsOf(site), 'older')
   await Promise.all(others.map(node => node.start()))
   await load.progress(100)
   await first!.start()
   await site.untilStatus(/halted/)
   await acknowledgesNothing(site, async () => {})
+  load.excuseTrigger()
   const plan = await site.recover()
   assert.match(plan, /storage-1 has another history/)
   await site.untilWhole()
