@@ -45,11 +45,13 @@ async function size(path: string): Promise<number | undefined> {
 /** Freeing a large file takes seconds. An open descriptor delays that until after the rename has returned. */
 async function replace(from: string, to: string): Promise<void> {
   // Windows cannot replace a file that is open.
+  // If the old file cannot be opened, the rename only takes longer.
   const old = process.platform === 'win32' ? undefined : await open(to).catch(() => undefined)
   await rename(from, to).catch(async error => {
     await old?.close()
     throw error
   })
+  // Nothing was written through this descriptor.
   old?.close().catch(() => {})
 }
 

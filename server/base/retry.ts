@@ -71,6 +71,7 @@ export function retryUntilAborted<T>(
   work: () => T | Promise<T>,
 ): Promise<T | undefined> {
   const retryIf = (error: Error, attempts: number) => void onError?.(error, attempts)
+  // Every error of `work` is retried, so only the abort is caught here.
   return retry(clock, { ...schedule, retryIf }, work).catch(() => undefined)
 }
 

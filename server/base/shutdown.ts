@@ -42,6 +42,7 @@ export async function shutdownOnError<T>(shutdown: Shutdown, work: () => Promise
   try {
     return await work()
   } catch (error) {
+    // Nothing has been served yet, and a failure to close must not hide why the start failed.
     await shutdown.run().catch(() => {})
     throw error
   } finally {

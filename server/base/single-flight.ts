@@ -17,6 +17,7 @@ export class SingleFlight<T> {
 
   run(): Promise<T> {
     if (this.isIdle) return this.#begin()
+    // The callers of the current run get its error.
     this.#next ??= this.#running!.catch(() => {}).then(() => {
       this.#next = undefined
       return this.#begin()

@@ -42,6 +42,7 @@ export class Checkpoints {
       await new Promise<void>(resolve => this.#clock.soon(resolve))
       const saves = this.#take()
       const all = this.#commit(saves)
+      // Each caller gets an error through `all`.
       const isRefused = await all.then(isSaved => !isSaved).catch(() => false)
       // A refusal does not say which guard failed, so each checkpoint is retried alone.
       for (const save of saves) save.resolve(isRefused && saves.length > 1 ? this.#commit([save]) : all)

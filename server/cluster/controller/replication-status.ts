@@ -76,7 +76,7 @@ function outdated(record: TableRecord): Problem[] {
   const what = `this region runs from an older copy of the global table ${table}, and refuses its reads and writes`
   const doing =
     found.kind === 'behind'
-      ? `it is fetching the missing writes from ${found.region}, and then serves again; send clients there meanwhile`
+      ? `it is fetching the missing writes from ${found.region}, and then serves again; send clients there meanwhile, or run \`tavola remove-replica ${found.region} ${table}\` if that region is lost`
       : `the copy may hold deleted items, so it cannot rejoin; ${wayOut(table, selfOf(record.group!).region, found.region)}`
   return [{ reason: 'RegionOutdated', level: 'down', what, doing, table }]
 }

@@ -63,6 +63,9 @@ export async function planRepairs(damage: Damage, frozen: Remnant[], deps: Recov
   const tablesOf = (partitions: string[]) => [
     ...new Set(partitions.flatMap(id => damage.partitions.get(id)?.record.tableId ?? [])),
   ]
+  const unseen = [...damage.partitions.values()].filter(
+    ({ record: { id, schema } }) => schema && !schema.index && !views.has(id),
+  )
   const summary = `Transactions that have lost a part are undone, with the later writes of their items: ${items} changes.`
   return {
     parts,
@@ -74,6 +77,7 @@ export async function planRepairs(damage: Damage, frozen: Remnant[], deps: Recov
       ...incomplete.map(({ id, time }) => `The transaction ${id} of ${timeText(time)} stays incomplete.`),
       ...(incomplete.length > 0 ? [CANNOT_UNDO] : []),
       ...(mayHideMore ? [CANNOT_CHECK] : []),
+      ...(unseen.length > 0 ? [`${unseen.length} of the partitions did not answer. ${UNSEEN}`] : []),
     ],
   }
 }
@@ -81,6 +85,7 @@ export async function planRepairs(damage: Damage, frozen: Remnant[], deps: Recov
 const CANNOT_UNDO =
   'An incomplete transaction cannot be undone if no replica has the earlier state of an item, or if one of its partitions ' +
   'still takes writes or is being split. Restore its tables to an earlier time to be rid of it.'
+const UNSEEN = 'Transactions that only they still know of are not examined. Start their storage nodes first if you can.'
 const CANNOT_CHECK =
   'Some transactions cannot be checked, and may be incomplete: a partition has lost more than the others keep of their ' +
   'logs. Restore their tables to an earlier time to be sure.'
@@ -109,6 +114,7 @@ async function viewsOf(damage: Damage, frozen: Remnant[], { client }: RecoveryDe
     const isFrozen = frozenIds.has(id)
     for (const node of best ? [best.node] : replicas.filter(node => survivors.has(node))) {
       const asking = client.ask(survivors.get(node)!.address, recentWrites, id, undefined)
+      // The next replica is asked. The plan counts the partitions of which none answers.
       const recent = await (isFrozen ? asking : asking.catch(() => undefined))
       if (recent) return void views.set(id, { ...recent, isFrozen, isSure, uncommitted: new Set() })
     }

@@ -91,6 +91,7 @@ export class ItemRouter implements Items {
     const askFollowers = async (refusal: Error) => {
       if (refusal.name === 'ValidationException') throw refusal
       for (const follower of this.#leaders.followers?.(id) ?? []) {
+        // If no follower answers, the client gets the leader's refusal.
         const results = await follower.search(request).catch(() => undefined)
         if (results) return results
       }

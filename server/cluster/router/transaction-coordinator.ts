@@ -206,6 +206,7 @@ export class TransactionCoordinator implements Transactions {
         }),
       )
     } catch {
+      // Whatever has failed, only the deciding partition knows the outcome.
       const result = await this.#queryResult(home, request.transaction, request.participants[0]!)
       // A deleted table takes its decisions with it, but their effects remain in other tables and regions.
       if (result === 'aborted' && mayHaveCommitted && this.#deps.routes.gone(home.table)) throw internalServerError()
@@ -240,6 +241,7 @@ export class TransactionCoordinator implements Transactions {
     const [home] = distributed.parts as [WritePart]
     const abandoned = this.#notify(home, leader => leader.abandon(distributed.transaction))
     await Promise.all([
+      // Without this notice, the deciding partition aborts when a participant asks it.
       withTimeout(this.#deps.clock, RESOLVE_MS, abandoned).catch(() => {}),
       this.#resolve(distributed, votes, 'aborted'),
     ])
@@ -256,6 +258,7 @@ export class TransactionCoordinator implements Transactions {
     const notified = held.map(({ part, ticket }) =>
       this.#notify(part, leader => leader.resolve({ transaction, ticket }, result)),
     )
+    // The result is decided, so the client need not wait for a slow participant.
     await withTimeout(this.#deps.clock, RESOLVE_MS, Promise.all(notified)).catch(() => {})
   }
 
@@ -263,6 +266,7 @@ export class TransactionCoordinator implements Transactions {
   async #notify(part: WritePart, notify: (leader: TransactionLeader) => void | Promise<void>): Promise<void> {
     const { clock, routes } = this.#deps
     const policy = { pauseMs: RETRY_MS, limitMs: RESOLVE_MS, retryIf: () => !routes.gone(part.table) }
+    // A participant that is not told asks the deciding partition for the result.
     await retry(clock, policy, () => this.#call(part, notify)).catch(() => {})
   }
 

@@ -56,6 +56,7 @@ export class ChunkedResponses {
     const transfer = this.#transfers.get(number)
     transfer?.cancel()
     this.#transfers.delete(number)
+    // The receiver has all that it wants, and this only releases the source.
     transfer?.pieces.return?.().catch(() => {})
   }
 

@@ -59,6 +59,7 @@ async function* receive(client: RpcCaller, address: string, partition: string): 
       if (chunk !== 'soon') yield chunk
     }
   } finally {
+    // The sender also closes a transfer that is no longer read.
     client.ask(address, snapshotClose, partition, sending).catch(() => {})
   }
 }

@@ -19,6 +19,7 @@ export function withKeyFailures(explain: ExplainFailure, metadata: Metadata, clo
   return async (refusal, cause, tables = []) => {
     await explain(refusal, cause, tables)
     const now = clock.monotonic()
+    // If the problems cannot be read, the client gets the refusal without this explanation.
     if (!cached || now > cached.until)
       cached = { until: now + CACHE_MS, failures: withTimeout(clock, TIMEOUT_MS, read()).catch(() => []) }
     const names = tables.map(qualifiedName)

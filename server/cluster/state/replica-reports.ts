@@ -79,6 +79,7 @@ export async function askForActive(
 ): Promise<Set<string> | undefined> {
   if (!reporters.active) return undefined
   const asked = Promise.all(nodes.map(node => reporters.active!(node)))
+  // Without every answer, the caller treats all partitions as active.
   const lists = await withTimeout(clock, ANSWER_MS, asked).catch(() => undefined)
   return lists && new Set(lists.flat())
 }

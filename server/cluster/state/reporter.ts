@@ -71,6 +71,7 @@ export class LeasedReport {
 
   /** Waits for a pending write, which would otherwise bring the report back. Errors: MetadataUnavailable. */
   async remove(): Promise<void> {
+    // The caller of that write has got its error.
     await this.#written?.done.catch(() => {})
     if (this.#written) await this.#metadata.commit({ guards: [], deletes: [this.#written.key] })
   }

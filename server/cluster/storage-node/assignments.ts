@@ -67,6 +67,7 @@ export class Assignments implements Iterable<HostedPartition> {
   async release(id: string): Promise<boolean> {
     const hosted = this.#hosted.get(id)
     // The checkpoint shortens the time for which the file is closed.
+    // If it fails, the log keeps the entries, and closing the file meets the same error.
     if (hosted?.isMovable) await hosted.replica!.checkpoint().catch(() => {})
     if (this.#busy.has(id) || this.#hosted.get(id) !== hosted || hosted?.isMovable === false) return false
     this.#setOwned(id, false)

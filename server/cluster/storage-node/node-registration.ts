@@ -59,6 +59,7 @@ export class NodeRegistration {
       logger.warn({ err }, 'this node could not be registered; it will be tried again')
       return true
     }
+    // This fails only after a stop or the loss of the lease. The next lease registers the node again.
     await retry(clock, { pauseMs: RETRY_MS, signal, retryIf }, async () => {
       while (!signal.aborted) {
         const version = (await metadata.get(this.#key))?.version ?? 0

@@ -32,6 +32,7 @@ export class RateLimit {
       }
     } finally {
       // This is not awaited, because it waits for the pending chunk.
+      // Its error no longer matters, because nobody reads that chunk.
       source.return?.().catch(() => {})
     }
   }

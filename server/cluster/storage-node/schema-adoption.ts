@@ -79,6 +79,7 @@ export class SchemaAdoption {
   /** Reports are written one at a time, each with the state at its turn, so an older one never replaces a newer one. */
   #report(): Promise<void> {
     const report = this.#lastReport.then(() => this.#writeReport())
+    // The caller gets the error, and the next report only waits for its turn.
     this.#lastReport = report.catch(() => {})
     return report
   }

@@ -54,6 +54,7 @@ export class BulkPuts {
   /** Calls run one at a time, so each finds the previous receipt in the store. Errors: LeaderError, ThrottlingException. */
   call(request: BulkRequest): Promise<BulkAnswer> {
     const answer = this.#previous.then(() => this.#call(request))
+    // The caller gets the error, and the next call only waits for its turn.
     this.#previous = answer.then(
       () => {},
       () => {},

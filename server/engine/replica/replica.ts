@@ -219,6 +219,7 @@ export class Replica {
     transferred: TransferredEntry[] = [],
     approve?: () => Promise<void>,
   ): Promise<void> {
+    // This only opens the file and loads pages early. A read that needs them reports the error.
     await this.#store.items.beforeLeading().catch(() => {})
     await this.#follower?.stop()
     this.#follower = undefined
@@ -477,7 +478,7 @@ export class Replica {
     }
   }
 
-  /** Resolves when the file is closed. Only the first call reports an error. */
+  /** Resolves when the file is closed. Only the first call reports an error, and a checkpoint reports its own. */
   async close(reason: string): Promise<void> {
     this.stepDown(reason)
     this.#vectors.close()

@@ -70,6 +70,7 @@ export class VectorThreads {
     if (caches === undefined) return
     if (caches > 1) {
       this.#threads.set(thread, caches - 1)
+      // A thread that has ended has freed its caches too.
       thread.call('close', id).catch(() => {})
     } else {
       this.#threads.delete(thread)

@@ -75,6 +75,7 @@ function compiled(policy: string | Policy | undefined): Policy | undefined {
   try {
     return resourcePolicies.get(policy) ?? resourcePolicies.put(policy, parsePolicy(policy, 'resource'), policy.length)
   } catch {
+    // A stored policy that this version cannot read denies everything, because it may have held a Deny.
     return resourcePolicies.put(policy, parsePolicy(INVALID_POLICY, 'resource'), policy.length)
   }
 }

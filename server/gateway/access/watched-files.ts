@@ -48,6 +48,7 @@ export async function watchFiles(
 }
 
 async function versionOf(paths: string[]): Promise<string> {
+  // A failure counts as a change, and the reload then reports its cause.
   const files = await Promise.all(paths.map(path => stat(path).catch(() => undefined)))
   return files.map(file => (file ? `${file.ino} ${file.size} ${file.ctimeMs}` : 'missing')).join()
 }

@@ -48,6 +48,7 @@ function cached(path: string): Promise<ServedFile> {
   let file = cache.get(path)
   if (!file) {
     cache.set(path, (file = load(path)))
+    // The request gets the error, and the next one tries again.
     file.catch(() => cache.delete(path))
   }
   return file

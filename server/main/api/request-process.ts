@@ -30,6 +30,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
   const options = main.options as ServerOptions & { isEmbedded: boolean }
   let isLost = await channel.call('isLost')
   const base = await createCommon(options, { ...metadataOfMain(channel), isLost: () => isLost }, shutdown)
+  // The call fails only if the main process is gone, which ends this one too.
   const askIfLost = async () => (isLost = await channel.call('isLost').catch(() => isLost))
   if (!options.isEmbedded) await shutdown.start(new Periodic(base.clock, LOST_CHECK_MS, askIfLost))
   const routing = options.isEmbedded

@@ -126,6 +126,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   const received: Socket[] = []
   const cpu = cpuMeter()
   channel.offer({
+    // A broken connection closes, and its client connects again.
     accept: socket => void received.push(socket.on('error', () => {})),
     serveAccepted: () => rpc.accept(received.shift()!),
     metrics: () => snapshotOf([...metrics, ...rpcServerMetrics(rpc)], tables),
@@ -143,6 +144,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
 async function withLeasesOfNode(metadata: Metadata, node: string): Promise<Metadata> {
   let isRegistered = false
   let lease: Lease | undefined
+  // The lease is given up before etcd is asked, and expires there if the call fails.
   const enforce = () => (isRegistered ? undefined : lease?.revoke().catch(() => {}))
   await metadata.watch(nodeKey(node), changes => {
     for (const { key, entry } of changes) if (key === nodeKey(node)) isRegistered = entry !== undefined

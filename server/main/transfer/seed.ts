@@ -48,6 +48,14 @@ async function load(endpoint: Endpoint, { paths, region, say }: SeedOptions): Pr
   if (problems.length > 0) throw new FatalError(`The seed cannot be loaded completely. ${problems.join('\n')}`)
 }
 
+/** An entry that cannot be examined goes to the loader, which reports it. A dangling link is no folder. */
+function mayBeFolder(path: string): Promise<boolean> {
+  return stat(path).then(
+    found => found.isDirectory(),
+    error => error.code !== 'ENOENT',
+  )
+}
+
 /** Replaces a folder that contains templates with its entries, because the loader does not know templates. */
 async function withTemplatesApart(path: string): Promise<string[]> {
   // The loader explains why a path cannot be read.
@@ -55,8 +63,7 @@ async function withTemplatesApart(path: string): Promise<string[]> {
   if (!names.some(name => TEMPLATE.test(name))) return [path]
   const entries: string[] = []
   for (const entry of names.map(name => join(path, name)))
-    if (TEMPLATE.test(entry) || DATA_FILE.test(entry) || (await stat(entry).catch(() => undefined))?.isDirectory())
-      entries.push(entry)
+    if (TEMPLATE.test(entry) || DATA_FILE.test(entry) || (await mayBeFolder(entry))) entries.push(entry)
   return entries
 }
 

@@ -79,6 +79,7 @@ export class Child {
   #startWatchdog(logger: Logger): Periodic {
     let unanswered = 0
     const watchdog = new Periodic(systemClock, PING_MS, () => {
+      // A failed ping counts as unanswered.
       this.channel.call('ping').then(
         () => (unanswered = 0),
         () => {},
@@ -100,6 +101,7 @@ function fork(): ChildProcess {
     serialization: 'advanced',
     stdio: ['ignore', 'inherit', 'pipe', 'ipc', 'pipe'],
   })
+  // A failed start is detected below, and any later failure by the exit or the watchdog.
   child.on('error', () => {})
   if (child.pid === undefined)
     throw new FatalError('Cannot start another process. Check the limits on processes and open files.')

@@ -181,6 +181,7 @@ export class RequestPool {
     const { child, state } = member
     member.state = 'stopping'
     if (state !== 'starting') {
+      // The process is killed in any case, and holds no data.
       await child.channel.call('stop').catch(() => {})
       await this.#deps.metrics.collect(child)
     }

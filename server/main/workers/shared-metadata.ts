@@ -79,6 +79,7 @@ export class SharedMetadata implements Metadata {
   offerTo({ channel, ended }: Child): void {
     const watches = new Map<number, Promise<() => void>>()
     const unwatch = (id: number) => {
+      // A watch that failed to start has told its caller, and has nothing to cancel.
       watches.get(id)?.then(
         cancel => cancel(),
         () => {},
@@ -107,6 +108,7 @@ export class SharedMetadata implements Metadata {
   }
 
   #track(call: Promise<void>): void {
+    // A child that has ended needs no more changes.
     const delivery: Promise<unknown> = call.catch(() => {}).then(() => this.#deliveries.delete(delivery))
     this.#deliveries.add(delivery)
   }
@@ -123,6 +125,7 @@ export class SharedMetadata implements Metadata {
       }
       for (const listener of listeners) listener(changes, revision)
     })
+    // Its users await `started`, and get the error.
     started.catch(() => this.#watches.delete(prefix))
     const watch = Object.assign(latest, { entries, listeners, users: 0, started })
     this.#watches.set(prefix, watch)

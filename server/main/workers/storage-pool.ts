@@ -73,6 +73,7 @@ export class StoragePool {
       const channel = this.#in('serving', 'draining').find(({ number }) => number === process)?.child.channel
       if (!channel) return socket.destroy()
       channel
+        // If the child has ended, the connection closes, and its client connects again.
         .callWithSocket('accept', socket)
         .finally(() => socket.destroy())
         .then(
@@ -219,6 +220,7 @@ export class StoragePool {
     member.state = 'stopping'
     if (state !== 'starting') {
       await this.#metrics!.collect(child)
+      // The process is killed in any case. The logs have whatever its files lack.
       await child.channel.call('stop').catch(() => {})
     }
     await child.kill()

@@ -15,6 +15,7 @@ export async function nearerMember(members: Etcd3[], current: Etcd3): Promise<Et
     if (String(leader) === '0') throw new Error('the member has no leader')
     return member
   })
+  // If no member answers, the client stays where it is, and its requests report the outage.
   const first = await Promise.any(answers).catch(() => undefined)
   if (first === undefined || first === current) return undefined
   const patienceMs = systemClock.monotonic() - start + NOISE_MS

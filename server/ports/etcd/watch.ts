@@ -60,6 +60,7 @@ export class PrefixWatch {
   async #follow(): Promise<void> {
     const { signal } = this.#stop
     while (!signal.aborted) {
+      // However the stream ends, the listing below delivers the changes that it has missed.
       await this.#stream().catch(() => {})
       let waitMs = RETRY_MS
       const onError = (error: Error) => (waitMs = error instanceof EtcdUnavailable ? RETRY_MS : FENCED_RETRY_MS)

@@ -3,7 +3,7 @@
  * never see partial files.
  */
 
-import { createReadStream } from 'node:fs'
+import { createReadStream, type Stats } from 'node:fs'
 import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
@@ -75,7 +75,7 @@ export class FolderObjectStore implements ObjectStore {
     for (const name of names) {
       if (!name.startsWith(prefix)) continue
       // The file may have been deleted since the listing.
-      const found = await stat(join(this.#root, name)).catch(() => undefined)
+      const found = await statIfPresent(join(this.#root, name))
       if (found) entries.push({ name, size: found.size, etag: `${found.size}-${found.mtimeMs}` })
     }
     yield* entries.sort(byName)
@@ -92,7 +92,7 @@ export class FolderObjectStore implements ObjectStore {
     const { mtimeMs: now } = await stat(recent)
     for (const name of await readdir(dirname(recent))) {
       const path = join(dirname(recent), name)
-      const found = await stat(path).catch(() => undefined)
+      const found = await statIfPresent(path)
       if (found && found.mtimeMs < now - UNFINISHED_MS) await rm(path, { force: true })
     }
   }
@@ -129,7 +129,7 @@ export class FolderBuckets implements Buckets {
   async open(bucket: string): Promise<ObjectStore | undefined> {
     if (!isPlainName(bucket) || basename(bucket) !== bucket) return undefined
     const path = join(this.#root, bucket)
-    const found = await stat(path).catch(() => undefined)
+    const found = await statIfPresent(path)
     return found?.isDirectory() ? new FolderObjectStore(path, this.#random) : undefined
   }
 }
@@ -143,6 +143,11 @@ async function makeFolder(folder: string): Promise<void> {
   const first = await mkdir(folder, { recursive: true })
   if (first === undefined) return
   for (let made = folder; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made))
+}
+
+/** Any other failure is thrown, because a file that is left out of a listing would be skipped by an import. */
+function statIfPresent(path: string): Promise<Stats | undefined> {
+  return stat(path).catch(error => (isMissing(error) ? undefined : Promise.reject(toPortError(error))))
 }
 
 function isMissing(error: unknown): boolean {

@@ -90,6 +90,7 @@ export class Runner {
     this.#unwatchLease()
     await this.#supervisor.stop()
     this.#ends.stop()
+    // If this fails, the key ends with the lease.
     if (this.#lease)
       await this.#deps.metadata.commit({ guards: [], deletes: [runnerKey(this.#lease.id)] }).catch(() => {})
   }
@@ -188,6 +189,7 @@ export class Runner {
 
   async #end(run: ShardRun, key: string): Promise<void> {
     await run.stop(run.isLost || run.task.lease !== this.#lease ? 0 : GRACE_MS)
+    // A later round retries a failed release.
     if (!run.isLost) await this.#release(key, run.task.held).catch(() => {})
   }
 

@@ -1,5 +1,5 @@
 import { watch } from 'node:fs'
-import { mkdir, readdir, utimes, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readdir, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
@@ -58,6 +58,11 @@ test.serial('a folder without permissions is denied', async t => {
   await objects.put('ours/a', Buffer.of(1))
   await t.throwsAsync(objects.put('theirs/a', Buffer.of(1)), { instanceOf: BucketDenied })
   await t.throwsAsync(getWhole(objects, 'theirs/a'), { instanceOf: BucketDenied })
+  // The names in this folder can be read, but its files cannot be examined.
+  await chmod(join(root, 'ours'), 0o400)
+  t.teardown(() => chmod(join(root, 'ours'), 0o700))
+  await t.throwsAsync(objects.list('ours/')[Symbol.asyncIterator]().next(), { instanceOf: BucketDenied })
+  await t.throwsAsync(new FolderBuckets(join(root, 'theirs'), systemRandom).open('a'), { instanceOf: BucketDenied })
 })
 
 test('an abandoned file is hidden and is removed after a day', async t => {

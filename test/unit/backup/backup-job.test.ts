@@ -105,3 +105,13 @@ test('without a store, a deletion does not wait for a final backup', async t => 
   t.is(world.table.farewell, undefined)
   t.regex((await problems()).at(-1)!.what, /without a final backup: No backup store is configured/)
 })
+
+test('a backup keeps its objects if the commit that completes it only seems to fail', async t => {
+  const { world, deps, round, record } = await begun()
+  world.failure = undefined
+  const commit = deps.metadata.commit.bind(deps.metadata)
+  deps.metadata.commit = change => commit(change).then(() => Promise.reject(new Error('no answer')))
+  await t.throwsAsync(round, { message: 'no answer' })
+  t.is((await record())!.status, 'AVAILABLE')
+  await t.notThrowsAsync(new Backups(deps).check((await record())!))
+})

@@ -115,6 +115,7 @@ export class Conversion extends Periodic {
 
   async #hasTurn({ id, isAlone }: HostedPartition): Promise<boolean> {
     const { lease } = this.#deps.leaseKeeper
+    // If the metadata is unavailable, a later round asks again.
     return isAlone || (lease !== undefined && (await this.#turns.take(id, lease).catch(() => false)))
   }
 

@@ -20,6 +20,7 @@ export async function areOthersHealthy(hosted: HostedPartition, deps: TurnDeps):
     const other = (await withTimeout(deps.clock, ANSWER_MS, deps.nodeClient.standings(node, [id]))).get(id)
     return other !== undefined && !other.isStopped && !other.isComing && applied - other.applied <= SMALL_LAG
   }
+  // A replica that does not answer is not healthy, which only postpones the conversion.
   const answers = holders.filter(node => node !== deps.node).map(node => isHealthy(node).catch(() => false))
   return (await Promise.all(answers)).every(Boolean)
 }

@@ -120,6 +120,7 @@ export class Decisions {
       }
     }
     for (const [partition, held] of asked) {
+      // INV-T3: a participant that does not answer may still need its decisions, so they are kept.
       const holds = await this.#deps.peers.holds(partition, held).catch(() => held.map(() => true))
       for (const [i, { transaction }] of held.entries()) if (holds[i]) open.add(transaction)
     }

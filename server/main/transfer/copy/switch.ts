@@ -43,7 +43,15 @@ async function denyAll(context: Context, copies: TableCopy[]): Promise<void> {
   const results = await Promise.allSettled(copies.map(copy => copy.denyWrites()))
   const failure = results.find(result => result.status === 'rejected')
   if (failure) {
-    await Promise.allSettled(copies.map(copy => copy.allowWrites()))
+    const allow = (copy: TableCopy) =>
+      copy
+        .allowWrites()
+        .catch(({ message }: Error) =>
+          context.say(
+            `Writes to ${copy.pair.source.table} may still be denied: ${message}\nTo allow them, run the command with only --follow.`,
+          ),
+        )
+    await Promise.all(copies.map(allow))
     throw failure.reason
   }
   context.say('Writes are denied. To allow them again without switching, run the command with only --follow.')

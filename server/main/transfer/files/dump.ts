@@ -58,6 +58,7 @@ export async function dumpTable(
     await files.endPartition(0)
     await files.finish(size, Date.now())
   } catch (error) {
+    // The user needs the first error. What may remain has no manifest.
     await rm(path, { recursive: true, force: true }).catch(() => {})
     throw error
   } finally {

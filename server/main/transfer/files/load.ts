@@ -84,6 +84,7 @@ async function write(
     if (isNew) problems.push(...(await applySettings(endpoint, table, { policy })))
     return { ...counts, isNew, problems }
   } catch (cause) {
+    // This only waits for the writes in flight, so that the count below is right.
     await writer.flush().catch(() => {})
     if (!(cause instanceof FatalError)) throw cause
     const state = `The load stopped after ${formatCount(written, 'write')} to ${table.TableName}. It is safe to repeat.`

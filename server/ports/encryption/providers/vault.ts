@@ -132,6 +132,7 @@ export class VaultKeyProvider implements KeyProvider {
   async #logIn(replacedToken: string | undefined): Promise<Login> {
     const { role, authPath } = this.#options
     // Vault would otherwise store the old token until it expires, by default for 32 days.
+    // The call fails if the token has expired already, and must not prevent the new login.
     if (replacedToken) await this.#send('auth/token/revoke-self', {}, replacedToken).catch(() => {})
     const jwt = await readToken(this.#options.tokenFile)
     const { status, auth, errors = [], summary } = await this.#send(`auth/${authPath}/login`, { role, jwt })
@@ -150,6 +151,7 @@ export class VaultKeyProvider implements KeyProvider {
       signal: AbortSignal.timeout(PROVIDER_TIMEOUT_MS),
     })
     const { status, statusText } = response
+    // An answer that is not JSON is reported with its status.
     const { data, auth, errors } = ((await response.json().catch(() => undefined)) ?? {}) as Partial<Answer>
     if (!Array.isArray(errors) || errors.some(error => typeof error !== 'string'))
       return { status, data, auth, summary: `the answer to ${path} has the status ${status} and is not from Vault` }

@@ -35,6 +35,7 @@ export class LocalMetadata implements Metadata {
     this.#file = path === ':memory:' ? undefined : new MetadataFile(path)
     this.#isLoaded = !this.#file
     this.opened = this.#load()
+    // Whoever awaits `opened` gets the error.
     this.#lastChange = this.opened.catch(() => {})
   }
 
@@ -126,6 +127,7 @@ export class LocalMetadata implements Metadata {
   #inOrder<T>(change: () => Promise<T>): Promise<T> {
     if (!this.#file) return change()
     const result = this.#lastChange.then(change)
+    // The caller gets the error, and the next change only waits for its turn.
     this.#lastChange = result.catch(() => {})
     return result
   }

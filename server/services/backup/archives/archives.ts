@@ -48,6 +48,7 @@ export class Archives {
     const { earlier = [], days } = pointInTimeRecovery!
     for (const archive of time < this.#deps.clock.now() - days * DAY_MS ? [] : earlier) {
       const { record } = (await readArchive(this.#deps.metadata, archiveKey(id, archive))) ?? {}
+      if (record?.gaps?.some(({ from, to }) => from < time && time < to)) continue
       if (record?.bases.some(base => base.time <= time) && time <= record.latest) return archive
     }
     return undefined

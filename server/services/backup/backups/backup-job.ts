@@ -74,10 +74,11 @@ export class BackupJob implements JobSource {
     const all = backupObjects(record)
     // Each attempt has its own prefix, because a former controller may still be writing.
     const own = `${all}${clock.now()}/`
+    let manifest: BackupRecord['manifest']
     try {
-      const { ref } = await takeSnapshot(record.table, this.#deps, own, signal, count)
-      if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest: ref }))) return
+      manifest = (await takeSnapshot(record.table, this.#deps, own, signal, count)).ref
     } catch (error) {
+      // What is left is removed after the next attempt, or with the backup.
       if (!signal.aborted) await deleteAll(objects, own).catch(() => {})
       if (signal.aborted || (await this.#isRetryable(error, record))) throw error
       await this.#report(
@@ -88,6 +89,8 @@ export class BackupJob implements JobSource {
       )
       return this.#markDeleting(entry, record)
     }
+    // A commit that fails may still have taken effect, so its objects must stay.
+    if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest }))) return
     for await (const { name } of objects.list(all)) if (!name.startsWith(own)) await objects.delete(name)
   }
 

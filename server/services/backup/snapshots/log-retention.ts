@@ -36,6 +36,7 @@ export class LogRetention {
 
   /** The renewal is not awaited, so that a slow leader does not delay the next one for the others. */
   #renew(): void {
+    // If a retention expires, the copy finds the gap in the log and fails.
     this.#renewal = this.#all((history, start) => history.retain(this.#holder, start))
   }
 

@@ -65,6 +65,7 @@ export class Publishers {
     void this.#supervisor.stop()
     this.#complete.stop()
     this.#positions.stop()
+    // The next publisher finds its place from the last message on NATS, so a checkpoint may lag.
     await this.#positions.save(reached).catch(() => {})
   }
 

@@ -89,6 +89,7 @@ export class ShardRun {
     else this.#deps.clock.after(graceMs, () => this.#calls.abort())
     await this.#running
     await this.#saving
+    // Delivery is at least once: the next owner continues from the previous checkpoint.
     if (graceMs > 0) await this.#save().catch(() => {})
   }
 
@@ -170,6 +171,7 @@ export class ShardRun {
     let seen: Position | undefined
     return async () => {
       const changed = this.#deps.ends.changed(this.task.shard.partition, seen, this.#stopping)
+      // After a failed wait, the lane reads the shard, which reports any lasting error.
       seen = await abortable(this.#waits.signal, changed).catch(() => undefined)
       this.#stopping.throwIfAborted()
     }
@@ -200,6 +202,7 @@ export class ShardRun {
     const { checkpoints, clock, logger } = this.#deps
     this.#saving = checkpoints
       .beat(ms => pause(clock, ms, this.#stopping))
+      // A stop ends the pause early.
       .catch(() => {})
       .then(() => this.#save())
       .catch(error => logger.debug({ err: error }, 'a checkpoint of a trigger could not be saved yet'))

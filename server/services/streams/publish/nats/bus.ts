@@ -119,7 +119,10 @@ export class NatsBus implements ChangeBus {
       allow_atomic: true,
       allow_direct: true,
     }
-    const found = await streams.info(stream).catch(() => undefined)
+    const found = await streams.info(stream).catch(error => {
+      if (error.name !== 'StreamNotFoundError') throw error
+      return undefined
+    })
     const isFit = found?.config.allow_atomic && found.config.max_age === wanted.max_age
     // Other settings that an administrator has changed are kept.
     if (found && !isFit)
