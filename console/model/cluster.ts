@@ -8,6 +8,7 @@ export type StorageNode = {
   live: boolean
   awaySince?: string
   draining: boolean
+  diskFull?: boolean
   empty: boolean
   replicas: number
   leaders: number
@@ -50,9 +51,13 @@ export function headline([worst]: Problem[]): string {
   return worst ? HEADLINES[worst.level] : 'Healthy: no problems'
 }
 
-export function nodeState({ live, awaySince, draining, empty }: StorageNode, at: string): string {
+export function nodeState({ live, awaySince, diskFull, draining, empty }: StorageNode, at: string): string {
   const down = awaySince ? `DOWN for ${duration((Date.parse(at) - Date.parse(awaySince)) / 1000)}` : 'DOWN'
-  return [!live && down, draining && (empty ? 'drained, empty' : 'draining')].filter(Boolean).join(', ') || 'up'
+  return (
+    [!live && down, diskFull && 'disk FULL', draining && (empty ? 'drained, empty' : 'draining')]
+      .filter(Boolean)
+      .join(', ') || 'up'
+  )
 }
 
 export function replicaText({ node, state, healthy, lag }: Replica): string {

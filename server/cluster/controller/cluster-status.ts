@@ -21,6 +21,8 @@ export type NodeStatus = {
   /** The time since which the node has been down, in ISO 8601. */
   awaySince?: string
   draining: boolean
+  /** The node's disk is full or refuses writes. */
+  diskFull?: true
   /** The number of replicas that the node holds or is copying. `healthy` counts those that have caught up. */
   replicas: number
   healthy: number

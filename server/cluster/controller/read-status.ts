@@ -1,8 +1,7 @@
 /** Reads the current status of the cluster. */
 
-import type { Clock } from '../../base/clock.ts'
+import { type Clock, sleep } from '../../base/clock.ts'
 import { isAvailable, isComplete, type Quorum } from '../../base/quorum.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { REPLICATION, SCALING_PLANS } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
@@ -34,7 +33,7 @@ const DEFAULTS: ControllerRecord = {
 }
 
 /** Reads from an etcd that seems unavailable get this much longer, which covers an election. */
-const GRACE_MS = 2500
+const GRACE_MS = 2000
 
 /**
  * There is no status without etcd. An empty one would tell the operator that the storage nodes hold nothing, so this
@@ -60,10 +59,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     readInstallation(metadata),
     readShortages(metadata),
   ])
-  const [state, serviceProblems, ofProcesses, plans, installation, shortages] = await Promise.race([
-    reading,
-    ownView.then(etcd => unlessUnavailable(reading, etcd, clock)),
-  ])
+  const [state, serviceProblems, ofProcesses, plans, installation, shortages] = await unlessUnavailable(reading, deps)
   const nodes = [...state.nodes.values()]
   const [reports, services] = await Promise.all([
     askForReports(reporters, nodes, clock),
@@ -85,6 +81,8 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...ofPeers,
     ...scalingProblems(scaling),
   ])
+  const full = problems.flatMap(({ reason, nodes = [] }) => (reason === 'DiskFull' ? nodes : []))
+  for (const node of status.nodes) if (full.includes(node.name)) node.diskFull = true
   const tolerance = services.length === 0 ? [] : tolerances(status, services)
   return {
     ...status,
@@ -99,11 +97,18 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
 }
 
 /** Ends the wait early if etcd cannot answer, because its client would keep trying for many seconds. */
-function unlessUnavailable<T>(reading: Promise<T>, etcd: Quorum | undefined, clock: Clock): Promise<T> {
-  if (!etcd || isAvailable(etcd)) return reading
-  return withTimeout(clock, GRACE_MS, reading).catch(() => {
-    throw new StatusUnavailable(quorumProblems({ ...etcd, store: 'metadata' })[0]!)
-  })
+async function unlessUnavailable<T>(reading: Promise<T>, { metadata, clock }: ReadStatusDeps): Promise<T> {
+  const settled = new AbortController()
+  const watch = async () => {
+    while (!settled.signal.aborted) {
+      const etcd = await metadata.quorum?.()
+      if (!etcd) break
+      await sleep(clock, GRACE_MS, settled.signal)
+      if (!isAvailable(etcd)) throw new StatusUnavailable(quorumProblems({ ...etcd, store: 'metadata' })[0]!)
+    }
+    return reading
+  }
+  return Promise.race([reading, watch()]).finally(() => settled.abort())
 }
 
 async function readServices(
@@ -122,11 +127,14 @@ async function readServices(
   ]
 }
 
-/** A partition serves with one healthy replica, because its log is stored elsewhere. */
-function tolerances({ tables, nodes }: ClusterStatus, services: QuorumStatus[]): Tolerance[] {
-  const serving = tables.filter(({ status }) => status !== 'CREATING' && status !== 'DELETING')
-  const live = nodes.filter(({ live }) => live).length
-  const fewest = serving.reduce((least, { replicas }) => Math.min(least, replicas.healthy), live)
+/** A partition serves with one healthy replica, because its log is stored elsewhere. One on a full disk does not count. */
+function tolerances({ tables, nodes, partitions }: ClusterStatus, services: QuorumStatus[]): Tolerance[] {
+  const serving = new Set(tables.flatMap(({ name, status }) => (['CREATING', 'DELETING'].includes(status) ? [] : name)))
+  const usable = new Set(nodes.flatMap(({ name, live, diskFull }) => (live && !diskFull ? name : [])))
+  const fewest = partitions
+    .filter(({ table }) => table !== null && serving.has(table))
+    .map(({ replicas }) => replicas.filter(({ node, healthy }) => healthy && usable.has(node)).length)
+    .reduce((least, count) => Math.min(least, count), usable.size)
   return [
     { of: 'storage nodes', failures: Math.max(0, fewest - 1) },
     ...services.map(service => ({ of: serviceName(service), failures: toleranceOf(service) })),

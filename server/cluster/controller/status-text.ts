@@ -76,7 +76,7 @@ function nodeRow(node: NodeStatus, now: number): string[] {
   const { name, zone, pool, live, awaySince, draining, replicas, healthy, leaders, empty } = node
   const away = awaySince === undefined ? 'DOWN' : `DOWN for ${duration(now - Date.parse(awaySince))}`
   const drained = empty ? 'drained, empty' : 'draining'
-  const state = [...(live ? [] : [away]), ...(draining ? [drained] : [])].join(', ') || 'up'
+  const state = [!live && away, node.diskFull && 'disk FULL', draining && drained].filter(Boolean).join(', ') || 'up'
   return [name, zone ?? '?', pool ?? '?', state, `${replicas}`, `${healthy}`, `${leaders}`]
 }
 

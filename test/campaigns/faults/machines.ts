@@ -14,7 +14,7 @@ const ETCD_LATE_MS = 15_000
 export const MACHINE_FAULTS: Record<string, Fault> = {
   'disk-full': {
     expects: 'what it leads moves, or is refused; it recovers when there is space',
-    diagnosis: { causes: ['DiskFull' as never], isDamage: true },
+    diagnosis: { causes: ['DiskFull'], tolerance: /storage nodes 1/, isDamage: true },
     boxed: true,
     async play({ site, diagnosed }) {
       const node = await leading(site)
