@@ -7,6 +7,9 @@ const TICK_MS = 250
 const NOTICEABLE_MS = 200
 export const LATENESS_WINDOW_MS = 30_000
 
+/** With this much delay in so short a time, a lease or a request of two seconds can expire by the process's own fault. */
+export const STALL = { lateMs: 1000, withinMs: 4000 }
+
 export class EventLoopMeter {
   readonly #clock: Clock
   readonly #ticks: Periodic
@@ -33,6 +36,11 @@ export class EventLoopMeter {
     // After a pause, the caller may run before the overdue timer does.
     if (this.#ticks.isStarted && now > this.#dueAt) this.#tick()
     return Math.round(this.#delays.reduce((sum, { endedAt, ms }) => sum + (now - endedAt <= withinMs ? ms : 0), 0))
+  }
+
+  /** While this is true, a timeout proves nothing about the other side. */
+  get hasStalled(): boolean {
+    return this.lateMs(STALL.withinMs) >= STALL.lateMs
   }
 
   #tick(): void {

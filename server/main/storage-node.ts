@@ -86,7 +86,10 @@ export async function startStorage(
     const stores = { metadata, log: backend.logService }
     const ownQuorum: typeof quorum = {
       ...quorum,
-      call: async (_, __, store) => (await stores[store]?.quorum?.()) ?? null,
+      async call(_, __, store) {
+        const view = await stores[store]?.quorum?.()
+        return view && !base.leaseKeeper.eventLoop.hasStalled ? view : null
+      },
     }
     const ofNode = (name: string) => (name === quorum.name ? (ownQuorum as AnyMethod) : agent?.methodFor(name))
     const router = {

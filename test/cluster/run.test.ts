@@ -114,7 +114,7 @@ await onClusters(() => {
     const etcd = of('etcd').map(({ address }) => address)
     const command = (...words: string[]) => tavola([...words, `--etcd=${etcd.join()}`])
     let status = await command('status')
-    for (let i = 0; i < 60 && !status.startsWith('Healthy: no problems'); i++) status = await command('status')
+    for (let i = 0; i < 60 && !/^Healthy: no problems.*\n.*NATS 1/.test(status); i++) status = await command('status')
     t.regex(
       status,
       /^Healthy: no problems, .* UTC\.\nFurther .*: storage nodes 2, etcd 1, NATS 1\.\nWarning: authentication is open.*\n\nNodes\n/,

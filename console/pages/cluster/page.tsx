@@ -75,6 +75,7 @@ function Findings({ status: { problems, diagnosis } }: { status: ClusterStatus }
             <br />
             {doing}
           </p>
+          {consequences.length > 0 && <p class="muted">as a result:</p>}
           {consequences.length > 0 && (
             <ul class="muted" aria-label="Consequences">
               {consequences.map(text => (

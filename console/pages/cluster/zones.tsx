@@ -48,7 +48,7 @@ function NodeBox({ node, at, squares }: { node: StorageNode; at: string; squares
     <div class="node">
       <div class="heading">
         <strong>{node.name}</strong>
-        <Badge tone={node.live ? liveTone : 'bad'}>{nodeState(node, at)}</Badge>
+        <Badge tone={node.live && !node.diskFull ? liveTone : 'bad'}>{nodeState(node, at)}</Badge>
       </div>
       <div class="replicas" role="img" aria-label={label}>
         {[...unhealthy, ...leader, ...follower].slice(0, MAX_SQUARES).map(({ role, title }) => (

@@ -11,6 +11,8 @@ const OF_REPLICAS: ProblemReason[] = ['PartitionWithoutLeader', 'ReplicaOpening'
 const OF_LOGS: ProblemReason[] = [...OF_REPLICAS, 'LogUnreachable', 'LogSyncSlow', 'PublishingLate']
 const OF_LEASES: ProblemReason[] = [...OF_REPLICAS, 'NoController', 'NodeDown', 'NodeUnresponsive']
 
+export const STARVATION: Outage = { told: 'Processes of Tavola lack CPU' }
+
 /** The deepest cause comes first. A problem is attributed to the first one that can explain it. */
 const CAUSES: Partial<Record<ProblemReason, Cause>> = {
   MetadataLost: { explains: OF_LEASES },
@@ -26,7 +28,7 @@ const CAUSES: Partial<Record<ProblemReason, Cause>> = {
   EncryptionKeyInaccessible: { explains: OF_REPLICAS },
   EncryptionKeyFailed: { explains: OF_REPLICAS },
   ReplicaStopped: { explains: ['PartitionWithoutLeader'], told: 'The replicas of a partition have stopped' },
-  ProcessStarved: { explains: [...OF_LEASES, 'LogUnreachable', 'LogSyncSlow'], told: 'Processes of Tavola lack CPU' },
+  ProcessStarved: { explains: [...OF_LEASES, 'LogUnreachable', 'LogSyncSlow'], ...STARVATION },
   LogUnreachable: { explains: [...OF_REPLICAS, 'NodeDown'], told: 'Storage nodes cannot reach the log' },
   NodeDown: {
     explains: ['PartitionWithoutLeader', 'ReplicasMissing'],

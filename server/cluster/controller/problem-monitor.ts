@@ -4,7 +4,7 @@ import { recent } from '../../base/recent.ts'
 import type { Signal } from '../../base/signal.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
-import { type Outage, outagesOf } from './causes.ts'
+import { type Outage, outagesOf, STARVATION } from './causes.ts'
 import type { Problem } from './problem-reasons.ts'
 import { quorumProblems } from './quorum-status.ts'
 import { type ReadStatusDeps, readClusterStatus } from './read-status.ts'
@@ -51,6 +51,7 @@ export class ProblemMonitor {
 /** Returns the function that finds out why requests fail. Errors of that function: MetadataUnavailable. */
 export function outageReader(deps: ReadStatusDeps): () => Promise<Outage[]> {
   return recent(deps.clock, OUTAGES_MS, async () => {
+    if (deps.leaseKeeper?.eventLoop.hasStalled) return [STARVATION]
     const etcd = await deps.metadata.quorum?.()
     if (etcd && !isAvailable(etcd)) return outagesOf(quorumProblems({ ...etcd, store: 'metadata' }))
     return outagesOf((await readClusterStatus(deps)).problems)

@@ -1,12 +1,13 @@
 /** Reads the current status of the cluster. */
 
 import { type Clock, sleep } from '../../base/clock.ts'
-import { isAvailable, isComplete, type Quorum } from '../../base/quorum.ts'
+import { isAvailable, isComplete, type Quorum, spareOf } from '../../base/quorum.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { REPLICATION, SCALING_PLANS } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { ClusterState } from '../state/cluster-state.ts'
 import { readInstallation } from '../state/installation.ts'
+import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import { readProcessProblems } from '../state/process-problems.ts'
 import { type ControllerRecord, DEFAULT_POOL, type NodeRecord } from '../state/records.ts'
 import { progressKey, type ReplicaProgress } from '../state/regions.ts'
@@ -24,7 +25,7 @@ import { scalingProblems } from './rebalance/problems.ts'
 import { peerStatuses, replicationProblems } from './replication-status.ts'
 import { spaceProblems } from './space-problems.ts'
 
-export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock }
+export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock; leaseKeeper?: LeaseKeeper }
 
 /** These settings are assumed while no controller is running. */
 const DEFAULTS: ControllerRecord = {
@@ -97,14 +98,15 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
 }
 
 /** Ends the wait early if etcd cannot answer, because its client would keep trying for many seconds. */
-async function unlessUnavailable<T>(reading: Promise<T>, { metadata, clock }: ReadStatusDeps): Promise<T> {
+async function unlessUnavailable<T>(reading: Promise<T>, { metadata, clock, leaseKeeper }: ReadStatusDeps): Promise<T> {
   const settled = new AbortController()
   const watch = async () => {
     while (!settled.signal.aborted) {
       const etcd = await metadata.quorum?.()
       if (!etcd) break
       await sleep(clock, GRACE_MS, settled.signal)
-      if (!isAvailable(etcd)) throw new StatusUnavailable(quorumProblems({ ...etcd, store: 'metadata' })[0]!)
+      if (!isAvailable(etcd) && !leaseKeeper?.eventLoop.hasStalled)
+        throw new StatusUnavailable(quorumProblems({ ...etcd, store: 'metadata' })[0]!)
     }
     return reading
   }
@@ -116,15 +118,24 @@ async function readServices(
   nodes: NodeRecord[],
   deps: ReadStatusDeps,
 ): Promise<QuorumStatus[]> {
-  // The storage nodes know better if this process was given only some endpoints, or if its view says that etcd is
-  // unavailable although the records have just been read.
-  const confirm = async (own: Quorum | undefined) =>
-    !own || (isComplete(own) && isAvailable(own)) ? own : ((await askForQuorum('metadata', nodes, deps)) ?? own)
+  const confirm = async (own: Quorum | undefined): Promise<Quorum | undefined> => {
+    if (!own) return undefined
+    // The records have just been read, so a view without a majority is outdated.
+    const isTrusted = isAvailable(own) && !deps.leaseKeeper?.eventLoop.hasStalled
+    if (isTrusted && isComplete(own)) return own
+    return (await askForQuorum('metadata', nodes, deps)) ?? (isTrusted ? own : doubted(own))
+  }
   const [etcd, log] = await Promise.all([ownView.then(confirm), askForQuorum('log', nodes, deps)])
   return [
     ...(etcd ? [{ ...etcd, store: 'metadata' as const }] : []),
     ...(log ? [{ ...log, store: 'log' as const }] : []),
   ]
+}
+
+/** Returns the view of a service that works, although this process has missed some of its answers. */
+function doubted(view: Quorum): Quorum {
+  const members = view.members.map(each => (each.state === 'down' ? { ...each, state: 'unknown' as const } : each))
+  return { ...view, members, spare: spareOf(members), hasLeader: true }
 }
 
 /** A partition serves with one healthy replica, because its log is stored elsewhere. One on a full disk does not count. */

@@ -39,7 +39,7 @@ const READY_CHECK_MS = 5
 const SWEEP_ROWS = 500
 const SWEEP_PAUSE_MS = 20
 
-const NAME = 'client tokens'
+export const TOKENS_TABLE = 'client tokens'
 const KEY: KeySchema = { hash: [{ name: 'token', type: 'S' }], range: [] }
 const IS_NEW: Condition = { kind: 'notExists', path: ['token'] }
 /** The request of a claim that only holds off earlier versions. No fingerprint is equal to it. */
@@ -165,7 +165,7 @@ export class IdempotencyTokens extends Periodic {
 
   async #create(): Promise<TableRecord> {
     const { metadata, random, clock } = this.#deps
-    const { partitions } = await this.#placement.desired(NAME)
+    const { partitions } = await this.#placement.desired(TOKENS_TABLE)
     const table = newTokenTable(random, clock.now(), partitions)
     const commit = await tableChanges(metadata, this.#placement, { key: this.#recordKey, version: 0 }, table)
     return (await metadata.commit(commit)) ? table : (await this.#find())!
@@ -218,7 +218,7 @@ function newTokenTable(random: Random, now: number, partitions: number): TableRe
   return {
     id: random.uuid(),
     // The space keeps this name from colliding with a user's table.
-    name: NAME,
+    name: TOKENS_TABLE,
     status: 'ACTIVE',
     createdAt: now,
     attributeDefinitions: [{ AttributeName: 'token', AttributeType: 'S' }],

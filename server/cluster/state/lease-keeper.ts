@@ -1,15 +1,13 @@
 /** Holds the lease of a process, and acquires a new one as soon as possible when it is lost. */
 
 import type { Clock } from '../../base/clock.ts'
-import { EventLoopMeter } from '../../base/event-loop-meter.ts'
+import { EventLoopMeter, STALL } from '../../base/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 
 const RETRY_MS = 300
-/** A lease of two seconds is lost by the process's own fault if it was this late within the last few seconds. */
-const STARVED = { lateMs: 1000, withinMs: 4000 }
 
 /** The listener receives undefined when the lease has ended. */
 export type LeaseListener = (lease: Lease | undefined) => void
@@ -80,8 +78,8 @@ export class LeaseKeeper {
   }
 
   #explainLoss({ id }: Lease): void {
-    const lateMs = this.eventLoop.lateMs(STARVED.withinMs)
-    const isStarved = lateMs >= STARVED.lateMs
+    const lateMs = this.eventLoop.lateMs(STALL.withinMs)
+    const isStarved = this.eventLoop.hasStalled
     if (isStarved) this.starvedAt = this.#clock.monotonic()
     const cause = isStarved
       ? ` because this process lacks CPU or was suspended: its event loop was ${lateMs} ms late`

@@ -54,7 +54,7 @@ export interface Reporters {
   report(node: NodeRecord): Promise<ReplicaReport[]>
   /** Returns the partitions that the node leads and that have lately had requests or entries. */
   active?(node: NodeRecord): Promise<string[]>
-  /** Returns the node's view of the service behind a store, or null if the store has no service of its own. */
+  /** Returns the node's view of the service behind a store, or null if there is none or the node cannot tell. */
   quorum?(node: NodeRecord, store: Store): Promise<Quorum | null>
 }
 

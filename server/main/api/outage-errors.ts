@@ -1,8 +1,10 @@
 /** Gives a client's internal error the cause that the status names. The request itself only saw a missing answer. */
+
 import type { Clock } from '../../base/clock.ts'
 import { recent } from '../../base/recent.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Outage } from '../../cluster/controller/causes.ts'
+import { TOKENS_TABLE } from '../../cluster/router/idempotency-tokens.ts'
 import { NO_LEADER } from '../../cluster/router/leader-client.ts'
 import type { ExplainFailure } from '../../cluster/state/full-etcd.ts'
 import { qualifiedName } from '../../data/model/account.ts'
@@ -28,7 +30,8 @@ export function withOutages(explain: ExplainFailure, read: () => Promise<Outage[
     await explain(refusal, cause, tables)
     if (!UNEXPLAINED.includes(refusal.message)) return
     if (!isKnown()) await refreshed
-    const names = tables.map(qualifiedName)
+    // Transactions also depend on the hidden table of tokens.
+    const names = [...tables.map(qualifiedName), TOKENS_TABLE]
     const outage = known.outages.find(({ tables }) => !tables || names.some(name => tables.includes(name)))
     if (outage && isKnown()) refusal.message = `${outage.told}. Retry the request; \`tavola status\` has the details.`
   }

@@ -16,7 +16,7 @@ import {
 import { Waiters } from '../waiters.ts'
 import type { RecordPlace } from './frame.ts'
 import { type Recovered, recoverSegments, segmentPath } from './recovery.ts'
-import { GroupWriter, type LogActivity } from './writer.ts'
+import { GroupWriter } from './writer.ts'
 
 /** `before` is the value of `LocalLogStore.written` before the entry. */
 type Place = { segment: number; offset: number; length: number; before: number }
@@ -82,10 +82,6 @@ export class LocalLogStore implements LogStore {
     const first = this.#writer.current!
     this.deleteUnused()
     return () => [...this.#usage.keys(), ...this.#deleting].every(segment => segment >= first)
-  }
-
-  get activity(): LogActivity {
-    return this.#writer.activity
   }
 
   async close(): Promise<void> {

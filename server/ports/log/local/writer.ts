@@ -7,7 +7,6 @@ import { constants, write as writeFile } from 'node:fs'
 import { type FileHandle, open, unlink } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { syncFolder } from '../../../base/filesystem.ts'
-import { DURATIONS, Histogram } from '../../../base/histogram.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { LogUnavailable } from '../log.ts'
 import {
@@ -29,19 +28,10 @@ const GROUP_SIZE = 2 * 1024 * 1024
 type Waiting = { record: LogRecord; resolve: () => void; reject: (error: Error) => void }
 type Segment = { number: number; file: FileHandle; end: number }
 
-/** The totals since the process started. */
-export type LogActivity = {
-  entries: number
-  bytes: number
-  /** Seconds that each group took to be written and synced. */
-  sync: Histogram
-}
-
 /** Receives the location of a durable record before its append resolves. */
 export type Written = (segment: number, place: RecordPlace) => void
 
 export class GroupWriter {
-  readonly activity: LogActivity = { entries: 0, bytes: 0, sync: new Histogram(DURATIONS) }
   readonly #folder: string
   readonly #written: Written
   readonly #logger: Logger
@@ -164,21 +154,13 @@ export class GroupWriter {
   }
 
   async #writeGroup(segment: Segment, bytes: Buffer, places: RecordPlace[]): Promise<void> {
-    const start = performance.now()
     this.#tornBytes = bytes.length
     await writeWhole(segment.file, bytes, segment.end)
     this.#tornBytes = 0
-    this.#count(places.length, bytes.length, performance.now() - start)
     for (const place of places) place.offset += segment.end
     segment.end += bytes.length
     this.#sequence += 1
     if (segment.end > SEGMENT_SIZE / 2) this.#prepareSpare()
-  }
-
-  #count(entries: number, bytes: number, ms: number): void {
-    this.activity.entries += entries
-    this.activity.bytes += bytes
-    this.activity.sync.observe(ms / 1000)
   }
 
   async #segmentFor(size: number): Promise<Segment> {
