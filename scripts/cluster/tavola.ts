@@ -168,7 +168,7 @@ export class TavolaCluster {
 
   /** Defines a process that serves its readiness probe on `flags.port`. */
   #process(role: string, name: string, i: number, flags: Record<string, string | number>) {
-    const { folder, environment, patienceMs, main = MAIN, zones, roundTripMs, tls } = this.#options
+    const { folder, environment, limits, patienceMs, main = MAIN, zones, roundTripMs, tls } = this.#options
     const { enter } = zoneAt(zones, i)
     const zone = zoneOf(i)
     const all = {
@@ -184,8 +184,11 @@ export class TavolaCluster {
       },
       log: join(folder, `${name}.log`),
       ready: () => isReady(`http://${flags.host}:${flags.port}`),
-      // Earlier versions would refuse this setting as a flag.
-      environment: { TAVOLA_NATS_STORE_MB: `${this.#options.limits?.storeMb ?? STORE_MB}`, ...environment },
+      // A campaign may change its variables between two starts.
+      get environment() {
+        // Earlier versions would refuse this setting as a flag.
+        return { TAVOLA_NATS_STORE_MB: `${limits?.storeMb ?? STORE_MB}`, ...environment }
+      },
       patienceMs,
     }
     return { server: new Server(program), zone }
