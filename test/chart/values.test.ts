@@ -172,6 +172,7 @@ groupUnless(whyMissing(helmBinaryHere), 'the rendered chart', () => {
       env: [
         { name: 'TAVOLA_CHANGES_RETENTION_HOURS', value: '24' },
         { name: 'TAVOLA_CHANGES_RETENTION_MB', value: '6826' },
+        { name: 'TAVOLA_NATS_STORE_MB', value: '17408' },
       ],
     })
     t.notThrows(() => podSettingsOf(told), 'the operator takes it')

@@ -459,7 +459,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          problem: EtcdFull
           summary: 'etcd uses over 90% of its quota, so requests that add to it are refused.'
           action: >-
             Delete tables or backups, or raise `--quota-backend-bytes`.

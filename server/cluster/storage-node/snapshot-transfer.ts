@@ -1,13 +1,19 @@
 /** Sends and receives a partition file as a stream of its bytes, followed by their SHA-256. */
+
 import { createHash } from 'node:crypto'
+import { reserveOf } from '../../base/filesystem.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import { NoRoom, type PartitionFiles } from './partition-files.ts'
 
 const CHUNK_BYTES = 1024 * 1024
 const DIGEST_BYTES = 32
 
-/** Streams a consistent copy of the replica's file. Errors: those of the disk. */
+/** Streams a consistent copy of the replica's file. Errors: NoRoom; those of the disk. */
 export async function* sendSnapshot(replica: Replica, files: PartitionFiles): AsyncIterable<Uint8Array> {
+  // Moving replicas away is a way out of a full disk, so the copy may use half of the reserve.
+  const space = await files.space()
+  if (space?.size && space.free - files.sizes(replica.partition).bytes < reserveOf(space.size) / 2)
+    throw new NoRoom('the disk of the sending node has too little room for a copy of the file')
   const path = files.outgoing(replica.partition)
   try {
     await replica.copy(path)

@@ -6,7 +6,7 @@ import type { Etcd3 } from 'etcd3'
 export type EtcdSpace = {
   /** The quota applies to this size of the database file, which includes free pages. */
   sizeBytes: number
-  /** The size without free pages. etcd reuses those before its file grows. */
+  /** The size without those free pages that etcd can be expected to reuse before its file grows. */
   usedBytes?: number
   /** The quota is undefined if the member does not serve `/metrics` on its client URL. */
   quotaBytes: number | undefined
@@ -24,6 +24,8 @@ const CACHE_MS = 2000
 /** The quota changes only when a member restarts. */
 const QUOTA_MS = 30_000
 const COMPACT_SHARE = 0.6
+/** A value needs consecutive pages, so the file can grow although up to this multiple of the live size is allocated. */
+const FRAGMENTATION = 1.25
 
 export class SpaceReader {
   readonly #endpoints: string[]
@@ -73,17 +75,18 @@ export class SpaceReader {
     ])
     if (quota !== undefined) this.#quotas.set(endpoint, quota)
     const isFull = errors.some(error => error.includes('NOSPACE'))
-    const sizes = { sizeBytes: Number(dbSize), usedBytes: Number(dbSizeInUse), quotaBytes: this.#quotas.get(endpoint) }
+    const usedBytes = Math.min(Number(dbSize), Math.round(Number(dbSizeInUse) * FRAGMENTATION))
+    const sizes = { sizeBytes: Number(dbSize), usedBytes, quotaBytes: this.#quotas.get(endpoint) }
     return { ...sizes, isFull, member, revision: Number(header.revision) }
   }
 }
 
 /** Returns the used fraction of the quota, or 0 if the quota is unknown. */
-export function usedShare({ sizeBytes, quotaBytes }: EtcdSpace): number {
+function usedShare({ sizeBytes, quotaBytes }: EtcdSpace): number {
   return quotaBytes ? sizeBytes / quotaBytes : 0
 }
 
-/** Works like `usedShare`, but counts free pages as free. */
+/** Works like `usedShare`, but counts reusable pages as free. */
 export function liveShare({ sizeBytes, usedBytes = sizeBytes, quotaBytes }: EtcdSpace): number {
   return quotaBytes ? usedBytes / quotaBytes : 0
 }

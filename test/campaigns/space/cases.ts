@@ -127,11 +127,11 @@ async function fillNats(site: Site): Promise<void> {
 
 async function fillEtcd(site: Site): Promise<void> {
   const etcd = new EtcdClient({ endpoints: site.cluster.etcd.urls })
-  const used = async () => Number((await etcd.repeat(member => member.maintenance.status())).dbSizeInUse)
+  const used = async () => Number((await etcd.repeat(member => member.maintenance.status())).dbSize)
   for (let i = 0; (await used()) < 0.905 * 32 * MIB; i++) {
     await etcd.repeat(member => member.put(`other/${i}`).value(randomBytes(50_000)).exec())
     // etcd counts a write only when it has committed its batch.
-    if (i > 480) await new Promise(resolve => setTimeout(resolve, 150))
+    if (i > 400) await new Promise(resolve => setTimeout(resolve, 150))
   }
   await site.expect('EtcdFull', 'down', /new tables/)
   await assert.rejects(site.create('Second'), { name: 'LimitExceededException', message: /etcd is full/ })

@@ -89,6 +89,20 @@ test('a deletion waits six hours for its final backup, which is then reported as
   t.deepEqual(await problems(), [])
 })
 
+test('on full disks, a deletion waits only ten minutes for its final backup', async t => {
+  const { world, clock, round, deps } = await begun()
+  world.table = tableRecord({ status: 'DELETING', farewell: { backup: 'final', time: clock.now() } })
+  const puts = [
+    { key: 'shortages/n/0', value: JSON.stringify({ node: 'n', disk: 'full' }) },
+    { key: 'partitions/p', value: JSON.stringify({ id: 'p', tableId: world.table.id, replicas: ['n'] }) },
+  ]
+  await deps.metadata.commit({ guards: [], puts })
+  await t.throwsAsync(round, { message: 'not today' })
+  clock.time += 600_000
+  await round()
+  t.is(world.table.farewell, undefined)
+})
+
 test('an overdue final backup is still retried after a restart', async t => {
   const { world, round, deps } = await begun()
   world.table = tableRecord({ status: 'DELETING', farewell: { backup: 'final', time: 0 } })

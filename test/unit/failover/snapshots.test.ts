@@ -1,7 +1,7 @@
 /** A file copy arrives complete and intact, or not at all. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import test, { type ExecutionContext } from 'ava'
-import { systemFiles } from '../../../server/base/filesystem.ts'
+import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { untraced } from '../../../server/base/tracer.ts'
@@ -61,11 +61,11 @@ test('a copy arrives intact for any chunk size', async t => {
 test('a copy that would use up the disk reserve is removed', async t => {
   const chunks = await sent(t)
   const folder = await tempFolder(t)
-  let free = 6
+  let free = reserveOf(100) + 1
   const space = async () => ({ size: 100, free: free-- })
   const files = new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n', { ...systemFiles, space })
   await t.throwsAsync(receiveSnapshot(ID, stream(Buffer.concat(chunks), 65_536), files), { instanceOf: NoRoom })
-  t.is(free, 4, 'it was begun')
+  t.is(free, reserveOf(100) - 1, 'it was begun')
   t.deepEqual(readdirSync(folder), [])
 })
 

@@ -1,13 +1,17 @@
 /** Storage nodes whose disks or log service report little space. `npm run campaign -- space` fills real ones. */
+
 import { mkdirSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { type FileSystem, reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
+import { silent } from '../../../server/base/logger.ts'
 import { poll } from '../../../server/base/retry.ts'
+import { DeletedTables } from '../../../server/cluster/controller/deleted-tables.ts'
 import { spaceProblems } from '../../../server/cluster/controller/space-problems.ts'
 import { ClusterState } from '../../../server/cluster/state/cluster-state.ts'
 import { readShortages } from '../../../server/cluster/state/shortages.ts'
+import { accountOf } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Throttled } from '../../../server/data/model/throttling.ts'
 import { SpaceAdmission } from '../../../server/gateway/admission/space.ts'
@@ -131,4 +135,27 @@ test('that deletion waits while another table may need the outcome of a transact
   t.true(await nodes.exists(table.partitions[0]!.id))
   free.clear()
   await until(() => nodes.catalog.find('T') === undefined, PATIENCE_MS)
+})
+
+test('no copy for another node is written into the last half of the reserve', async t => {
+  const { nodes, table, free } = await start(t)
+  await until(() => nodes.node('n1').host.replica(table.partitions[0]!.id) !== undefined, PATIENCE_MS)
+  free.set('n1', reserveOf(SIZE) / 2)
+  const chunks = nodes.node('n1').host.snapshot(table.partitions[0]!.id)
+  await t.throwsAsync(chunks[Symbol.asyncIterator]().next(), { message: /too little room/ })
+})
+
+test('a deleted table keeps its files for its stream only while the disks have room', async t => {
+  const { nodes, table, free, becomes, status } = await start(t)
+  const stream = { stream: { viewType: 'KEYS_ONLY' as const }, latestStreamLabel: '2024-01-01T00:00:00.000' }
+  await nodes.catalog.change('T', current => ({ ...current, ...stream }))
+  await nodes.catalog.delete('T', () => {})
+  const deleted = new DeletedTables(nodes.metadata, { region: 'test' }, systemClock, silent)
+  await deleted.start()
+  await until(() => deleted.list(accountOf(table)).length > 0, PATIENCE_MS)
+  const isKept = () => deleted.clear().then(() => nodes.exists(table.partitions[0]!.id))
+  t.true(await isKept())
+  for (const name of ALL) free.set(name, FULL)
+  await becomes(status, 'DiskFull down')
+  t.false(await isKept())
 })

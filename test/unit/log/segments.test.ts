@@ -1,6 +1,6 @@
 /** The local log on its real files: rolling over, giving space back, failing, going on after damage. */
 import { randomUUID } from 'node:crypto'
-import { readdir, rm, stat, truncate } from 'node:fs/promises'
+import { mkdir, readdir, rename, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
@@ -130,4 +130,23 @@ test('when no new file can be made, appends fail and the process lives; when it 
   t.true(failed > 0)
   t.is(log.end(), 25 - failed)
   await store.close().catch(() => {})
+})
+
+test('a file that cannot be deleted leaves no gap that would prevent the next start', async t => {
+  const folder = await tempFolder(t)
+  const store = await LocalLogStore.open(folder, silent)
+  const partition = randomUUID()
+  const log = await store.open(partition, 0)
+  for (let i = 0; i < 3; i++) {
+    await store.startNewFile()
+    await fill(log, 1, 100)
+  }
+  const first = join(folder, (await files(folder))[0]!)
+  await rename(first, `${first}.kept`)
+  await mkdir(first)
+  log.trim(2)
+  await store.close()
+  await rm(first, { recursive: true })
+  await rename(`${first}.kept`, first)
+  await isWhole(t, await (await openStore(t, folder)).open(partition, 0), 3, 3)
 })

@@ -15,7 +15,7 @@ import type { LogStore } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
+import { ALL_HASHES, BY_PHASE, item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, endless, NotedIndexes } from '../replica/fakes.ts'
 
 const LIMIT = 100_000
@@ -39,7 +39,7 @@ function world(t: ExecutionContext, logs: LogStore = new MemoryLogStore()) {
     await leader.adopt({ ...partitionSchema(PLAIN), ...(archived && { archived }) })
     led.push({ tableId, replica })
     const write = (bytes: number) => leader.write(put(item(randomUUID(), 1, { v: S('v'.repeat(bytes)) })))
-    return { id, leader, replica, write, kept: () => leader.log.bytesAfter!(0) }
+    return { id, indexes: deps.indexes, leader, replica, write, kept: () => leader.log.bytesAfter!(0) }
   }
   /** Returns the tables that may not grow. */
   async function round(afterMs = 0) {
@@ -72,6 +72,18 @@ test('a slow archive slows its table and loses nothing', async t => {
     t.truthy((await round(STUCK_MS)).hog)
     t.is((await leader.history.entries(position, 1))[0]!.position, position + 1)
   }
+})
+
+test('an index that is down stops the growth of its table, and is never given up', async t => {
+  const { partition, round } = world(t)
+  const { leader, indexes, write } = await partition('hog')
+  indexes.away = true
+  const routes = { [BY_PHASE.id]: [{ id: 'index', ...ALL_HASHES }] }
+  await leader.adopt(partitionSchema({ ...PLAIN, indexes: [BY_PHASE] }, routes, { version: 2 }))
+  await write(2 * LIMIT)
+  for (const ms of [0, STUCK_MS]) t.deepEqual(await round(ms), { hog: 'a global index or a split' })
+  indexes.away = false
+  t.deepEqual(await round(1000), {})
 })
 
 test('renewing a revoked hold does not bring it back', async t => {

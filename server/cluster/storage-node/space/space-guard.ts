@@ -61,7 +61,7 @@ export class SpaceGuard {
       loop(() => this.#measureDisk(), warn),
       loop(() => this.#decide(), warn),
       loop(() => this.#exchange.publish(this.#own), note),
-      loop(async () => (this.log = (await deps.logSpace?.read()) ?? this.log), note),
+      loop(() => this.#measureLog(), note),
     ]
   }
 
@@ -117,6 +117,13 @@ export class SpaceGuard {
     let { free } = space
     for (const { replica } of this.#deps.hosted()) free -= replica?.checkpoints.pendingBytes ?? 0
     this.disk = { size: space.size, free, reserve: reserveOf(space.size) }
+  }
+
+  async #measureLog(): Promise<void> {
+    const log = await this.#deps.logSpace?.read()
+    if (log?.service === 'nats' && log.limitBytes === undefined && !this.log)
+      this.#deps.logger.warn({}, 'the size of NATS is unknown, so no reserve is kept in it; set --nats-store-mb')
+    this.log = log ?? this.log
   }
 
   #decide(): void {
