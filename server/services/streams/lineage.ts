@@ -20,6 +20,11 @@ export function parentsByChild(stream: StreamRecord): Map<string, string> {
   return parents
 }
 
+/** Returns the partitions that are presented as one chain. Only earlier versions have left any. */
+export function chainedPartitions(stream: StreamRecord): string[] {
+  return ancestorsOfMerges(retiredInStream(stream), stream)
+}
+
 /** Leaves out the partitions that are known to have been replaced while this stream was not enabled. */
 function retiredInStream({ table, partitions, label }: StreamRecord): RetiredPartition[] {
   const foreign = new Set(partitions.filter(({ shard }) => shard && shard.label !== label).map(({ id }) => id))

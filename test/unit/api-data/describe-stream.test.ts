@@ -101,3 +101,15 @@ test('partitions that were retired before the stream began leave no empty pages'
   const ask = serverOf(SPLIT, partition => (partition === PARENT!.id ? undefined : OPEN))
   t.is((await listShards(ask, { StreamArn: ARN, Limit: 1 })).shards.length, 2)
 })
+
+test('the chain of a merge skips a parent that was sealed before the stream began', async t => {
+  const [first, sealedEarly, merged] = RECORD.partitions
+  const retired = [first!, sealedEarly!].map(slice => ({ ...slice, heirs: [merged!.id], since: 0 }))
+  const states = { [first!.id]: SEALED, [merged!.id]: OPEN }
+  const ask = serverOf({ ...RECORD, partitions: [merged!], retired }, partition => states[partition])
+  const { shards } = await listShards(ask, { StreamArn: ARN })
+  t.deepEqual(
+    shards.map(({ ParentShardId }) => ParentShardId),
+    [undefined, shards[0]!.ShardId],
+  )
+})

@@ -4,6 +4,7 @@ import { type Call, operation } from '../../../gateway/operation.ts'
 import { on, streamIn } from '../../../gateway/permissions/declare.ts'
 import { enumeration, integer, required, structure, unquoted } from '../../../gateway/shape/shape.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { chainedPartitions } from '../lineage.ts'
 import { canBeClosed, type Shard, sequenceText, shardsAfter, shardsOf } from '../shards.ts'
 import { arnOf, findStream, shardId, streamArn } from './find.ts'
 
@@ -31,7 +32,7 @@ export const describeStream = operation({
     }
     const stream = findStream(call, StreamArn)
     const { table, label, status, viewType, keySchema } = stream
-    const rest = shardsAfter(shardsOf(stream), ExclusiveStartShardId)
+    const rest = shardsAfter(await linkedShards(stream, call), ExclusiveStartShardId)
     const wanted = ShardFilter ? rest.filter(({ parent }) => parent === ShardFilter.ShardId) : rest
     const { page, hasMore } = await describePage(stream, wanted, Limit, call)
     return {
@@ -49,6 +50,20 @@ export const describeStream = operation({
     }
   },
 })
+
+/**
+ * If the stream was enabled during a merge, one parent may have been sealed too early to get a shard. The chain skips
+ * it, because the shard before it would otherwise have no child (INV-S7).
+ */
+async function linkedShards(stream: StreamRecord, call: Call): Promise<Shard[]> {
+  const shards = shardsOf(stream)
+  const chained = new Set(chainedPartitions(stream))
+  for (const link of shards.filter(({ partition }) => chained.has(partition))) {
+    if (link.parent === undefined || (await call.streams.shard(stream, link.partition))) continue
+    for (const shard of shards) if (shard.parent === link.id) shard.parent = link.parent
+  }
+  return shards
+}
 
 /**
  * Partitions that do not have the stream are left out. INV-S9: others take their place, because KCL continues after the
