@@ -117,6 +117,10 @@ export function isAlarm(line: string): boolean {
   )
 }
 
+export async function reportsLostLog(url: string): Promise<boolean> {
+  return (await readStatus(url)).findings.some(({ reason }) => reason === 'LogLost')
+}
+
 async function readStatus(url: string): Promise<Seen> {
   const answer = await fetch(`${url}/admin/cluster`, { signal: AbortSignal.timeout(ANSWER_MS) })
   const body = (await answer.json()) as ClusterStatus & { __type?: string; message: string }

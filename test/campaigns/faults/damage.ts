@@ -2,6 +2,8 @@
  * Damages the files of a stopped etcd or NATS server and restarts it. A NATS server is then made the leader of every
  * stream. Lost entries must be restored from its peers or from a replica.
  */
+
+import { execFile } from 'node:child_process'
 import {
   closeSync,
   openSync,
@@ -15,8 +17,11 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import type { Random } from '../random.ts'
+import { own } from '../upgrade/builds.ts'
+import { reportsLostLog } from './administrator.ts'
 import { ETCD_MEMBER_DOWN, type Fault, NATS_SERVER_DOWN, type Scene } from './fault.ts'
 import { leadStreams } from './stream-leaders.ts'
 
@@ -27,7 +32,9 @@ const MESSAGES = /\/streams\/tavola-[^/]+\/msgs\/[^/]+\.blk$/
 const RAFT = /\/_js_\/S-[^/]+\/msgs\/[^/]+\.blk$/
 
 const AWAY_MS = 1500
-const LEAD_MS = 4000
+/** Storage nodes poll idle logs every ten seconds. */
+const LEAD_MS = 15_000
+const CATCH_UP_MS = 180_000
 const MEND_MS = 15_000
 const START_MS = 10_000
 const WATCH_MS = 5000
@@ -91,7 +98,11 @@ async function shortenAll({ site: { cluster, folder }, diagnosed }: Scene): Prom
   await Promise.allSettled(nats!.servers.map(server => server.serves()))
   await sleep(MEND_MS)
   const mended = mendedIn(folder) - before
-  return `all servers, a tenth of ${harmed.length} files of streams and of Raft; replicas put entries back into ${mended} logs`
+  const whom = `all servers, a tenth of ${harmed.length} files of streams and of Raft; replicas put entries back into ${mended} logs`
+  if (!(await reportsLostLog(cluster.endpoints[0]!))) return whom
+  // The lost tenth can hold all messages of a log, which is then never created again without an administrator.
+  await promisify(execFile)(process.execPath, [own.main, 'recover', '--yes', `--etcd=${cluster.etcd.urls}`])
+  return `${whom}, and others were recovered`
 }
 
 /** Counts the log repairs that storage nodes have reported. */
@@ -115,7 +126,14 @@ async function damageNats({ site: { cluster }, random, diagnosed }: Scene, harm:
   const others = nats!.urls.filter((_, i) => nats!.servers[i] !== server)
   const led = await leadStreams(others, server.name)
   await sleep(LEAD_MS)
-  return `${server.name}, ${files.length} files of streams${withRaft ? ' and of Raft' : ''}; then it led ${led} streams`
+  const whom = `${server.name}, ${files.length} files of streams${withRaft ? ' and of Raft' : ''}; then it led ${led} streams`
+  if (!(await reportsLostLog(cluster.endpoints[0]!))) return whom
+  // NATS does not notice that the server lacks the old messages of idle logs. The status advises this step.
+  await server.stop()
+  await nats!.wipe(server)
+  server.launch()
+  await server.serves(CATCH_UP_MS)
+  return `${whom}, lacked logs, and was emptied`
 }
 
 async function damageEtcd({ site: { cluster }, random, diagnosed }: Scene, harm: Harm): Promise<string> {

@@ -72,7 +72,8 @@ function lossOf(table: string, partitions: PartitionState[], reports: Reports): 
   const loss = `${table} has lost the logs of ${count(records.length, 'partition')}, and serves only eventually consistent reads`
   return {
     what: refusal ? `${loss}: ${refusal}` : loss,
-    doing: 'put the current volumes of NATS back, or run `tavola recover`; keep the volumes of the storage nodes',
+    doing:
+      'put the current volumes of NATS back, or run `tavola recover`; if only one NATS server has lost files, restart it empty instead; keep the volumes of the storage nodes',
   }
 }
 
