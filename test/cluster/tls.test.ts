@@ -122,8 +122,14 @@ onClusters(() => {
     const writes = async (pk: string) => {
       const Item = { pk: { S: pk } }
       const end = performance.now() + PATIENCE_MS
-      while (!(await db.putItem({ TableName: 'Table', Item }).catch(() => undefined)) && performance.now() < end);
-      t.deepEqual((await db.getItem({ TableName: 'Table', Key: Item, ConsistentRead: true })).Item, Item)
+      // A put can still succeed under a lease from before the restart, which then runs out before the get.
+      const putAndGet = async () => {
+        await db.putItem({ TableName: 'Table', Item })
+        return (await db.getItem({ TableName: 'Table', Key: Item, ConsistentRead: true })).Item
+      }
+      const retry = (error: Error): Promise<unknown> =>
+        performance.now() < end ? putAndGet().catch(retry) : Promise.reject(error)
+      t.deepEqual(await putAndGet().catch(retry), Item)
     }
     for (let i = 0; i < 12; i++) await writes(`first ${i}`)
     const services = async () => {
