@@ -3,10 +3,10 @@
 import type { Encryption } from '../../server/cluster/recovery/copies.ts'
 import type { JournalFile } from '../../server/cluster/recovery/copy-journal.ts'
 import { recover } from '../../server/cluster/recovery/recover.ts'
-import { FILE_MADE } from '../../server/cluster/state/records.ts'
+import { FILE_MADE, parsePartition, partitionKey } from '../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { KeyWrapper } from '../../server/ports/encryption/wrapping.ts'
-import { CREATED_FILES, TABLES } from '../../server/ports/metadata/keys.ts'
+import { CREATED_FILES, FENCES, TABLES } from '../../server/ports/metadata/keys.ts'
 import { Process } from './environment/process.ts'
 import { askerOf } from './environment/rpc.ts'
 import { metadataOf } from './roles/base.ts'
@@ -68,6 +68,13 @@ export function strike(world: World, { loses, at, noticedMs, killedMs, crashes }
     // A log that no file belongs to yet would simply be created again.
     const isMade = (name: string) => metadata.list(CREATED_FILES + name).some(({ value }) => value === FILE_MADE)
     if (loses.includes('logs')) logs.lose([...logs.logs.keys()].filter(isMade))
+    // The copies of the metadata can lack the marks of the last moments.
+    logs.isForgotten = name => {
+      const record = metadata.entries.get(partitionKey(name))
+      return (
+        metadata.list(FENCES).length > 0 && record !== undefined && !parsePartition(record.value).log && !isMade(name)
+      )
+    }
     if (crashes) crash(world)
     // An etcd is not replaced within the time of a lease.
     const outageMs = loses.includes('metadata') ? options.leaseMs + 1000 : 0

@@ -95,6 +95,7 @@ export function fileMethods(defineChecksum: (database: DatabaseSync) => void) {
       if (format === 0 && !migration) return
       database.exec(setup.pragmas)
       if (migration) database.exec(migration)
+      // This also erases the uninitialized memory that SQLite copies to the -shm file if the WAL has no intact frame.
       else writeFirstFrame(database)
       readBasics(database, setup.smallPages)
     },

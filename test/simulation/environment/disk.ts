@@ -16,6 +16,7 @@ import type { Disk } from '../../../server/engine/store/disk-threads.ts'
 import { defineChecksum } from '../../../server/engine/store/layout/checksums.ts'
 import { queryMethods, type Scan } from '../../../server/engine/store/loading/query-methods.ts'
 import { type OpenStore, openStore, type Store } from '../../../server/engine/store/store.ts'
+import { fileMethods } from '../../../server/engine/store/thread-methods.ts'
 import type { Random } from '../../campaigns/random.ts'
 import type { Process } from './process.ts'
 
@@ -58,7 +59,10 @@ export class NodeDisk {
   }
 
   readonly openStore: OpenStore = (path, partition, tailBytes, creates) => {
+    const isRecovered = existsSync(`${path}-wal`)
     const store = openStore(path, partition, tailBytes, creates)
+    // A real node opens the file on a thread first, whose commit erases stray memory from the -shm file.
+    if (isRecovered && store.unsaved().bytes === 0) fileMethods(() => {}).restartWal(path, false)
     this.#open.set(path, { store, beside: undefined, synced: 0, salt: '' })
     this.#guard(path, store)
     if (this.#isSlow) this.#makeCold(store)

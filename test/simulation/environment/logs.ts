@@ -61,6 +61,8 @@ export class LogGround {
   trouble: (partition: string) => LogTrouble | undefined = () => undefined
   readonly detours = new Set<Detour>()
   readonly lost = new Set<string>()
+  /** Whether the metadata does not know that a log was made. The real adapters then create it again. */
+  isForgotten: (name: string) => boolean = () => false
   #marks = 0
 
   newMark(): string {
@@ -114,6 +116,7 @@ export class SimLogs implements LogStore {
       this.#line,
       PATIENCE_MS,
       () => {
+        if (this.#ground.isForgotten(partition)) this.#ground.lost.delete(partition)
         this.#ground.require(partition)
         const log = this.#ground.logs.get(partition) ?? new TrueLog(base)
         this.#ground.logs.set(partition, log)
