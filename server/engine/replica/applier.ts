@@ -36,6 +36,8 @@ type Observer = { position: Position; take(state: Readonly<AppliedState>): void 
 const LOCK_RETRY_MS = 10
 /** This is below the RPC deadline of ten seconds, so that logged writes are answered before their callers give up. */
 const LOCK_TIMEOUT_MS = 5000
+/** A retry that comes this late shows that the process did not run. That time is not blamed on the disk. */
+const STARVED_MS = 250
 
 /** An entry names another predecessor than the one that was applied. */
 export class BrokenChain extends InvariantViolation {}
@@ -118,7 +120,10 @@ export class Applier {
         if (this.#clock.monotonic() >= deadline) throw this.#stalled()
         const probe = !loading && guard.isOverfull ? guard.writable() : undefined
         if (waitsForDisk && (loading ?? probe)) deadline = undefined
+        const waitedFrom = this.#clock.monotonic()
         const hasHappened = await this.#waitBriefly(loading ?? probe ?? this.#pause)
+        const waitedMs = this.#clock.monotonic() - waitedFrom
+        if (deadline !== undefined && waitedMs > STARVED_MS) deadline += waitedMs - LOCK_RETRY_MS
         if (probe && hasHappened && !signal?.aborted) this.commit()
       }
     } catch (error) {

@@ -484,6 +484,7 @@ export class Replica {
     this.#vectors.close()
     this.#store.loader.close()
     await this.#follower?.stop()
+    // Whoever began the checkpoint gets its error.
     await this.#checkpointing?.catch(() => {})
     if (this.#closing) return this.#closing.catch(() => {})
     this.#closing = closeStore(this.#store, this.#deps)

@@ -9,6 +9,7 @@ import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
 import type { LoggedEntry } from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { command } from '../partition/arbitraries.ts'
 import { BY_OWNER, INDEXED, partitionSchema } from '../partition/fixtures.ts'
@@ -25,6 +26,23 @@ function chain(...bodies: EntryBody[]): LoggedEntry[] {
 }
 
 const memoryApplier = () => new Applier(new Store(':memory:', randomUUID()))
+
+test('the time for which the process did not run is not blamed on the disk', async t => {
+  const time = new ManualClock()
+  let suspendedMs = 0
+  const applier = new Applier(new Store(':memory:', randomUUID()), {
+    ...time,
+    monotonic: () => time.monotonic() + suspendedMs,
+  })
+  const errors: Error[] = []
+  applier.pause()
+  void applier.replayNext(chain(epoch), { onError: error => errors.push(error) })
+  suspendedMs = 30_000
+  await time.advance(1000)
+  t.deepEqual(errors, [])
+  await time.advance(5000)
+  t.regex(errors[0]!.message, /its disk is stalled/)
+})
 
 test('entries advance the state in order', t => {
   const applier = memoryApplier()
