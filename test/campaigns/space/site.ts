@@ -16,6 +16,8 @@ import { Disk } from '../faults/disk.ts'
 export type Setup = Pick<TavolaClusterOptions, 'limits' | 'log'> & { diskMb?: number; isSingle?: boolean }
 
 export const ITEM_BYTES = 50_000
+/** A checkpoint frees the log of a tight disk every five seconds, so a shorter refusal does not show a full disk. */
+const FULL_MS = 15_000
 const WRITERS = 4
 const PATIENCE_MS = 240_000
 const MOST_WARNINGS = 30
@@ -112,14 +114,14 @@ export class Site {
   }
 
   /**
-   * Writes until `megabytes` are acknowledged or, without them, until nothing has been for five seconds. Every error
+   * Writes until `megabytes` are acknowledged or, without them, until nothing has been for `FULL_MS`. Every error
    * must be a refusal that matches `expected`.
    */
   async fill(table: string, expected: RegExp, megabytes?: number): Promise<void> {
     let [bytes, refusals, acceptedAt, refusedAt] = [0, 0, performance.now(), 0]
     const end = acceptedAt + 3 * PATIENCE_MS
     const write = async () => {
-      while (megabytes ? bytes < megabytes * 1e6 : refusedAt - acceptedAt < 5000) {
+      while (megabytes ? bytes < megabytes * 1e6 : refusedAt - acceptedAt < FULL_MS) {
         assert.ok(performance.now() < end, `only ${bytes} bytes were written`)
         try {
           await this.put(table)
