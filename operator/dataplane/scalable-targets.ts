@@ -52,7 +52,6 @@ export class ScalableTargets {
         }
       }
       // If this fails, the next operator repeats some events.
-      // If this fails, the next operator merely repeats some events.
       if (reported > before)
         this.#metadata.commit({ guards: [], puts: [{ key: SCALING_REPORTED, value: `${reported}` }] }).catch(() => {})
     })

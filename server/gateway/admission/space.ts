@@ -1,6 +1,7 @@
 /** Refuses new tables and records while their store is full. The writes of items are refused by their leaders. */
 
 import type { Clock } from '../../base/clock.ts'
+import { recent } from '../../base/recent.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { fullNodes, readShortages, SHARES } from '../../cluster/state/shortages.ts'
 import { dynamo } from '../../data/model/errors.ts'
@@ -50,13 +51,9 @@ export class SpaceAdmission {
 
 /** A read that fails or is slow yields the last result. The request then meets the outage itself, and reports it. */
 function cached<T>(clock: Clock, read: () => Promise<T>): () => Promise<T | undefined> {
-  let until = Number.NEGATIVE_INFINITY
   let last: T | undefined
-  let current: Promise<T | undefined>
-  return () => {
-    if (clock.monotonic() < until) return current
-    until = clock.monotonic() + CACHE_MS
+  return recent(clock, CACHE_MS, () => {
     const reading = read().then(result => (last = result))
-    return (current = withTimeout(clock, TIMEOUT_MS, reading).catch(() => last))
-  }
+    return withTimeout(clock, TIMEOUT_MS, reading).catch(() => last)
+  })
 }

@@ -128,7 +128,7 @@ async function damageNats({ site: { cluster }, random, diagnosed }: Scene, harm:
   await sleep(LEAD_MS)
   const whom = `${server.name}, ${files.length} files of streams${withRaft ? ' and of Raft' : ''}; then it led ${led} streams`
   if (!(await reportsLostLog(cluster.endpoints[0]!))) return whom
-  // NATS does not notice that the server lacks the old messages of idle logs. The status advises this step.
+  // The damaged server may lack the old messages of idle logs. The manual advises this step.
   await server.stop()
   await nats!.wipe(server)
   server.launch()

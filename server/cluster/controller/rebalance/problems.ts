@@ -73,7 +73,7 @@ function lossOf(table: string, partitions: PartitionState[], reports: Reports): 
   return {
     what: refusal ? `${loss}: ${refusal}` : loss,
     doing:
-      'put the current volumes of NATS back, or run `tavola recover`; if only one NATS server has lost files, restart it empty instead; keep the volumes of the storage nodes',
+      'put the current volumes of NATS back, or run `tavola recover`; if only one NATS server has lost files, first stop it and see whether this ends; keep the volumes of the storage nodes',
   }
 }
 
