@@ -216,8 +216,7 @@ export async function partitionChanges(
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
   const entries = await Promise.all(records.map(({ id }) => metadata.get(partitionKey(id))))
   const missing = records.filter((_, i) => !entries[i]).map(({ id }) => id)
-  const place = async () => placement.place(missing.length, await placement.desired(qualifiedName(table)), missing)
-  const places = missing.length === 0 ? [] : await place()
+  const places = missing.length === 0 ? [] : await placeNew(metadata, placement, table, missing)
   const guards = records.map(({ id }, i) => ({ key: partitionKey(id), version: entries[i]?.version ?? 0 }))
   const puts = records.map((record, i) => {
     const entry = entries[i]
@@ -225,6 +224,26 @@ export async function partitionChanges(
     return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
   })
   return { guards, puts }
+}
+
+/**
+ * Chooses the nodes of a table's new partitions. INV-H4: the children of a split or merge take over acknowledged writes,
+ * so they must not have fewer replicas than their parents. If too few nodes are available, they also get replicas on
+ * their parents' nodes, although those are down or being drained. The partitions of a new index are treated alike.
+ */
+async function placeNew(
+  metadata: Metadata,
+  placement: Placement,
+  table: TableRecord,
+  ids: string[],
+): Promise<string[][]> {
+  const desired = await placement.desired(qualifiedName(table))
+  const places = await placement.place(ids.length, desired, ids)
+  if (places.every(nodes => nodes.length >= desired.replicas)) return places
+  const sources = table.resharding?.parents ?? table.partitions.slice(0, 1).map(({ id }) => id)
+  const entries = await Promise.all(sources.map(id => metadata.get(partitionKey(id))))
+  const inherited = entries.flatMap(entry => (entry ? parsePartition(entry.value).replicas : []))
+  return places.map(nodes => [...new Set([...nodes, ...inherited])].slice(0, desired.replicas))
 }
 
 /** Tells whether the partition's record can stay: its schema differs only in the version, or it needs none. */
