@@ -76,7 +76,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         placement: { pool: DEFAULT_POOL, replicas: 1, partitions: options.partitions },
         repairAfterMs: Number.MAX_SAFE_INTEGER,
       },
-      reporters: { report: async () => host.report(), active: async () => host.active() },
+      reporters: { report: async () => host.report() },
       prepare: seed && (path => seedOnce(base, path, seed)),
       mount,
       async servePartitions(pipe) {

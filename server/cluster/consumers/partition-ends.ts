@@ -1,6 +1,7 @@
 /**
- * Finds out whether partitions have new entries, with one call per storage process and none per partition. An end is
- * known only while its leader has a valid lease and no write in progress. Without it, a consumer reads the partition.
+ * Finds out whether partitions have new entries or are in use, with one call per storage process and none per partition.
+ * An end is known only while its leader has a valid lease and no write in progress. Without it, a consumer reads the
+ * partition.
  */
 
 import type { Clock } from '../../base/clock.ts'
@@ -22,6 +23,8 @@ type Wait = { partition: string; seen: Position | undefined; signal: Signal; res
 export const ROUND_MS = 200
 /** The ends of a process that is slower than this count as unknown. */
 const ANSWER_MS = 500
+/** All partitions of a process that is slower than this count as in use. */
+const USE_ANSWER_MS = 2000
 
 export class PartitionEnds {
   readonly #deps: PartitionEndsDeps
@@ -36,19 +39,17 @@ export class PartitionEnds {
 
   /** Asks the processes that lead these partitions. The result has no end that was observed before this call. */
   async read(partitions: Iterable<string>): Promise<(partition: string) => End | undefined> {
-    const { leaders, clock } = this.#deps
-    const hosts = new Set<LeaderHost | undefined>()
-    for (const partition of partitions) hosts.add(leaders.hostOf?.(partition))
-    const answered = new Map<LeaderHost | undefined, HostEnds>()
-    const ask = async (host: LeaderHost | undefined) => {
-      if (!host) return
-      const ends = this.#hosts.get(host) ?? new HostEnds(host)
-      this.#hosts.set(host, ends)
-      await withTimeout(clock, ANSWER_MS, ends.refresh())
-      answered.set(host, ends)
+    const answered = await this.#askHosts(partitions, ANSWER_MS, ends => ends.refresh().then(() => ends))
+    return partition => answered.get(this.#hostOf(partition))?.of(partition)
+  }
+
+  /** Tells which of these partitions have lately had requests or entries. This is a hint, and false without a leader. */
+  async readUse(partitions: Iterable<string>): Promise<(partition: string) => boolean> {
+    const answered = await this.#askHosts(partitions, USE_ANSWER_MS, ends => ends.readUse())
+    return partition => {
+      const host = this.#hostOf(partition)
+      return host !== undefined && (answered.get(host)?.has(partition) ?? true)
     }
-    await Promise.allSettled([...hosts].map(ask))
-    return partition => answered.get(leaders.hostOf?.(partition))?.of(partition)
   }
 
   /**
@@ -63,6 +64,29 @@ export class PartitionEnds {
   /** Call this after the consumers have stopped. */
   stop(): void {
     this.#rounds.stop()
+  }
+
+  #hostOf(partition: string): LeaderHost | undefined {
+    return this.#deps.leaders.hostOf?.(partition)
+  }
+
+  /** Asks each process that leads one of the partitions. Those that fail or are too slow are missing in the result. */
+  async #askHosts<T>(
+    partitions: Iterable<string>,
+    limitMs: number,
+    question: (ends: HostEnds) => Promise<T>,
+  ): Promise<Map<LeaderHost | undefined, T>> {
+    const hosts = new Set<LeaderHost | undefined>()
+    for (const partition of partitions) hosts.add(this.#hostOf(partition))
+    const answered = new Map<LeaderHost | undefined, T>()
+    const ask = async (host: LeaderHost | undefined) => {
+      if (!host) return
+      const ends = this.#hosts.get(host) ?? new HostEnds(host)
+      this.#hosts.set(host, ends)
+      answered.set(host, await withTimeout(this.#deps.clock, limitMs, question(ends)))
+    }
+    await Promise.allSettled([...hosts].map(ask))
+    return answered
   }
 
   async #round(): Promise<void> {
@@ -80,16 +104,18 @@ export class PartitionEnds {
 
 /** The ends of the partitions that one process leads, as of its last answer. */
 class HostEnds {
-  readonly #ends = new Map<string, Position | null>()
+  readonly #host: LeaderHost
+  readonly #ends = new Map<string, { end: Position | null; isInUse: boolean | undefined }>()
   readonly #calls: SingleFlight<void>
   #version = 0
   #time = 0
 
   constructor(host: LeaderHost) {
+    this.#host = host
     this.#calls = new SingleFlight(async () => {
       const { version, time, isComplete, ends } = await host.ends(this.#version)
       if (isComplete) this.#ends.clear()
-      for (const [partition, end] of ends) this.#ends.set(partition, end)
+      for (const [partition, end, isInUse] of ends) this.#ends.set(partition, { end, isInUse })
       this.#version = version
       this.#time = time
     })
@@ -99,8 +125,19 @@ class HostEnds {
     return this.#calls.run()
   }
 
+  /** Returns the partitions that are in use, or undefined if the process cannot tell. */
+  async readUse(): Promise<Set<string> | undefined> {
+    await this.refresh()
+    const used = new Set<string>()
+    for (const [partition, { isInUse }] of this.#ends) {
+      if (isInUse === undefined) return this.#host.active && new Set(await this.#host.active())
+      if (isInUse) used.add(partition)
+    }
+    return used
+  }
+
   of(partition: string): End | undefined {
-    const position = this.#ends.get(partition) ?? undefined
+    const position = this.#ends.get(partition)?.end ?? undefined
     return position === undefined ? undefined : { position, time: this.#time }
   }
 }

@@ -59,7 +59,10 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
 }
 
 export function remoteHost(client: RpcCaller, address: string): LeaderHost {
-  return { ends: since => client.ask(address, replicas.ends, '', since) }
+  return {
+    ends: since => client.ask(address, replicas.ends, '', since),
+    active: () => client.ask(address, replicas.active, '', undefined),
+  }
 }
 
 /** Its methods fail with NotLeading if the replica is missing or unreachable. */

@@ -34,7 +34,6 @@ export interface StorageNode {
   replica(partition: string): PartitionReader | undefined
   standings(partitions: string[]): Map<string, ReplicaProgress>
   report(): ReplicaReport[]
-  active(): string[]
   ends(since: number): EndsAnswer
   snapshot(partition: string): AsyncIterable<Uint8Array>
   /** See Replica's `chainAt`. */

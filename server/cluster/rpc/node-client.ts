@@ -6,7 +6,6 @@ import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
 import {
-  active,
   chain,
   digest,
   distrust,
@@ -40,7 +39,6 @@ export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeC
 export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
-    active: async ({ node, address }) => client.ask(known(node, address), active, '', undefined),
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),
   }
 }

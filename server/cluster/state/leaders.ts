@@ -85,14 +85,19 @@ export interface TransactionLeader {
 }
 
 /**
- * The ends of the logs at `time`; see `Leader.settledEnd`. An end is null while the partition is busy. Unless the answer
- * `isComplete`, it has only the ends that have changed since the version in the question.
+ * `end` is `Leader.settledEnd`, or null while the partition is busy. `isInUse` says that the partition has lately had
+ * requests or entries. Version 0.3 does not send it.
  */
-export type EndsAnswer = { version: number; time: number; isComplete: boolean; ends: [string, Position | null][] }
+export type LedPartition = [id: string, end: Position | null, isInUse?: boolean]
+
+/** The state at `time`. Unless the answer `isComplete`, it has only what has changed since the version in the question. */
+export type EndsAnswer = { version: number; time: number; isComplete: boolean; ends: LedPartition[] }
 
 /** A process that leads partitions. */
 export interface LeaderHost {
   ends(since: number): EndsAnswer | Promise<EndsAnswer>
+  /** Returns the partitions that are in use. It is called only if the answers of `ends` lack `isInUse`. */
+  active?(): Promise<string[]>
 }
 
 export interface Leaders {

@@ -52,8 +52,6 @@ export type Store = 'metadata' | 'log'
 export interface Reporters {
   /** Returns the reports of all replicas on the node. It rejects if the node cannot be reached. */
   report(node: NodeRecord): Promise<ReplicaReport[]>
-  /** Returns the partitions that the node leads and that have lately had requests or entries. */
-  active?(node: NodeRecord): Promise<string[]>
   /** Returns the node's view of the service behind a store, or null if there is none or the node cannot tell. */
   quorum?(node: NodeRecord, store: Store): Promise<Quorum | null>
 }
@@ -69,19 +67,6 @@ export async function askForReports(reporters: Reporters, nodes: Iterable<NodeRe
   }
   await Promise.allSettled([...nodes].map(ask))
   return reports
-}
-
-/** Returns the partitions that are in use, or undefined unless every node can tell. */
-export async function askForActive(
-  reporters: Reporters,
-  nodes: NodeRecord[],
-  clock: Clock,
-): Promise<Set<string> | undefined> {
-  if (!reporters.active) return undefined
-  const asked = Promise.all(nodes.map(node => reporters.active!(node)))
-  // Without every answer, the caller treats all partitions as active.
-  const lists = await withTimeout(clock, ANSWER_MS, asked).catch(() => undefined)
-  return lists && new Set(lists.flat())
 }
 
 /** A replica that is at most this many entries behind counts as caught up. */

@@ -23,7 +23,6 @@ import type { EndsAnswer } from '../state/leaders.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
-import { Activity } from './activity.ts'
 import { Assignments } from './assignments.ts'
 import { Compactor } from './compactor.ts'
 import { Conversion } from './conversion/conversion.ts'
@@ -107,7 +106,6 @@ export class PartitionHost {
   readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
   readonly #hosted: Assignments
   readonly #idleFiles: IdleFiles | undefined
-  readonly #activity: Activity
   readonly #ends: EndJournal
   #unwatch: (() => void)[] = []
   #started = false
@@ -150,7 +148,6 @@ export class PartitionHost {
     const onClosed = (partition: string) => files.measure([partition])
     const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), onClosed }, idleLimits)
     this.#idleFiles = folder === undefined ? undefined : idleFiles
-    this.#activity = new Activity(clock)
     this.#ends = new EndJournal(clock)
     const own = {
       maxFormat,
@@ -231,11 +228,6 @@ export class PartitionHost {
     const replicas: Replica[] = []
     for (const { replica } of this.#hosted) if (replica?.closed === false) replicas.push(replica)
     return replicas
-  }
-
-  /** Returns the partitions that are led here and have lately had requests or entries. */
-  active(): string[] {
-    return this.#activity.recent(this.#hosted)
   }
 
   /** Answers `LeaderHost.ends`. */

@@ -163,7 +163,7 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
       return around(EndJournal.prototype, 'answer', (_, answer, ...question) => {
         const { ends, ...rest }: EndsAnswer = answer(...question)
         for (const [partition, end] of ends) first.set(partition, first.get(partition) ?? end)
-        return { ...rest, ends: ends.map(([partition]) => [partition, first.get(partition)]) }
+        return { ...rest, ends: ends.map(([partition, , isInUse]) => [partition, first.get(partition), isInUse]) }
       })
     },
   },

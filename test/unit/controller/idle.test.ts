@@ -6,7 +6,7 @@ import { Rebalancer } from '../../../server/cluster/controller/rebalance/rebalan
 import { AutoSplit } from '../../../server/cluster/controller/resharding/autosplit.ts'
 import { JobRunner, type Task } from '../../../server/cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
-import type { Leaders } from '../../../server/cluster/state/leaders.ts'
+import type { LeaderHost, Leaders } from '../../../server/cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { KnownPlaces, overNodes } from '../../../server/cluster/state/placement.ts'
 import { nodeKey, partitionKey } from '../../../server/cluster/state/records.ts'
@@ -49,12 +49,14 @@ test('tables in use are sampled in every round, and idle ones in turns', async t
   const busy = records[50]!.partitions[0]!.id
   const sampled: string[] = []
   const statistics = { items: 0, bytes: 0, local: {}, heat: { requests: 0 } }
-  const reporters = { report: async () => [], active: async () => [busy] }
+  const reporters = { report: async () => [] }
+  const host: LeaderHost = { ends: () => ({ version: 1, time: 0, isComplete: true, ends: [[busy, 0, true]] }) }
+  const find = (id: string) => sampled.push(id) && { statistics: () => statistics }
   const growth = new AutoSplit(
     {
       ...{ ...deps, reporters, placement: { desired: async () => DESIRED } },
       tables: { records: () => records } as unknown as Tables,
-      leaders: { find: (id: string) => sampled.push(id) && { statistics: () => statistics } } as unknown as Leaders,
+      leaders: { find, hostOf: () => host } as unknown as Leaders,
     },
     { splitBytes: 1e9, splitRate: 0 },
   )
@@ -67,7 +69,7 @@ test('tables in use are sampled in every round, and idle ones in turns', async t
     for (const id of ids) seen.add(id)
   }
   t.is(seen.size, 100)
-  reporters.active = () => Promise.reject(new Error('an earlier version lacks this method'))
+  host.ends = () => Promise.reject(new Error('an earlier version lacks this method'))
   t.is((await round()).length, 100)
 })
 

@@ -41,7 +41,6 @@ export function nodeWith(leader: WholeLeader | undefined): StorageNode {
     replica: () => undefined,
     standings: () => new Map(),
     report: () => [],
-    active: () => [],
     ends: () => ({ version: 1, time: 0, isComplete: true, ends: [] }),
     snapshot: () => {
       throw new Error('it is not here')

@@ -1,7 +1,6 @@
 /** What a storage node does about idle partitions. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { Activity } from '../../../server/cluster/storage-node/activity.ts'
 import { FollowerProgress, GRACE } from '../../../server/cluster/storage-node/follower-progress.ts'
 import { IdleFiles } from '../../../server/cluster/storage-node/idle-files.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
@@ -112,16 +111,4 @@ test('the grace period of a settled follower begins when its node stops answerin
   t.is(progress.durable('p199'), 5)
   await round()
   t.is(progress.durable('p199'), 9)
-})
-
-test('a partition is active for a while after it gets a leader, a request or an entry', async t => {
-  const clock = new ManualClock()
-  const activity = new Activity(clock)
-  const [a, b] = [{ activity: 1 }, { activity: 1 }]
-  const partitions = Object.entries({ a, b, followed: undefined }).map(([id, leader]) => ({ id, leader }))
-  t.deepEqual(activity.recent(partitions), ['a', 'b'])
-  await clock.advance(40_000)
-  t.deepEqual(activity.recent(partitions), [])
-  b.activity += 1
-  for (let i = 0; i < 2; i++) t.deepEqual(activity.recent(partitions), ['b'])
 })

@@ -2,7 +2,9 @@
 import test from 'ava'
 import { abortedWhen, NEVER_ABORTED } from '../../../server/base/signal.ts'
 import { PartitionEnds } from '../../../server/cluster/consumers/partition-ends.ts'
-import type { EndsAnswer } from '../../../server/cluster/state/leaders.ts'
+import type { Answering } from '../../../server/cluster/rpc/method.ts'
+import { active } from '../../../server/cluster/rpc/methods/replicas.ts'
+import type { EndsAnswer, LeaderHost } from '../../../server/cluster/state/leaders.ts'
 import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { item, put } from '../partition/fixtures.ts'
@@ -11,12 +13,16 @@ import { lead } from '../replica/fakes.ts'
 function hosting(count: number) {
   const clock = new ManualClock()
   const led = new Map<string, number | undefined>(Array.from({ length: count }, (_, i) => [`p${i}`, 5]))
+  const requests = new Map<string, number>()
   const answers: EndsAnswer[] = []
   const process = { journal: new EndJournal(clock), fault: undefined as (() => Promise<never>) | undefined }
   const host = {
     ends(since: number) {
       if (process.fault) return process.fault()
-      const partitions = [...led].map(([id, settledEnd]) => ({ id, leader: { settledEnd } }))
+      const partitions = [...led].map(([id, settledEnd]) => ({
+        id,
+        leader: { settledEnd, activity: requests.get(id) ?? 0 },
+      }))
       answers.push(process.journal.answer(partitions, since))
       return answers.at(-1)!
     },
@@ -26,7 +32,7 @@ function hosting(count: number) {
   const waitForAll = () => {
     for (const id of led.keys()) void ends.changed(id, 5, NEVER_ABORTED).then(() => woken.push(id))
   }
-  return { clock, led, answers, process, ends, woken, waitForAll }
+  return { clock, led, requests, host, answers, process, ends, woken, waitForAll }
 }
 
 test('idle partitions appear in one answer, and wake nobody until they change', async t => {
@@ -71,6 +77,51 @@ test('the questions end with the last wait', async t => {
   void ends.changed('p0', 5, aborted)
   await clock.advance(10_000)
   t.is(answers.length, 5)
+})
+
+test('a partition is in use for a while after it gets a leader or a request', async t => {
+  const { clock, led, requests, ends } = hosting(2)
+  const used = async () => ['p0', 'p1', 'followed'].filter(await ends.readUse(led.keys()))
+  t.deepEqual(await used(), ['p0', 'p1'])
+  await clock.advance(40_000)
+  t.deepEqual(await used(), [])
+  requests.set('p1', 1)
+  for (let i = 0; i < 2; i++) t.deepEqual(await used(), ['p1'])
+  led.delete('p1')
+  t.deepEqual(await used(), [], 'a complete answer does not put idle partitions in use')
+})
+
+test('reads wake no consumer, and a steady flow of them is reported once', async t => {
+  const { clock, requests, answers, woken, waitForAll } = hosting(3)
+  waitForAll()
+  await clock.advance(40_000)
+  answers.length = 0
+  for (let count = 1; count <= 100; count++) {
+    requests.set('p1', count)
+    await clock.advance(1000)
+  }
+  t.deepEqual(woken, [])
+  t.deepEqual(
+    answers.flatMap(({ ends }) => ends),
+    [['p1', 5, true]],
+  )
+})
+
+test('version 0.3 can ask for the partitions in use, and be asked', async t => {
+  const { clock, led, requests, host } = hosting(2)
+  const askActive = async () => active.call({ node: host } as unknown as Answering, '', undefined)
+  t.deepEqual(await askActive(), ['p0', 'p1'])
+  await clock.advance(40_000)
+  requests.set('p1', 1)
+  t.deepEqual(await askActive(), ['p1'])
+
+  const released: LeaderHost = {
+    ends: () => ({ version: 1, time: 0, isComplete: true, ends: [...led.keys()].map(id => [id, 5]) }),
+    active: askActive,
+  }
+  const ends = new PartitionEnds({ leaders: { hostOf: () => released }, clock })
+  t.deepEqual([...led.keys()].filter(await ends.readUse(led.keys())), ['p1'])
+  t.is((await ends.read(['p0']))('p0')?.position, 5)
 })
 
 test('a leader has no settled end during a write, or after it has stopped', async t => {

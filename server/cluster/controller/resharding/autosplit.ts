@@ -7,17 +7,12 @@ import type { Random } from '../../../base/random.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
 import { listNodes } from '../../state/records.ts'
-import {
-  askForActive,
-  askForReports,
-  hasRoom,
-  type ReplicaReport,
-  type Reporters,
-} from '../../state/replica-reports.ts'
+import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
 import { beginResharding, type Cuts } from './resharding.ts'
 import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy, weightOfVectors } from './split-policy.ts'
 
@@ -47,6 +42,7 @@ const IDLE_PER_ROUND = 16
 export class AutoSplit extends Periodic {
   readonly #deps: AutoSplitDeps
   readonly #policy: SplitLimits
+  readonly #ends: PartitionEnds
   readonly #samples = new Map<string, Sample>()
   /** The place of the idle table that is checked next, and the number of idle partitions that may be sampled. */
   #turn = 0
@@ -61,6 +57,7 @@ export class AutoSplit extends Periodic {
     )
     this.#deps = deps
     this.#policy = policy
+    this.#ends = new PartitionEnds(deps)
   }
 
   override stop(): void {
@@ -70,26 +67,21 @@ export class AutoSplit extends Periodic {
 
   /** Checks the tables that are in use and some idle ones, and starts the splits and merges that are due. */
   async check(): Promise<void> {
-    const { tables, reporters, clock } = this.#deps
-    const all = allRecords(tables)
+    const all = allRecords(this.#deps.tables)
     const count = all.reduce((sum, table) => sum + countOf(table), 0)
     if (this.#samples.size > count) this.#forgetAllBut(all)
-    const active =
-      count > IDLE_PER_ROUND ? await askForActive(reporters, await listNodes(this.#deps.metadata), clock) : undefined
-    for (const table of active ? this.#choose(all, active) : all)
+    for (const table of count > IDLE_PER_ROUND ? await this.#choose(all) : all)
       if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
   }
 
   #forgetAllBut(tables: readonly TableRecord[]): void {
-    const owners = tables.flatMap(table => [table, ...table.globalIndexes])
-    const live = new Set(owners.flatMap(({ partitions }) => partitions.map(({ id }) => id)))
+    const live = new Set(tables.flatMap(partitionsOf))
     for (const id of this.#samples.keys()) if (!live.has(id)) this.#samples.delete(id)
   }
 
-  #choose(all: readonly TableRecord[], active: Set<string>): Set<TableRecord> {
-    const isActive = ({ id }: PartitionSlice) => active.has(id)
-    const hasActive = ({ partitions }: Pick<TableRecord, 'partitions'>) => partitions.some(isActive)
-    const chosen = new Set(all.filter(table => hasActive(table) || table.globalIndexes.some(hasActive)))
+  async #choose(all: readonly TableRecord[]): Promise<Set<TableRecord>> {
+    const isInUse = await this.#ends.readUse(all.flatMap(partitionsOf))
+    const chosen = new Set(all.filter(table => partitionsOf(table).some(isInUse)))
     this.#credit = Math.min(this.#credit, 0) + IDLE_PER_ROUND
     for (let left = all.length; left > 0 && this.#credit > 0; left--) {
       this.#turn = (this.#turn + 1) % all.length
@@ -167,6 +159,10 @@ export class AutoSplit extends Periodic {
     const idleMs = isIdle(rate, this.#policy) ? before.idleMs + passed : 0
     this.#samples.set(id, { bytes, rate, middle: load.middle, hashes, busyMs, idleMs, requests: load.requests, at })
   }
+}
+
+function partitionsOf(table: TableRecord): string[] {
+  return [table, ...table.globalIndexes].flatMap(({ partitions }) => partitions.map(({ id }) => id))
 }
 
 function countOf({ partitions, globalIndexes }: TableRecord): number {

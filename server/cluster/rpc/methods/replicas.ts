@@ -70,14 +70,16 @@ export const succeed = nodeMethod('succeed', json<TransferState>(), nothing, ({ 
 /** Returns the state of the node's replicas, for the controller and `tavola status`. */
 export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ node }) => node.report())
 
-/** Returns the partitions that the node leads and that are in use. Earlier versions lack this method. */
-export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) => node.active())
-
 /** The node's main process answers this itself (main/storage-node.ts). Earlier versions lack this method. */
 export const quorum = nodeMethod('quorum', json<Store>(), json<Quorum | null>(), () => null)
 
 /** Each process answers for the partitions that it leads. Earlier versions lack this method. */
 export const ends = nodeMethod('ends', json<number>(), json<EndsAnswer>(), ({ node }, _, since) => node.ends(since))
+
+/** Returns the partitions that `ends` shows as in use. Only version 0.3 calls it, or needs to be asked this way. */
+export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) =>
+  node.ends(0).ends.flatMap(([id, , isInUse]) => (isInUse ? [id] : [])),
+)
 
 /** Begins a transfer of the partition's file and returns its number for `snapshotNext`. */
 export const snapshotOpen = nodeMethod('snapshot.open', nothing, json<number>(), ({ node, sendings }, partition) =>
