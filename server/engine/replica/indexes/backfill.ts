@@ -20,7 +20,7 @@ import { boundsOf } from '../../store/ranges.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image, Page, RowRange, Stamp } from '../../store/rows.ts'
 import type { StampReader } from '../../store/stamps.ts'
-import { PagePace, type PagePaceDeps, type PageSize } from '../page-pace.ts'
+import { BackfillPages, type BackfillPagesDeps, type PageSize } from './backfill-pages.ts'
 
 const PAUSE_MS = 1
 const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
@@ -28,7 +28,7 @@ const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
 export type BackfillDeps = {
   reader: StoreReader
   items: Items
-  pacing: PagePaceDeps
+  pacing: BackfillPagesDeps
   /** Proposes the evaluated writes, so that a page never contains a row whose write could be lost without it. */
   proposeWrites(): void
   /** Returns a row's image as the next write would see it. */
@@ -71,11 +71,11 @@ export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefin
 
 /** Resolves when the rows are all logged, or when stopped. */
 export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<void> {
-  const pace = new PagePace(FULL_PAGE, deps.pacing)
+  const pages = new BackfillPages(FULL_PAGE, deps.pacing)
   while (!deps.signal.aborted) {
     const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
     if (state.done) return
-    const size = await pace.next()
+    const size = await pages.next()
     if (deps.signal.aborted) return
     const read = await loadPage(made, deps, pageAfter(state.cursor, size))
     await deps.room()

@@ -9,10 +9,10 @@ import type { StoreReader } from '../../store/reader.ts'
 import type { StampReader } from '../../store/stamps.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
-import type { PagePaceDeps } from '../page-pace.ts'
 import type { AppendPipeline } from '../pipeline.ts'
 import type { Expiries } from '../streams/ttl.ts'
 import { type Backfilled, backfill, indexBackfill, type LatestVersions, wholeBackfill } from './backfill.ts'
+import type { BackfillPagesDeps } from './backfill-pages.ts'
 import type { IndexReceiver } from './receiver.ts'
 import type { IndexSenders } from './senders.ts'
 
@@ -27,7 +27,7 @@ export type IndexBuildDeps = {
   senders: IndexSenders
   expiries: Expiries
   clock: Clock
-  pacing: PagePaceDeps
+  pacing: BackfillPagesDeps
   signal: Signal
 }
 

@@ -1,6 +1,7 @@
 /** Takes a bulk operation from its last checkpoint to the end of its input, one batch after the other. */
 
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { Pacer } from '../../../base/pacer.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import { schemaOf } from '../../../data/model/table.ts'
@@ -25,6 +26,7 @@ const CHECKPOINT_MS = 1000
 /** A checkpoint is also saved after this many records, which limits the size of receipts. */
 const CHECKPOINT_RECORDS = 16_384
 const PAUSE_MS = 100
+const LEAST_PAUSE_MS = 0.01
 
 const REMAINDER = 'Remainder of the file will not be processed.'
 
@@ -35,9 +37,9 @@ export class Ingestion {
   readonly #parts: JobParts
   readonly #input: BulkInput
   readonly #output: BulkOutput
-  /** These are monotonic times. */
+  readonly #pacer: Pacer
+  /** This is a monotonic time. */
   #savedAt: number
-  #mayWriteAt = 0
 
   constructor(deps: IngestionDeps, parts: JobParts, input: BulkInput) {
     this.#deps = deps
@@ -45,6 +47,7 @@ export class Ingestion {
     this.#input = input
     this.progress = structuredClone(parts.attempt.record.checkpoint)
     this.#output = new BulkOutput(deps, parts.attempt.record, this.progress)
+    this.#pacer = new Pacer(deps.clock, parts.attempt.record.parameters.maxUnits ?? Number.POSITIVE_INFINITY)
     this.#savedAt = deps.clock.monotonic()
   }
 
@@ -117,7 +120,7 @@ export class Ingestion {
       if (type === 'ERROR') [failed, tableBytes] = [failed + 1, tableBytes - billedBytes(size)]
       await this.#output.report(type, { arn, index: progress.index + i, message, newImage, oldImage })
     })
-    this.#mayWriteAt = began + (1000 * units) / (attempt.record.parameters.maxUnits ?? Number.POSITIVE_INFINITY)
+    this.#pacer.charge(units, clock.monotonic() - began)
     progress.number += records.length
     progress.index += records.length
     progress.processed += records.length
@@ -147,8 +150,9 @@ export class Ingestion {
 
   async #awaitCapacity(): Promise<void> {
     const { clock } = this.#deps
-    while (clock.monotonic() < this.#mayWriteAt) {
-      await sleep(clock, Math.min(PAUSE_MS, this.#mayWriteAt - clock.monotonic()))
+    // Timers cannot wait for the tiny remainders that rounding leaves.
+    while (this.#pacer.waitMs > LEAST_PAUSE_MS) {
+      await sleep(clock, Math.min(PAUSE_MS, this.#pacer.waitMs))
       this.#parts.signal.throwIfAborted()
     }
   }

@@ -1,7 +1,7 @@
 /** A backfill yields to requests, and still finishes. */
 import test from 'ava'
+import { BackfillPages, type PageSize } from '../../../server/engine/replica/indexes/backfill-pages.ts'
 import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
-import { PagePace, type PageSize } from '../../../server/engine/replica/page-pace.ts'
 import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
 
 const FULL: PageSize = { limit: 200, maxBytes: 1_000_000 }
@@ -21,14 +21,14 @@ function given() {
   }
   const size = { items: 100_000, bytes: 0 }
   const requests = new RecentRequests(clock)
-  const pace = new PagePace(FULL, { clock, requests, size: () => size })
+  const pages = new BackfillPages(FULL, { clock, requests, size: () => size })
 
   /** Lets the previous page take `workMs`, and returns the rest and the size of the next one. */
   async function step(workMs: number, hasRequests = true) {
     time += workMs
     if (hasRequests) requests.note()
     const begun = time
-    const { limit, maxBytes } = await pace.next()
+    const { limit, maxBytes } = await pages.next()
     return { restMs: time - begun, limit, maxBytes }
   }
   return { clock, size, requests, step }

@@ -1,18 +1,19 @@
 /**
- * Paces a backfill, which works through a partition page by page.
+ * Chooses the size of a backfill's pages, and the time that each is charged to its pacer.
  *
  * A request that arrives during a page waits for it, so pages are small while the process serves requests. A page uses
  * the same thread, disk and log as the requests, so its duration rises with their latency. The backfill rests for a
  * multiple of that duration. Under overload, it stops yielding before it would fall below a full page in SLOWEST_MS, or
  * behind the partition's growth.
  */
-import { type Clock, sleep } from '../../base/clock.ts'
-import type { RowStatistics } from '../store/rows.ts'
-import type { RecentRequests } from './recent-requests.ts'
+import { type Clock, sleep } from '../../../base/clock.ts'
+import { Pacer } from '../../../base/pacer.ts'
+import type { RowStatistics } from '../../store/rows.ts'
+import type { RecentRequests } from '../recent-requests.ts'
 
 export type PageSize = { limit: number; maxBytes: number }
 
-export type PagePaceDeps = {
+export type BackfillPagesDeps = {
   clock: Clock
   requests: RecentRequests
   /** Returns the current size of the partition. */
@@ -27,17 +28,20 @@ const SLOWEST_MS = 500
 /** With this many rows for each new one, a partition grows by at most two thirds during the backfill. */
 const ROWS_PER_NEW_ROW = 2
 
-export class PagePace {
+export class BackfillPages {
   readonly #full: PageSize
-  readonly #deps: PagePaceDeps
+  readonly #deps: BackfillPagesDeps
+  /** Its units are milliseconds. */
+  readonly #pacer: Pacer
   #pageBegunAt: number | undefined
   /** The partition's size in full pages when it was last read. */
   #seen: { at: number; pages: number } | undefined
 
   /** `full` is the size of a page while there are no requests. */
-  constructor(full: PageSize, deps: PagePaceDeps) {
+  constructor(full: PageSize, deps: BackfillPagesDeps) {
     this.#full = full
     this.#deps = deps
+    this.#pacer = new Pacer(deps.clock, 1000)
   }
 
   /** Waits until the next page may begin, and returns its size. Call it when the previous page is done. */
@@ -48,7 +52,8 @@ export class PagePace {
     let share = 1
     if (requests.exist) {
       const workedMs = now - (this.#pageBegunAt ?? now)
-      const restMs = Math.max(0, Math.min(REST_FACTOR * workedMs, slowestMs - workedMs))
+      const costMs = Math.min((1 + REST_FACTOR) * workedMs, slowestMs)
+      const restMs = this.#pacer.charge(costMs, workedMs)
       if (restMs > 0) await sleep(clock, restMs)
       share = Math.min(1, Math.max(LEAST_SHARE, (workedMs + restMs) / slowestMs))
     }
