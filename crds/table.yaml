@@ -563,8 +563,8 @@ spec:
                   type: string
                   enum: [ENABLE, ENABLED, DISABLE, DISABLED]
                 tableReplicas:
-                  description: Replicas in other regions, which make this a global table. Removing an entry deletes the table
-                    in that region, if this region has created it. Replicas that were never listed are left alone.
+                  description: The other regions, which make this a global table. Removing an entry deletes the table
+                    in that region, if this region has created it. Regions that were never listed are left alone.
                   type: array
                   maxItems: 65
                   x-kubernetes-list-type: map
@@ -1081,20 +1081,20 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 tableReplicas:
-                  description: The replicas in other regions, whoever has created them.
+                  description: The other regions, whoever has added them.
                   type: array
                   x-kubernetes-list-type: atomic
                   items:
                     type: object
                     properties:
                       regionName:
-                        description: The region of the replica.
+                        description: The name of the region.
                         type: string
                       replicaStatus:
-                        description: The status of the replica in the DynamoDB API.
+                        description: The status of that region in the DynamoDB API.
                         type: string
                 syncedReplicas:
-                  description: The regions of spec.tableReplicas that have had a replica, with the overrides that were applied.
+                  description: The regions of spec.tableReplicas that have had the table, with the overrides that were applied.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
     # Both versions have one schema. Objects are stored as v1alpha1, so that an upgrade can be rolled back.

@@ -41,7 +41,7 @@ export type VectorIndex = Member<'vectorIndexes'>[number]
 export type RestoreFrom = Member<'restoreFrom'>
 /** The table of the same name in another region. */
 export type TableReplica = Member<'tableReplicas'>[number]
-/** The overrides of one replica; see specs/replicas.ts. */
+/** The overrides of one region; see specs/regions.ts. */
 export type Overrides = Record<string, string | number>
 /** With `central`, the other fields have no effect. */
 export type Storage = Member<'storage'>
@@ -70,7 +70,7 @@ export type TableStatus = {
   /** What resource and table last agreed on; see specs/settings.ts. */
   synced?: Settings
   tableReplicas?: { regionName: string; replicaStatus: string }[]
-  /** The regions that were listed while they had a replica, with the overrides that were last applied. */
+  /** The regions that were listed while they had the table, with the overrides that were last applied. */
   syncedReplicas?: Record<string, Overrides>
 }
 

@@ -182,7 +182,7 @@ export const OPERATIONS: OperationRow[] = [
     limits:
       "one kind of change at a time; DynamoDB's quotas for decreases, billing switches, table class and encryption",
     differences:
-      'Changes take milliseconds, except for index backfills and replicas. Deletion protection has no cooldown.',
+      'Changes take milliseconds, except for index backfills and new regions. Deletion protection has no cooldown.',
   },
   { name: 'UpdateTableReplicaAutoScaling', state: 'works' },
   {

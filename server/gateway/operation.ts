@@ -52,7 +52,7 @@ export type RequestContext = Authorization & {
 }
 
 /** What requests must first learn from other regions, and from auto scaling. Errors: ValidationException. */
-export type ReplicaChecks = {
+export type RegionChecks = {
   regions(): string[]
   /** Returns the running check of a new process for an older copy of the table. */
   startCheck(table: TableRecord): Promise<void> | undefined
@@ -68,7 +68,7 @@ export type Call = RequestContext & {
   streams: Streams
   region: string
   explainFailure?: ExplainFailure
-  replicas?: ReplicaChecks
+  regionChecks?: RegionChecks
   /** Auto scaling makes the call. */
   isScaling?: boolean
 }

@@ -54,9 +54,9 @@ test.serial('a removal needs --yes, and a wrong name stops all of it', async t =
   const expected = [
     /^0 .*carts.*orders.*users.*will be missing.*still answers.*Nothing was changed/s,
     /^1 .*either the names of tables or --all/,
-    /^1 .*There is no table typo with a replica in eu-west-1/,
-    /^1 .*No table has a replica in us-east-1.*There are replicas in eu-west-1/,
-    /^1 .*No table has a replica in eu-west-1/,
+    /^1 .*There is no table typo that is shared with eu-west-1/,
+    /^1 .*No table is shared with us-east-1.*The other regions are eu-west-1/,
+    /^1 .*No table is shared with eu-west-1/,
   ]
   for (const [i, output] of outputs.entries()) t.regex(output, expected[i]!)
   t.is(await statusOf(east.db, 'orders'), 'ACTIVE, eu-west-1 ACTIVE')

@@ -182,7 +182,7 @@ test.serial('an empty region is named, exchanges nothing, and continues when its
   await makeTable(west.db, { name: TableName, key: 'pk:S' })
   await put(west, 'regional')
   await east.docs.delete({ TableName, Key: { pk: 'deleted' } })
-  await matches(t, () => problemsOf(east), /eu-west-1 has lost its replica.*tavola remove-replica eu-west-1 orders/)
+  await matches(t, () => problemsOf(east), /eu-west-1 has lost its table.*tavola remove-replica eu-west-1 orders/)
   t.deepEqual(await itemsOf(west, TableName), [{ pk: 'regional' }])
 
   await swap('empty', 'original')

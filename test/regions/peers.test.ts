@@ -141,7 +141,7 @@ test('with authentication, a peer reaches only the tables that it shares, in the
     )
   t.is(await compare({}), 'done')
   for (const change of [{ table: 'private' }, { table: 'missing' }, { account: BANK }, { from: to }, { to: from }])
-    t.regex(await compare(change), /^ResourceNotFoundException: It has no replica/, JSON.stringify(change))
+    t.regex(await compare(change), /^ResourceNotFoundException: It has no table/, JSON.stringify(change))
   t.regex(await compare({ fromRegion: south.name }, keyOf(EAST, south.name)), /^ResourceNotFoundException/)
   t.regex(await compare({}, keyOf(EAST, south.name)), /^AccessDeniedException/)
   t.regex(await compare({}, userKeyOf('shop')), /^AccessDeniedException/)

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DynamoDB, UpdateTableCommandInput } from '@aws-sdk/client-dynamodb'
-import { PEER_TARGET, REPLICA_ADMIN_TARGET } from '../../server/cluster/state/regions.ts'
+import { PEER_TARGET, REGION_ADMIN_TARGET } from '../../server/cluster/state/regions.ts'
 import { type Credentials, signRequest } from '../../server/gateway/signing/sign.ts'
 import type { Timing } from '../../server/services/global-tables/timing.ts'
 import { type Api, connect, type Plain } from '../api/api.ts'
@@ -134,7 +134,7 @@ export async function itemsOf({ docs }: Api, TableName: string, IndexName?: stri
 
 /** Calls an operation that the AWS SDK lacks. The result is `done`, or the error's code and message. */
 export async function callOwn({ node, name }: Region, operation: string, input: object, credentials: Credentials) {
-  const target = operation === 'RemoveLostReplica' ? REPLICA_ADMIN_TARGET : PEER_TARGET
+  const target = operation === 'RemoveLostReplica' ? REGION_ADMIN_TARGET : PEER_TARGET
   const body = JSON.stringify(input)
   const unsigned = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `${target}.${operation}` }
   const options = { credentials, region: name, service: 'dynamodb', now: Date.now() }

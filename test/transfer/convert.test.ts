@@ -16,7 +16,7 @@ const sample = (name: string) => readFileSync(pathOf(name), 'utf8')
 
 /** The output is read as YAML 1.1, as kubectl reads it. */
 function convert(text: string, values: Record<string, string> = {}, region?: string) {
-  const { tables, skipped, notes } = readTemplate(text, { region, withReplicas: true, values: Object.entries(values) })
+  const { tables, skipped, notes } = readTemplate(text, { region, withRegions: true, values: Object.entries(values) })
   const resources = parseAllDocuments(formatResources(tables), { version: '1.1' }).map(document => document.toJS())
   return { resources, specs: resources.map(({ spec }) => spec), skipped, notes }
 }
@@ -127,15 +127,12 @@ test('a global table becomes the table of the chosen region, with the others as 
   ])
   t.deepEqual(skipped, [])
   t.deepEqual(readTemplate(sample('global.template.json'), { region: 'us-east-1', values: [] }).skipped, [
-    'Carts.Properties.Replicas[0]: the replica in eu-west-1 is not created. Add it with UpdateTable.',
+    'Carts.Properties.Replicas[0]: the region eu-west-1 is left out. Add it with UpdateTable.',
   ])
   const fixed = sample('global.template.json').replace('{ "Ref": "AWS::Region" }', '"us-east-1"')
   const west = convert(fixed, {}, 'eu-west-1')
   t.is(west.specs[0].provisionedThroughput.readCapacityUnits, 9)
-  t.regex(
-    west.skipped.join(),
-    /Replicas\[1\]\.DeletionProtectionEnabled: this must be set in the region of the replica/,
-  )
+  t.regex(west.skipped.join(), /Replicas\[1\]\.DeletionProtectionEnabled: this must be set in that region/)
   t.throws(() => convert(sample('global.template.json'), {}, 'eu-west-1'), { message: /a region is listed twice/ })
   const elsewhere = sample('global.template.json').replace('{ "Ref": "AWS::Region" }', '"eu-north-1"')
   t.throws(() => convert(elsewhere), { message: /Choose one with --region: eu-west-1, eu-north-1/ })

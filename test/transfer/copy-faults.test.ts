@@ -196,7 +196,7 @@ test.serial('the description of an on-demand table becomes valid CreateTable inp
   to.intercept = ({ operation, input }) => void (operation === 'CreateTable' && inputs.push(input))
   const run = start()
   t.is(await run.exit, 0)
-  t.regex(run.output.messages, /The replica in eu-west-1 is left out/)
+  t.regex(run.output.messages, /The region eu-west-1 is left out/)
   const keyOf = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }]
   t.deepEqual(inputs, [
     {

@@ -18,7 +18,7 @@ const TABS: [id: string, title: string, content: ComponentType<TabProps>][] = [
   ['monitoring', 'Monitoring', lazy(async () => (await import('./monitoring.tsx')).MonitoringTab)],
   ['indexes', 'Indexes', lazy(async () => (await import('./indexes.tsx')).IndexesTab)],
   ['triggers', 'Triggers', lazy(async () => (await import('./triggers.tsx')).TriggersTab)],
-  ['replicas', 'Replicas', lazy(async () => (await import('./replicas.tsx')).ReplicasTab)],
+  ['replicas', 'Regions', lazy(async () => (await import('./regions.tsx')).RegionsTab)],
   ['backups', 'Backups', lazy(async () => (await import('./recovery.tsx')).RecoveryTab)],
   ['transfer', 'Import and export', lazy(async () => (await import('./transfer.tsx')).TransferTab)],
   ['settings', 'Settings', lazy(async () => (await import('./settings.tsx')).SettingsTab)],
@@ -74,7 +74,7 @@ function Summary({ table }: { table: Table }) {
   return (
     <>
       <State state={table.TableStatus} />
-      {Boolean(table.Replicas?.length) && <span>Replica in {region}</span>}
+      {Boolean(table.Replicas?.length) && <span>Region {region}</span>}
       <span>{plural(table.ItemCount, 'item')}</span>
       <span>{bytes(table.TableSizeBytes)}</span>
       <span class="key">

@@ -809,7 +809,7 @@ groups:
           severity: warning
         annotations:
           problem: ReplicaSettingsRefused
-          summary: 'A replica of a global table cannot adopt a setting of the others.'
+          summary: 'A region of a global table cannot adopt a setting of the others.'
           action: >-
             Run `tavola status` for the cause, such as an encryption key that this region lacks. Remove the cause, or
             change the setting back. Items are still replicated.
@@ -820,10 +820,10 @@ groups:
           severity: warning
         annotations:
           problem: ReplicaCreationFailed
-          summary: 'Another region has refused a new replica of a global table.'
+          summary: 'Another region has refused to join a global table.'
           action: >-
             Run `tavola status` for the cause, such as a quota or a table of the same name. Remove it, and add the
-            replica again. Otherwise the alert ends after a day.
+            region again. Otherwise the alert ends after a day.
 
       - alert: TavolaReplicaRemoved
         expr: max(tavola_problems{reason="ReplicaRemoved"}) > 0
@@ -834,7 +834,7 @@ groups:
           summary: 'A table was removed from its global table, and is now regional.'
           action: >-
             Send its clients to another region, because their writes stay here. Save the items that only this region
-            has, delete the table, and add the replica again; see docs/operate/global-tables.md. The alert ends with the
+            has, delete the table, and add the region again; see docs/operate/global-tables.md. The alert ends with the
             table, or after 7 days.
 
       - alert: TavolaRegionOutdated
@@ -846,7 +846,7 @@ groups:
           summary: 'This region runs from an older copy of a global table, and refuses its reads and writes.'
           action: >-
             Send its clients to another region. The status says whether the table is repairing itself. If it is not,
-            put the latest data back, or remove the replica and add it again; see docs/operate/global-tables.md.
+            put the latest data back, or remove the region and add it again; see docs/operate/global-tables.md.
 
       - alert: TavolaReplicaChangeUndone
         expr: max(tavola_problems{reason="ReplicaChangeUndone"}) > 0
@@ -876,7 +876,7 @@ groups:
           severity: critical
         annotations:
           problem: ReplicaIncomplete
-          summary: 'A new replica lost its last peer while it was being copied, and lacks some items.'
+          summary: 'A new region lost its last peer while it was being copied, and lacks some items.'
           action: >-
             Do not send clients to this table. Copy the missing items from another region or a backup, or delete the
             table. The alert ends with the table, or after 7 days.

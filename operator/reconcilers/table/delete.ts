@@ -11,7 +11,7 @@ import { deregisterTargets } from '../scaling/capacity.ts'
 import { leave, notePlace, placesOf } from './former-pools.ts'
 import { recordOwner } from './ownership.ts'
 import { findTable, patchTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
-import { removeAllReplicas } from './replicas.ts'
+import { removeAllRegions } from './regions.ts'
 
 const REQUEUE_MS = 1000
 const SLOW_REQUEUE_MS = 30_000
@@ -79,7 +79,7 @@ async function deleteTable(work: ReconcileState, context: Context): Promise<Paus
       if (table.spec.deletionProtectionEnabled !== false) return protectedPause(name)
       await api.call('UpdateTable', { TableName: name, DeletionProtectionEnabled: false })
     }
-    const pause = await removeAllReplicas(work, context)
+    const pause = await removeAllRegions(work, context)
     if (pause) return pause
     await api.call('DeleteTable', { TableName: name })
     context.record(table, 'Normal', 'Deleting', `Deleting the table ${name}.`)

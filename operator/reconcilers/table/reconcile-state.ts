@@ -22,7 +22,7 @@ export type ReconcileState = {
   /** One message for each setting that the API refused. */
   refused: string[]
   /** The next value of `status.syncedReplicas`. */
-  replicas: Map<string, Overrides>
+  regions: Map<string, Overrides>
   /** The installation knows no other region, so `tableReplicas` has no effect. */
   lacksPeers?: boolean
 }
@@ -43,7 +43,7 @@ export function workOf(table: Table, context: Context): ReconcileState {
     tableId: known?.tableId,
     synced: known?.synced,
     refused: [],
-    replicas: new Map(Object.entries(table.status?.syncedReplicas ?? {})),
+    regions: new Map(Object.entries(table.status?.syncedReplicas ?? {})),
   }
 }
 
@@ -58,7 +58,7 @@ export function findTable(work: ReconcileState, { records }: Context): void {
   if (isAnother) {
     work.tableId = record.id
     work.synced = undefined
-    work.replicas.clear()
+    work.regions.clear()
   }
 }
 

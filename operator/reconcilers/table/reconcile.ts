@@ -12,11 +12,11 @@ import { moved } from './former-pools.ts'
 import { recordOwner } from './ownership.ts'
 import { capacity, choosePool, placement } from './place.ts'
 import { findTable, type ReconcileState, type TableStep, workOf } from './reconcile-state.ts'
-import { removeUnlisted, syncReplicas } from './replicas.ts'
+import { removeUnlisted, syncRegions } from './regions.ts'
 import { report } from './status.ts'
 import { syncSettings } from './sync-settings.ts'
 
-/** Some settings, such as another stream, are refused until the replicas are gone. */
+/** Some settings, such as another stream, are refused until the other regions are gone. */
 const settings: TableStep = async (work, context) => {
   const pause = await syncSettings(work, context)
   return pause?.reason === 'Refused' ? ((await removeUnlisted(work, context)) ?? pause) : pause
@@ -34,7 +34,7 @@ const STEPS: TableStep[] = [
   settings,
   autoScaling,
   moved,
-  syncReplicas,
+  syncRegions,
 ]
 
 /** Item counts and sizes change without an event, so they are polled. */

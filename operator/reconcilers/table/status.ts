@@ -84,7 +84,7 @@ function statusOf(work: ReconcileState, context: Context, seen: Seen): TableStat
     tableName: name,
     tableId: work.tableId,
     synced: work.synced,
-    ...(work.replicas.size > 0 && { syncedReplicas: Object.fromEntries(work.replicas) }),
+    ...(work.regions.size > 0 && { syncedReplicas: Object.fromEntries(work.regions) }),
     ...(shown && { replicas: { ...shown.replicas, summary: `${shown.replicas.healthy}/${shown.replicas.wanted}` } }),
     ...(zones.length > 0 && { zones, zoneSummary: zones.join(',') }),
     storage: {

@@ -60,7 +60,7 @@ type Sides = { desired: Normal; given: Set<Setting>; actual: Normal; base: Parti
 
 /**
  * Returns the table's settings and the base for the merge. A global table has a stream even if its spec has none. That
- * stream is not written to the spec, and it outlasts the replicas unless the spec explicitly disables streams.
+ * stream is not written to the spec, and it outlasts the other regions unless the spec explicitly disables streams.
  */
 function withReplicationStream(record: TableRecord, { desired, given, actual, base }: Sides): [Normal, Sides['base']] {
   if (!record.group || desired.stream !== null) return [actual, base]

@@ -1,4 +1,4 @@
-/** The problems of global tables. Here a replica is the table of one region. */
+/** The problems of global tables. In these released names, "Replica" is the table of one region. */
 export const REPLICATION_REASONS = [
   'ReplicationFailing',
   'ReplicationLate',

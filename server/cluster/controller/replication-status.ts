@@ -7,7 +7,7 @@ import type { PeerProgress, RegionProgress } from '../state/regions.ts'
 import type { Problem } from './problem-reasons.ts'
 import { duration } from './rebalance/problems.ts'
 
-/** What this region receives from one other replica. The figures are absent until the controller has measured them. */
+/** What this region receives from one other region. The figures are absent until the controller has measured them. */
 export type PeerStatus = {
   /** The qualified name. */
   table: string
@@ -42,7 +42,7 @@ export function peerStatuses(table: TableRecord, progress: RegionProgress | unde
   })
 }
 
-/** `progress` is the record of the table's current or last replica ID. */
+/** `progress` is the record of the table's current or last member ID. */
 export function replicationProblems(table: TableRecord, progress: RegionProgress | undefined, now: number): Problem[] {
   if (!hasGroup(table)) return []
   const refusal = outdated(table)
@@ -90,7 +90,7 @@ function outdated(record: GlobalTable): Problem[] {
 
 function loss({ table, region, loss }: PeerStatus): Problem | undefined {
   if (loss === undefined) return undefined
-  const cause = loss === 'missing' ? 'has lost its replica' : 'runs from an older copy'
+  const cause = loss === 'missing' ? 'has lost its table' : 'runs from an older copy'
   const what = `${region} ${cause} of the global table ${table}, so no writes are exchanged with it`
   return { reason: 'ReplicationFailing', level: 'risk', what, doing: wayOut(table, region, 'this region') }
 }
@@ -132,7 +132,7 @@ function clockOffset({ table, region, clockOffsetMs = 0 }: PeerStatus): Problem 
 
 function settings({ table, settingsError }: RegionProgress): Problem | undefined {
   if (settingsError === undefined) return undefined
-  const what = `${table} cannot adopt a setting of its other replicas: ${settingsError.replace(/\.$/, '')}`
+  const what = `${table} cannot adopt a setting of its other regions: ${settingsError.replace(/\.$/, '')}`
   const doing = 'items are still replicated; remove the cause, or change the setting back'
   return { reason: 'ReplicaSettingsRefused', level: 'note', what, doing }
 }
@@ -152,8 +152,8 @@ function creation({ group }: GlobalTable, { table, creationError }: RegionProgre
     ({ source, createdAt }) => source === group.self && now - createdAt < DAY_MS,
   )
   if (creationError === undefined || !isRecent) return undefined
-  const what = `a new replica of ${table} was not created: ${creationError.replace(/\.$/, '')}`
-  return { reason: 'ReplicaCreationFailed', level: 'note', what, doing: 'remove the cause, and add the replica again' }
+  const what = `a new region of ${table} was not added: ${creationError.replace(/\.$/, '')}`
+  return { reason: 'ReplicaCreationFailed', level: 'note', what, doing: 'remove the cause, and add the region again' }
 }
 
 function end({ table, ending, endedAt = 0 }: RegionProgress, now: number): Problem | undefined {

@@ -25,10 +25,10 @@ export class PeerError extends Error {
 
 /** The part of `X-Amz-Target` before the dot, in calls between regions and in those of `tavola remove-replica`. */
 export const PEER_TARGET = 'TavolaReplication'
-export const REPLICA_ADMIN_TARGET = 'TavolaGlobalTables'
+export const REGION_ADMIN_TARGET = 'TavolaGlobalTables'
 
 /** The error code with which a region refuses calls because it runs from a copy that is too old. */
-export const OUTDATED_REPLICA = 'OutdatedReplicaException'
+export const OUTDATED_REGION = 'OutdatedReplicaException'
 
 export function unlistedRegion(region: string): PeerError {
   return new PeerError(`The region ${region} is not listed in --peers.`)

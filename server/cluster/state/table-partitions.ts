@@ -90,7 +90,7 @@ export type LifecycleStep = {
 /** Returns the table's next step, or undefined if it has to wait. */
 export function advance(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
   if (table.farewell || (table.filling && table.status === 'CREATING')) return undefined
-  // A replica keeps its rows until another region has received its last writes.
+  // A region keeps its rows until another region has received its last writes.
   if (table.status === 'DELETING') return isGlobal(table) ? undefined : advanceDeletion(table, leaders)
   const settled = table.status === 'ACTIVE' && table.globalIndexes.every(index => index.status === 'ACTIVE')
   if (settled || !hasAdopted(table, leaders)) return undefined

@@ -50,7 +50,7 @@ export type TableSchema = {
   stream?: StreamSchema
   /** The name of the TTL attribute, if TTL is enabled. */
   timeToLive?: string
-  /** In a global table, the ID of this replica and the number of members that have left its group. */
+  /** In a global table, this region's member ID and the number of departed members. The name is stored. */
   replica?: { id: string; departures: number }
 }
 

@@ -129,7 +129,7 @@ export type GlobalIndexRecord = LocalIndexRecord & {
 
 /**
  * The source of a new table's items: a backup or import, identified by its metadata key, a point-in-time archive, or
- * another replica of a global table.
+ * another region of a global table.
  */
 export type Filling =
   | ({ kind: 'backup'; key: string; backupArn: string } & RestoredFrom)
@@ -203,7 +203,7 @@ export type TableRecord = {
   contributorInsights?: ContributorInsights
   /** The requested destinations, newest first. */
   kinesisDestinations?: KinesisDestination[]
-  /** The mode is stored as requested. It has no effect without replicas. */
+  /** The mode is stored as requested. It has no effect without other regions. */
   replicationMode?: 'ENABLED' | 'DISABLED'
   /** The table is global while it has peers in this group. */
   group?: ReplicationGroup

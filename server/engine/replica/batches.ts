@@ -264,8 +264,8 @@ export class Batches {
   }
 
   #put(batch: Batch, effect: Effect): void {
-    const replica = this.#schema?.table.replica
-    if (replica) this.#stampEffect(effect, replica.id)
+    const member = this.#schema?.table.replica
+    if (member) this.#stampEffect(effect, member.id)
     this.#pending.set(effect.key as Buffer, effect.image, batch.number, effect.stamp)
     batch.effects.push(effect)
     this.#count(batch, effectBytes(effect))
@@ -308,8 +308,8 @@ export class Batches {
   }
 
   #settle(batch: Batch): void {
-    const replica = this.#schema?.table.replica
-    if (replica) for (const effect of batch.effects) this.#recent.add(effect, replica.id)
+    const member = this.#schema?.table.replica
+    if (member) for (const effect of batch.effects) this.#recent.add(effect, member.id)
     this.#finish(batch)
     for (const settle of batch.settle) settle()
   }

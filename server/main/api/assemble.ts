@@ -40,7 +40,7 @@ import type { ObjectStore } from '../../ports/objects/objects.ts'
 import { refuseRecoverable } from '../../services/backup/installations/predecessors.ts'
 import { fencedStore } from '../../services/backup/installations/stored-copy.ts'
 import { GuardedStore } from '../../services/backup/store/guarded-store.ts'
-import { replicaChecks } from '../../services/global-tables/service.ts'
+import { regionChecks } from '../../services/global-tables/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
 import { type Step, StepSampler } from '../../telemetry/history/sampler.ts'
 import { serverMetrics } from '../../telemetry/node-metrics.ts'
@@ -151,14 +151,26 @@ export async function assembleApi(
   const explainByRecords = withKeyFailures(failureExplainer(metadata, clock), metadata, clock)
   const explainFailure = group.outages ? withOutages(explainByRecords, group.outages, clock) : explainByRecords
   const regions = given.regions ?? (await openRegions(base, options.peers, shutdown))
-  const replicas = await replicaChecks({ ...base, regions, tables, leaders }, metadataCheck?.passed)
+  const checks = await regionChecks({ ...base, regions, tables, leaders }, metadataCheck?.passed)
   function callOf({ account, guest, refusals, requestId, meter, host, isInternal }: RequestContext): Call {
     // The caches of a server that started on an emptied etcd would deny that any table exists.
     if (metadata.isLost?.()) throw new MetadataLost()
     metadataCheck?.require()
     const database = isInternal ? { ...databaseOf(account), items: admission.bulk.items } : databaseOf(account)
     const streams = streamsOf(account)
-    return { database, streams, region, account, guest, refusals, requestId, meter, host, explainFailure, replicas }
+    return {
+      database,
+      streams,
+      region,
+      account,
+      guest,
+      refusals,
+      requestId,
+      meter,
+      host,
+      explainFailure,
+      regionChecks: checks,
+    }
   }
 
   const auth = await startAccess(base, options, { tables, writeOutput }, shutdown)

@@ -157,11 +157,11 @@ export const CHECKPOINTS = key('checkpoints/<trigger>/<shard>', 'How far a shard
 })
 
 // Global tables
-export const REPLICATION = key('replication/<replica ID>', 'How far a replica has received the writes of its peers.', {
+export const REPLICATION = key('replication/<member ID>', 'How far a region has received the writes of its peers.', {
   copied: 'no',
 })
 export const REPLICATION_EPOCHS = key(
-  'replication-epochs/<replica ID>/<peer ID>',
+  'replication-epochs/<member ID>/<peer ID>',
   'Reveals an older copy of a region.',
   { copied: 'lazily' },
 )

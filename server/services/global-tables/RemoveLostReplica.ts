@@ -3,8 +3,8 @@ import { withStatus } from '../../data/model/replication-group.ts'
 import { operation } from '../../gateway/operation.ts'
 import { tableName } from '../../gateway/shape/common.ts'
 import { required, string, structure } from '../../gateway/shape/shape.ts'
-import { replicaPermissions } from '../dynamodb/global-tables/permissions.ts'
-import { checkGlobal, peerIn } from '../dynamodb/global-tables/replica-actions.ts'
+import { regionPermissions } from '../dynamodb/global-tables/permissions.ts'
+import { checkGlobal, peerIn } from '../dynamodb/global-tables/region-actions.ts'
 import { describeLive } from '../dynamodb/tables/describe.ts'
 import { findForControl } from '../dynamodb/tables/find.ts'
 
@@ -14,7 +14,7 @@ export const removeLostReplica = operation({
   input: structure({ TableName: required(tableName), RegionName: required(string({ min: 1, max: 64 })) }),
   permissions: ({ TableName, RegionName }, resources) => [
     { action: 'dynamodb:UpdateTable', resource: resources.table(TableName) },
-    ...replicaPermissions({ TableName, ReplicaUpdates: [{ Delete: { RegionName } }] }, resources),
+    ...regionPermissions({ TableName, ReplicaUpdates: [{ Delete: { RegionName } }] }, resources),
   ],
   async handle({ TableName, RegionName }, call) {
     const changed = await call.database.tables.change(findForControl(call, TableName).name, current => {

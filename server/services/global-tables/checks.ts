@@ -7,7 +7,7 @@ import { type GlobalTable, secondaryIndexesOf, type TableRecord } from '../../da
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { digestOf } from '../autoscaling/records.ts'
 import { TargetStore } from '../autoscaling/store.ts'
-import { replicaExists } from '../dynamodb/global-tables/replica-actions.ts'
+import { replicaExists } from '../dynamodb/global-tables/region-actions.ts'
 import { type ScalingSetting, settingName } from '../dynamodb/global-tables/settings.ts'
 import { addressOf, callRegion, type PeerClientDeps } from './peer-client.ts'
 

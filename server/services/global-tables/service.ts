@@ -1,9 +1,9 @@
 /** Replicates tables between installations. Most of its code is loaded only when it is needed. See README.md. */
 import type { BackgroundTask } from '../../base/background-task.ts'
 import { PartitionEnds } from '../../cluster/consumers/partition-ends.ts'
-import { PEER_TARGET, REPLICA_ADMIN_TARGET } from '../../cluster/state/regions.ts'
+import { PEER_TARGET, REGION_ADMIN_TARGET } from '../../cluster/state/regions.ts'
 import { isGlobal } from '../../data/model/replication-group.ts'
-import type { ReplicaChecks } from '../../gateway/operation.ts'
+import type { RegionChecks } from '../../gateway/operation.ts'
 import { awsJson10 } from '../../gateway/protocols/aws-json.ts'
 import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'
@@ -11,7 +11,7 @@ import { REPLICATION, TABLES } from '../../ports/metadata/keys.ts'
 import type { CheckDeps } from './checks.ts'
 import { Epochs } from './epochs.ts'
 import { replicationMetrics } from './metrics.ts'
-import { replicasPage } from './replicas-page.ts'
+import { regionsPage } from './regions-page.ts'
 import type { Replicator } from './run/replicator.ts'
 import type { StartCheckDeps } from './start-check.ts'
 import { TIMING, type Timing } from './timing.ts'
@@ -48,11 +48,11 @@ export function globalTables(server: Server, options: GlobalTableOptions): Start
         callOf: context => ({ server, ends, epochs, context }),
       }),
       api({
-        protocol: awsJson10(REPLICA_ADMIN_TARGET, 'dynamodb'),
+        protocol: awsJson10(REGION_ADMIN_TARGET, 'dynamodb'),
         operations: async () => [(await import('./RemoveLostReplica.ts')).removeLostReplica],
         callOf: server.callOf,
       }),
-      api({ protocol: TABLE_PAGES, operations: [replicasPage(server)], callOf: server.callOf }),
+      api({ protocol: TABLE_PAGES, operations: [regionsPage(server)], callOf: server.callOf }),
     ],
     controllerTasks: [whenNeeded(server, load)],
     metrics: replicationMetrics(() => replicator?.reports() ?? []),
@@ -60,10 +60,10 @@ export function globalTables(server: Server, options: GlobalTableOptions): Start
 }
 
 /** `storageRuns` resolves when a storage node is known to run. */
-export async function replicaChecks(
+export async function regionChecks(
   deps: CheckDeps & StartCheckDeps,
   storageRuns?: Promise<void>,
-): Promise<ReplicaChecks> {
+): Promise<RegionChecks> {
   const global = deps.tables.records().filter(table => isGlobal(table))
   const startCheck =
     global.length > 0 ? new (await import('./start-check.ts')).StartCheck(deps, global, storageRuns) : undefined

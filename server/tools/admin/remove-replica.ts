@@ -2,7 +2,7 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import { lagText, type PeerStatus } from '../../cluster/controller/replication-status.ts'
 import { section } from '../../cluster/controller/status-text.ts'
-import { REPLICA_ADMIN_TARGET } from '../../cluster/state/regions.ts'
+import { REGION_ADMIN_TARGET } from '../../cluster/state/regions.ts'
 import { parseQualifiedName, qualifiedName } from '../../data/model/account.ts'
 import { accountOf, type Owner, type Source } from './source.ts'
 
@@ -20,12 +20,12 @@ export async function removeReplica(options: RemovalOptions, source: Source): Pr
   const warning = incompleteText(region, matching, isNamed)
   if (chosen.length === 0) throw new FatalError(warning.trim())
   const plan = planText(region, chosen) + warning
-  if (!yes) return `${plan}\nNothing was changed. Add --yes to remove these replicas.\n`
+  if (!yes) return `${plan}\nNothing was changed. Add --yes to remove the region from these tables.\n`
   const failures: string[] = []
   for (const { table } of chosen) {
     const { account, name } = parseQualifiedName(table)
     await source.api
-      .call(account, `${REPLICA_ADMIN_TARGET}.RemoveLostReplica`, { TableName: name, RegionName: region })
+      .call(account, `${REGION_ADMIN_TARGET}.RemoveLostReplica`, { TableName: name, RegionName: region })
       .catch(error => {
         if (!(error instanceof FatalError)) throw error
         failures.push(`${table}: ${error.message}`)
@@ -42,15 +42,15 @@ function choose(all: PeerStatus[], { lostRegion, tables }: RemovalOptions, accou
   const candidates = owned.filter(({ region }) => region === lostRegion)
   if (candidates.length === 0) {
     const regions = [...new Set(owned.map(({ region }) => region))].sort()
-    const others = regions.length > 0 ? ` There are replicas in ${regions.join(', ')}.` : ''
+    const others = regions.length > 0 ? ` The other regions are ${regions.join(', ')}.` : ''
     throw new FatalError(
-      `No table has a replica in ${lostRegion}. Run this command in a region that is not lost.${others}`,
+      `No table is shared with ${lostRegion}. Run this command in a region that is not lost.${others}`,
     )
   }
   if (tables.length === 0) return candidates
   return [...new Set(tables.map(name => (name.includes(':') ? name : qualifiedName({ name, account }))))].map(name => {
     const found = candidates.find(({ table }) => table === name)
-    if (!found) throw new FatalError(`There is no table ${name} with a replica in ${lostRegion}. See tavola status.`)
+    if (!found) throw new FatalError(`There is no table ${name} that is shared with ${lostRegion}. See tavola status.`)
     return found
   })
 }
@@ -72,12 +72,12 @@ function planText(region: string, peers: PeerStatus[]): string {
   ])
   const answering = peers.some(({ error }) => error === undefined)
   return [
-    section(`Replicas in ${region} to remove`, ['table', 'lag', 'known backlog', 'state'], rows),
+    section(`Tables from which to remove ${region}`, ['table', 'lag', 'known backlog', 'state'], rows),
     `Writes that ${region} has acknowledged, but that no other region has received, will be missing from these tables.`,
     'They are at most as old as the lag. The backlog counts only those from before the last contact.',
     `If ${region} returns, it keeps its tables as regional ones, and their writes are never merged.`,
     ...(answering
-      ? [`Warning: ${region} still answers. UpdateTable deletes or disassociates a replica without loss.`]
+      ? [`Warning: ${region} still answers. UpdateTable deletes or disassociates a region without loss.`]
       : []),
     '',
   ].join('\n')

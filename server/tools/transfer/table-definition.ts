@@ -87,7 +87,7 @@ export function omissionsOf({ Replicas = [], SSEDescription }: TableDescription)
   const key = SSEDescription?.KMSMasterKeyArn
   return [
     ...Replicas.map(
-      ({ RegionName }) => `The replica in ${RegionName} is left out. UpdateTable can add replicas to the copy.`,
+      ({ RegionName }) => `The region ${RegionName} is left out. UpdateTable can add regions to the copy.`,
     ),
     ...(key ? [`The KMS key ${key} is replaced by the default key.`] : []),
   ]

@@ -136,8 +136,8 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
     firstSeed: 2,
     often: 'collect',
     plant: () =>
-      around(Replication.prototype, 'collect', (_, collect, replica, { outboxBefore }) =>
-        collect(replica, { outboxBefore, tombstonesBefore: outboxBefore }),
+      around(Replication.prototype, 'collect', (_, collect, fence, { outboxBefore }) =>
+        collect(fence, { outboxBefore, tombstonesBefore: outboxBefore }),
       ),
   },
   'forget-a-lost-region': {

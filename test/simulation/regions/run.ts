@@ -1,6 +1,6 @@
 /** Runs three installations that share a global table, and checks that they converge to what the model predicts. */
 import { join } from 'node:path'
-import { REPLICA_ADMIN_TARGET } from '../../../server/cluster/state/regions.ts'
+import { REGION_ADMIN_TARGET } from '../../../server/cluster/state/regions.ts'
 // A dynamic import that reads a file cannot finish in virtual time.
 import '../../../server/services/global-tables/checks.ts'
 import '../../../server/services/global-tables/peer-api/authenticate.ts'
@@ -159,7 +159,7 @@ class RegionsRun {
       await this.#sleep(500)
     }
     this.#clients.closed = region
-    await this.#administer(`${REPLICA_ADMIN_TARGET}.RemoveLostReplica`, { RegionName }, RegionName, isGoing)
+    await this.#administer(`${REGION_ADMIN_TARGET}.RemoveLostReplica`, { RegionName }, RegionName, isGoing)
   }
 
   /** Repeats a request to the region `at` until the first region shows its effect on a replica. */

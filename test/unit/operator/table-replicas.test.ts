@@ -16,7 +16,7 @@ import {
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Call } from '../../../server/gateway/operation.ts'
 import type { ScalableTarget } from '../../../server/services/autoscaling/records.ts'
-import { checkNotSource, peerIn } from '../../../server/services/dynamodb/global-tables/replica-actions.ts'
+import { checkNotSource, peerIn } from '../../../server/services/dynamodb/global-tables/region-actions.ts'
 import type { UpdateRequest } from '../../../server/services/dynamodb/tables/request.ts'
 import { applyUpdate } from '../../../server/services/dynamodb/tables/update/apply.ts'
 import { OperatorSetup } from './setup.ts'
@@ -67,7 +67,7 @@ class Regions extends OperatorSetup {
 
   #updated(request: UpdateRequest): TableRecord {
     const database = { uuid: () => `id${++this.#ids}`, tables: {} }
-    const call = { region: 'us-east-1', account: '123456789012', database, replicas: { regions: () => this.peers } }
+    const call = { region: 'us-east-1', account: '123456789012', database, regionChecks: { regions: () => this.peers } }
     const { record } = applyUpdate(this.record!, request, { call: call as unknown as Call, now: 0 })
     return { ...record, status: 'ACTIVE', updating: undefined }
   }
@@ -201,7 +201,7 @@ test('replicas that were never listed, or that another region has created, are n
   await setup.change('orders', listing(WEST, SOUTH))
   await setup.change('orders', listing(WEST))
   t.deepEqual(await setup.settle(), [])
-  t.true(setup.events.some(event => event.startsWith(`ReplicaKept: The replica in ${SOUTH}`)))
+  t.true(setup.events.some(event => event.startsWith(`ReplicaKept: The table in ${SOUTH}`)))
   t.is(setup.table('orders')!.status!.tableReplicas!.length, 3)
 
   await setup.turn(SOUTH, 'LEFT')

@@ -45,7 +45,7 @@ test('ChangesDelayed follows the publishing lag and disappears when publishing e
       tableId: record.id,
       synced: undefined,
       refused: [],
-      replicas: new Map(),
+      regions: new Map(),
     }
     await report(work, context, undefined)
     return table.status!.conditions!.find(({ type }) => type === 'ChangesDelayed')

@@ -1,4 +1,4 @@
-/** The methods with which the replicas of a global table exchange versions. */
+/** The methods with which the regions of a global table exchange versions. */
 import type {
   DifferencesRequest,
   DigestsPage,

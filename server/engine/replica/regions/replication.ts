@@ -70,10 +70,10 @@ export class Replication {
   }
 
   /** A leader has every write that an earlier one has offered, unless the partition went back in time. */
-  async #isRewound({ replica, after = 0, marks = [] }: PullRequest): Promise<boolean> {
-    this.#check(replica)
-    if (this.#markedMember !== replica.id) this.#lastMark = undefined
-    this.#markedMember = replica.id
+  async #isRewound({ replica: fence, after = 0, marks = [] }: PullRequest): Promise<boolean> {
+    this.#check(fence)
+    if (this.#markedMember !== fence.id) this.#lastMark = undefined
+    this.#markedMember = fence.id
     if (Math.max(after, ...marks.map(({ number }) => number)) > this.#deps.store.stamps.head()) return true
     for (const { number, time } of marks) {
       const own = await this.#markAt(number)
@@ -95,14 +95,14 @@ export class Replication {
     return this.#lastMark
   }
 
-  async #nextPage({ replica, after, waitMs }: PullRequest): Promise<PullPage> {
+  async #nextPage({ replica: fence, after, waitMs }: PullRequest): Promise<PullPage> {
     const { store, applier, clock, grown } = this.#deps
     const start = clock.monotonic()
     const waited = () => clock.monotonic() - start
-    let { stage } = this.#check(replica)
+    let { stage } = this.#check(fence)
     while (store.stamps.head() === after && !this.#hasEnded(stage) && waited() < waitMs) {
       await grown(Math.ceil(waitMs - waited()))
-      stage = this.#check(replica).stage
+      stage = this.#check(fence).stage
     }
     const head = store.stamps.head()
     const hasEnded = this.#hasEnded(stage)
@@ -115,7 +115,7 @@ export class Replication {
     const received = after + 1 - oldest.first
     const keys = rows.flatMap(row => row.keys).slice(received, received + PAGE_KEYS)
     // A version from another region has replaced the write. That region offers it.
-    const { versions, count } = await this.#read(keys, replica.id)
+    const { versions, count } = await this.#read(keys, fence.id)
     const next = after + count
     const ageMs = Math.max(0, clock.now() - oldest.time)
     const mark = this.#markIn(rows, next)
@@ -136,7 +136,7 @@ export class Replication {
   }
 
   /** Resolves when every version is durable, has lost against a durable one, or is locked. Errors: ThrottlingException. */
-  async merge({ replica, versions, notAfter, isRepair }: MergeRequest): Promise<MergeAnswer> {
+  async merge({ replica: fence, versions, notAfter, isRepair }: MergeRequest): Promise<MergeAnswer> {
     const { store, batches, locks, load, clock, room } = this.#deps
     await store.items.with(
       versions.map(({ key }) => key),
@@ -146,7 +146,7 @@ export class Replication {
     if (refusal) throw refusal
     const own = batches.table.replica
     // INV-W3: once this partition knows that a member is gone, no version that was read from it can still arrive.
-    if (own?.id !== replica.id || own.departures > replica.departures) throw otherMembers()
+    if (own?.id !== fence.id || own.departures > fence.departures) throw otherMembers()
     if (clock.now() > notAfter) throw new NotLeading('the versions are outdated; check the clocks if this repeats')
     const answer: MergeAnswer = { merged: 0, locked: [], units: noUnits() }
     for (const [position, version] of versions.entries()) {
@@ -175,20 +175,20 @@ export class Replication {
   }
 
   /** Removes obsolete tombstones and outbox rows in small steps, and returns whether it has finished. */
-  async collect(replica: RegionFence, obsolete: Obsolete): Promise<boolean> {
+  async collect(fence: RegionFence, obsolete: Obsolete): Promise<boolean> {
     const { store, pipeline, clock } = this.#deps
     for (const end = clock.monotonic() + COLLECT_MS; clock.monotonic() < end; await sleep(clock, COLLECT_PAUSE_MS)) {
-      this.#check(replica)
+      this.#check(fence)
       if (!(await store.stamps.has(obsolete))) return true
       await pipeline.propose({ kind: 'collect', ...obsolete })
     }
     return false
   }
 
-  #list({ replica, from, to }: KeysRequest) {
-    const { stage, own } = this.#check(replica)
+  #list({ replica: fence, from, to }: KeysRequest) {
+    const { stage, own } = this.#check(fence)
     if (stage === 'sealed' || stage === 'retired') throw new NotLeading('other partitions have taken over')
-    if (own.departures < replica.departures) throw otherMembers()
+    if (own.departures < fence.departures) throw otherMembers()
     return this.#deps.store.stamps.list(from, to, PAGE_KEYS)
   }
 

@@ -90,11 +90,11 @@ export class Expiries {
     const expires = image && expiryOf(parseJson<Item>(image.json), batches.table.timeToLive!)
     const { from, before } = expired(clock.now())
     if (expires === undefined || expires < from || expires >= before) return undefined
-    const { replica } = batches.table
-    const stamp = replica && batches.stamp(key)
-    if (stamp?.origin && stamp.origin !== replica!.id && expires >= before - OTHER_REGION_SECONDS) return undefined
+    const member = batches.table.replica
+    const stamp = member && batches.stamp(key)
+    if (stamp?.origin && stamp.origin !== member!.id && expires >= before - OTHER_REGION_SECONDS) return undefined
     const effect = imageEffect(batches.table, key, image, undefined)
-    if (replica) effect.stamp = expiryStamp(stamp, replica.id)
+    if (member) effect.stamp = expiryStamp(stamp, member.id)
     if (effect.recorded) effect.recorded = 'service'
     return batches.add(effect)
   }

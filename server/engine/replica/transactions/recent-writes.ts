@@ -126,7 +126,7 @@ class Graph {
   }
 
   /** A transaction within one partition looks like single writes, so all of those in an entry form one group. */
-  addEntry(id: string, { effects, steps = [] }: Write, replica: string | undefined): void {
+  addEntry(id: string, { effects, steps = [] }: Write, member: string | undefined): void {
     const rest = this.group(id)
     const owners = effects.map(({ old }) => ({ group: rest, old }))
     const tokenOwners = new Map<string | undefined, Group>()
@@ -154,7 +154,7 @@ class Graph {
       this.#last.set(name, { image, group: follows ? group : undefined })
       group.items += 1
       // Undoing the write of another region would overwrite it in all regions.
-      if (stamp && stamp.origin !== replica) group.canUndo = false
+      if (stamp && stamp.origin !== member) group.canUndo = false
       if (group.earlier.has(name)) continue
       const order = this.#writes++
       if (before === undefined) group.earlier.set(name, { order, image: undefined })

@@ -183,7 +183,7 @@ async function create(
     ...settings,
     status: 'CREATING',
     schemaVersion: 1,
-    // Archives have no stamps, so a replica of a global table returns as a regional table.
+    // Archives have no stamps, so a global table returns as a regional one.
     group: undefined,
     filling,
     partitions: anew(table.partitions),

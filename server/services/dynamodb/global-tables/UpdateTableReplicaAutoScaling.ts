@@ -14,7 +14,7 @@ import { indexName, MISSING_TABLE_NAME, tableName } from '../../../gateway/shape
 import { type Infer, list, required, structure } from '../../../gateway/shape/shape.ts'
 import { duplicate } from '../tables/keys.ts'
 import { autoScaling, regionName, replicasNotFound } from './global-table.ts'
-import { describeScaling, findGlobal } from './replica-scaling.ts'
+import { describeScaling, findGlobal } from './region-scaling.ts'
 import { defaultPolicyName, type ScalingSetting, settingName } from './settings.ts'
 
 const indexUpdates = list(
@@ -70,15 +70,15 @@ export const updateTableReplicaAutoScaling = operation({
 function changesOf(table: GlobalTable, request: Infer<typeof input>, ownRegion: string): [string, unknown][] {
   const group = table.group
   const changes: [string, unknown][] = []
-  const add = (update: ScalingUpdate | undefined, index: string | undefined, replica?: string) => {
+  const add = (update: ScalingUpdate | undefined, index: string | undefined, member?: string) => {
     if (!update) return
     if (index !== undefined && !secondaryIndexesOf(table).some(({ name }) => name === index))
       throw resourceNotFound(`Requested resource not found: Index ${index} for table ${table.name}`)
-    const name = settingName(replica === undefined ? 'writeScaling' : 'readScaling', index)
-    const policyName = defaultPolicyName(replica === undefined ? 'Write' : 'Read', table.name, index)
+    const name = settingName(member === undefined ? 'writeScaling' : 'readScaling', index)
+    const policyName = defaultPolicyName(member === undefined ? 'Write' : 'Read', table.name, index)
     checkUpdate(table, update)
-    const value = updated(settingOf(group, name, replica), update, policyName)
-    changes.push([replica === undefined ? name : overrideOf(name, replica), value])
+    const value = updated(settingOf(group, name, member), update, policyName)
+    changes.push([member === undefined ? name : overrideOf(name, member), value])
   }
   add(request.ProvisionedWriteCapacityAutoScalingUpdate, undefined)
   for (const index of request.GlobalSecondaryIndexUpdates ?? [])
@@ -86,16 +86,16 @@ function changesOf(table: GlobalTable, request: Infer<typeof input>, ownRegion: 
   const twice = duplicate((request.ReplicaUpdates ?? []).map(({ RegionName }) => RegionName))
   if (twice) throw validation(`${failure(table)} because the regions: ‘[${twice}]’ were specified more than once.`)
   for (const { RegionName, ...update } of request.ReplicaUpdates ?? []) {
-    const replica =
+    const member =
       RegionName === ownRegion ? group.self : peersOf(table).find(({ region }) => region === RegionName)?.id
-    if (!replica) throw resourceNotFound(`${failure(table)} because it has no replica in the region: ‘${RegionName}’.`)
+    if (!member) throw resourceNotFound(`${failure(table)} because it has no replica in the region: ‘${RegionName}’.`)
     if (Object.keys(update).length === 0)
       throw validation(
         `${failure(table)} because at least one update parameter must be specified for region: ‘${RegionName}’.`,
       )
-    add(update.ReplicaProvisionedReadCapacityAutoScalingUpdate, undefined, replica)
+    add(update.ReplicaProvisionedReadCapacityAutoScalingUpdate, undefined, member)
     for (const index of update.ReplicaGlobalSecondaryIndexUpdates ?? [])
-      add(index.ProvisionedReadCapacityAutoScalingUpdate, index.IndexName ?? '', replica)
+      add(index.ProvisionedReadCapacityAutoScalingUpdate, index.IndexName ?? '', member)
   }
   if (changes.length === 0)
     throw validation(`${failure(table)} because at least one update parameter must be specified.`)

@@ -12,8 +12,8 @@ import { settingName } from './settings.ts'
 
 const MODE = 'ENABLED_WITH_OVERRIDES'
 
-/** Whether a table that serves requests is shown as UPDATING, because it gains a replica or leaves its group. */
-export function isChangingReplicas(table: TableRecord): boolean {
+/** Whether a table that serves requests is shown as UPDATING, because it gains a region or leaves its group. */
+export function isChangingRegions(table: TableRecord): boolean {
   if (!isGlobal(table)) return false
   return selfOf(table.group).status !== 'ACTIVE' || peersOf(table).some(({ status }) => status === 'CREATING')
 }

@@ -1,15 +1,15 @@
-/** The permissions that UpdateTable needs for its replica actions, in addition to its own. */
+/** The permissions that UpdateTable needs for its ReplicaUpdates, in addition to its own. */
 import { tableArn } from '../../../data/model/arn.ts'
 import type { Permission } from '../../../gateway/access/permission.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
 import type { UpdateRequest } from '../tables/request.ts'
 
-/** A new replica reveals all items in another region, and accepts writes there. */
+/** Adding a region reveals all items there, and lets it accept writes. */
 const TO_CREATE = 'CreateTableReplica CreateTable Scan Query GetItem PutItem UpdateItem DeleteItem BatchWriteItem'
 const TO_DELETE = 'DeleteTableReplica DeleteTable'
 
 /** The other region does not know the caller, so its table's ARN is checked against the policies of this region. */
-export function replicaPermissions(
+export function regionPermissions(
   { TableName, ReplicaUpdates = [] }: UpdateRequest & { TableName: string },
   resources: Resources,
 ): Permission[] {

@@ -1,5 +1,5 @@
 /**
- * The settings that the replicas of a global table share. A name is a kind, followed by `/INDEX` if it belongs to an
+ * The settings that the regions of a global table share. A name is a kind, followed by `/INDEX` if it belongs to an
  * index. Null means that the setting is off. services/global-tables/adopt-settings.ts applies them.
  */
 import { keyArn } from '../../../data/model/key-arn.ts'
@@ -84,7 +84,7 @@ export function newGroup(table: TableRecord, self: string, place: Place, now: nu
   return withSettings({ self, members, settings: {} }, [...settingsOf(table, self, place)], now)
 }
 
-/** Records in the group what a request has changed, so that the other replicas follow. */
+/** Records in the group what a request has changed, so that the other regions follow. */
 export function withSharedChanges(before: TableRecord, after: TableRecord, call: Call, time: number): TableRecord {
   if (!isGlobal(after)) return after
   const group = after.group

@@ -16,13 +16,13 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { boolean, enumeration, required, structure } from '../../../gateway/shape/shape.ts'
 import { replicationMode } from '../global-tables/global-table.ts'
-import { replicaPermissions } from '../global-tables/permissions.ts'
-import { checkWithPeers, concernsPeers } from '../global-tables/replica-actions.ts'
+import { regionPermissions } from '../global-tables/permissions.ts'
+import { checkWithPeers, concernsPeers } from '../global-tables/region-actions.ts'
 import { describeLive } from './describe.ts'
 import { checkNewKey } from './encryption.ts'
 import { findForControl } from './find.ts'
 import { applyUpdate } from './update/apply.ts'
-import { replicaUpdates, witnessUpdates } from './update/replicas.ts'
+import { replicaUpdates, witnessUpdates } from './update/replica-updates.ts'
 import { checkUpdateRequest, withoutEmpty } from './update/request.ts'
 import { vectorIndexUpdates } from './vector-indexes.ts'
 
@@ -53,7 +53,7 @@ export const updateTable = operation({
   input,
   permissions: (input, resources, action) => [
     ...on(namedTable, 'shared')(input, resources, action),
-    ...replicaPermissions(input, resources),
+    ...regionPermissions(input, resources),
   ],
   async handle(given, call) {
     const request = withoutEmpty(given)
@@ -74,7 +74,7 @@ export const updateTable = operation({
     const description = await describeLive(shown, call)
     const added = request.ReplicaUpdates?.find(({ Create }) => Create)?.Create?.RegionName
     if (added === undefined) return { TableDescription: description }
-    // DynamoDB lists the new replica only in later descriptions.
+    // DynamoDB lists the new region only in later descriptions.
     const Replicas = description.Replicas?.filter(({ RegionName }) => RegionName !== added)
     return { TableDescription: { ...description, Replicas } }
   },

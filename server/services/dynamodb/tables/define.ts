@@ -20,7 +20,7 @@ import type { CreateRequest } from './request.ts'
 import { defineStream } from './stream.ts'
 import { checkTags, mergeTags } from './tags.ts'
 import { checkBilling, checkMaximum, NO_THROUGHPUT, provisioned } from './throughput.ts'
-import { checkReplicationMode } from './update/replicas.ts'
+import { checkReplicationMode } from './update/replica-updates.ts'
 import { checkVectorIndexes, defineVectorIndex } from './vector-indexes.ts'
 
 type Keys = Pick<TableRecord, 'attributeDefinitions' | 'keySchema'>

@@ -12,7 +12,7 @@ import type {
 } from '../../../data/model/table.ts'
 import { isRestoring, secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'
-import { describeGroup, isChangingReplicas } from '../global-tables/describe.ts'
+import { describeGroup, isChangingRegions } from '../global-tables/describe.ts'
 import { describeEncryption, describeStatus } from './encryption.ts'
 import { SECOND, since, startOfDay } from './limits.ts'
 import { sortedProjection } from './projection.ts'
@@ -43,7 +43,7 @@ export function describe(table: ShownTable, call: Call, statistics: TableStatist
     TableArn: tableArn(call, table.name),
     TableId: table.id,
     TableStatus: describeStatus(
-      table.status === 'ACTIVE' && isChangingReplicas(table) ? { ...table, status: 'UPDATING' } : table,
+      table.status === 'ACTIVE' && isChangingRegions(table) ? { ...table, status: 'UPDATING' } : table,
       call,
     ),
     CreationDateTime: seconds(table.createdAt),

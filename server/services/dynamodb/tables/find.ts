@@ -11,7 +11,7 @@ import { checkKeyAccess } from './encryption.ts'
 /**
  * Finds a table by name or ARN for an item operation.
  * Errors: ResourceNotFoundException if it is missing, CREATING or DELETING; InternalServerError if it is an outdated
- * replica of a global table; those of `tableName`.
+ * region of a global table; those of `tableName`.
  */
 export function findForData(call: Call, given: string): TableRecord {
   // Table names contain no colon, so the first lookup never matches an ARN.
@@ -26,7 +26,7 @@ export function findForData(call: Call, given: string): TableRecord {
 
 /** The error is a server error, so that clients retry or fail over to another region. */
 function checkCurrent(table: TableRecord, call: Call): void {
-  const check = call.replicas?.startCheck(table)
+  const check = call.regionChecks?.startCheck(table)
   if (check) throw retriedAfter(check, internalServerError())
   const outdated = outdatedOf(table)
   if (!outdated) return

@@ -13,16 +13,16 @@ export const compare = peerOperation('Compare', async (request, call) => {
   const departed = new Set(departedOf(table.group))
   // INV-W3: the comparison must see everything that this region will ever take from a departed member.
   if (!request.departed.every(id => departed.has(id)))
-    throw dynamo('ResourceInUseException', 'It has not yet learned that a replica has left the group.')
+    throw dynamo('ResourceInUseException', 'It has not yet learned that a region has left the group.')
   const from = Buffer.from(request.start, 'base64')
   const to = Buffer.from(request.end, 'base64')
   const routes = new LeaderClient(server.tables, server.leaders, server.clock)
-  const replica = regionFenceOf(table.group)
+  const fence = regionFenceOf(table.group)
   return callFirstOwner(routes, table, { from, to }, async ({ replication }, range, partition) => {
-    const { versions, until } = await replication.differences({ replica, ...range, known: request.known })
+    const { versions, until } = await replication.differences({ replica: fence, ...range, known: request.known })
     // These writes may be ahead of the caller's cursor, so it gets the mark of the outbox's end.
-    const hasOwn = versions.some(({ stamp }) => stamp.origin === replica.id)
-    const end = hasOwn ? await replication.pull({ replica, after: undefined, waitMs: 0 }) : undefined
+    const hasOwn = versions.some(({ stamp }) => stamp.origin === fence.id)
+    const end = hasOwn ? await replication.pull({ replica: fence, after: undefined, waitMs: 0 }) : undefined
     return answerWith(versions, { until: until.toString('base64'), partition, mark: end?.mark })
   })
 })

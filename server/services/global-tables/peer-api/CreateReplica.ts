@@ -21,7 +21,7 @@ export const createReplica = peerOperation('CreateReplica', async (request, { se
   const self = getOwn(state.members, to)
   const isNew = self?.region === request.toRegion && self.status === 'CREATING' && self.source === from
   if (!isNew || source?.region !== request.fromRegion || !definition.StreamSpecification.StreamEnabled)
-    throw validation('The request does not describe a new replica of the caller.')
+    throw validation("The request does not describe a new member of the caller's group.")
   if (keySalt !== undefined && !server.encryption?.isEnabled) throw hashedKeysNeedEncryption()
 
   // The table starts with the least capacity, because the group's settings cannot lower its warm throughput.

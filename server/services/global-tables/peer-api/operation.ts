@@ -58,5 +58,5 @@ export function findSharedTable(server: Server, address: Address): GlobalTable {
 
 /** The error is the same whether or not a table of that name exists. */
 export function notShared({ table, fromRegion }: Address): DynamoError {
-  return resourceNotFound(`It has no replica of the table ${table} that it shares with ${fromRegion}.`)
+  return resourceNotFound(`It has no table ${table} that it shares with ${fromRegion}.`)
 }

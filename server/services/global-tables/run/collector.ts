@@ -32,10 +32,10 @@ export class Collector extends Periodic {
     const { routes, clock, timing, signal } = this.#deps
     const table = this.#deps.table()
     const obsolete = { tombstonesBefore: this.#tombstonesBefore, outboxBefore: clock.now() - timing.outboxMs }
-    const replica = regionFenceOf(table.group)
+    const fence = regionFenceOf(table.group)
     const collect = async (partition: string) => {
       for (let isDone = false; !isDone && !signal.aborted; )
-        isDone = await routes.call(partition, table, ({ replication }) => replication.collect(replica, obsolete))
+        isDone = await routes.call(partition, table, ({ replication }) => replication.collect(fence, obsolete))
     }
     const results = await Promise.allSettled(table.partitions.map(({ id }) => collect(id)))
     for (const result of results) if (result.status === 'rejected') throw result.reason

@@ -1,7 +1,7 @@
 /** A region's connection to one peer: it creates the peer if necessary, exchanges the group's state, and receives. */
 import { Periodic } from '../../../base/periodic.ts'
 import { abortedWhen } from '../../../base/signal.ts'
-import { OUTDATED_REPLICA, PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
+import { OUTDATED_REGION, PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
 import {
   isGlobal,
   type Member,
@@ -110,7 +110,7 @@ export class PeerLink {
 
   #loss(): PeerProgress['loss'] {
     const code = this.#error instanceof PeerError ? this.#error.code : undefined
-    if (code === OUTDATED_REPLICA) return 'too-old'
+    if (code === OUTDATED_REGION) return 'too-old'
     // A peer that has never listed its partitions may just not know this region yet.
     return code === 'ResourceNotFoundException' && this.receiver.inbox.cursors ? 'missing' : undefined
   }

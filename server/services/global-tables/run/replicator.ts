@@ -137,7 +137,7 @@ export class Replicator {
       return current
     }
     if (isGone(selfOf(table.group))) return void (await tables.delete(name, checked))
-    logger.error({ table: name }, 'a new replica has lost its last peer, and lacks some items')
+    logger.error({ table: name }, 'a new region has lost its last peer, and lacks some items')
     await tables.change(name, current => ({ ...checked(current), filling: undefined, matchedSource: false }))
   }
 
@@ -162,7 +162,7 @@ export class Replicator {
       const ending = own && endingOf(own)
       if (own && isGlobal(own)) continue
       if (ending === 'removed')
-        logger.error({ table: name }, 'the replica was removed from its group, and is now regional')
+        logger.error({ table: name }, 'this region was removed from the group, and its table is now regional')
       for (const epoch of await metadata.list(epochsPrefix(member)))
         await metadata.commit({ guards, deletes: [epoch.key] })
       const ended: RegionProgress = { table: name, peers: {}, endedAt: clock.now(), ending, creationError }

@@ -18,7 +18,7 @@ export const ALL_WRITES = [...ITEM_WRITES, 'BulkPutItems']
 
 /**
  * AWS replicates global tables with a service-linked role, or across accounts with a service principal. Both are exempt,
- * because a replica that denies them for 20 hours leaves its global table for good.
+ * because a region that denies them for 20 hours leaves its global table for good.
  */
 export function withDenial(document: string | undefined, tableArn: string, actions: string[]): string {
   const denial = {

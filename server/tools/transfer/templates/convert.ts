@@ -15,7 +15,7 @@ const CDK_FILE = /^([A-Za-z][A-Za-z0-9-]*)\.template\.json$/
 
 /** Without an endpoint, the resources go to the standard output. Resolves with the exit code. Errors: FatalError. */
 export async function convert(path: string, options: TemplateOptions, endpoint: Endpoint | undefined): Promise<number> {
-  const { tables, skipped, notes } = await readTemplateFile(path, { ...options, withReplicas: !endpoint })
+  const { tables, skipped, notes } = await readTemplateFile(path, { ...options, withRegions: !endpoint })
   for (const sentence of skipped) console.error(`Skipped ${sentence}`)
   for (const note of notes) console.error(note)
   if (tables.length === 0) throw new FatalError(`${path} defines no table.`)

@@ -1,11 +1,11 @@
-/** Reads AWS::DynamoDB::GlobalTable as the table of one region with its replicas. The CDK's TableV2 is always such a resource. */
+/** Reads AWS::DynamoDB::GlobalTable as the table of one region with its other regions. The CDK's TableV2 is always such a resource. */
 import { trackingPolicy } from './auto-scaling.ts'
 import { quoted } from './inputs.ts'
 import type { Property } from './property.ts'
 import { each, indexOf, maximumOf, readShared, warmThroughputOf } from './table-properties.ts'
-import type { TableInput, TableProperties, TemplateReplica, TemplateScaling } from './template-table.ts'
+import type { TableInput, TableProperties, TemplateRegion, TemplateScaling } from './template-table.ts'
 
-/** These settings of a replica do not travel. */
+/** These settings of a region do not travel. */
 const REGIONAL = [
   'ContributorInsightsSpecification',
   'DeletionProtectionEnabled',
@@ -13,17 +13,17 @@ const REGIONAL = [
   'ResourcePolicy',
   'Tags',
 ]
-const ELSEWHERE = 'this must be set in the region of the replica'
+const ELSEWHERE = 'this must be set in that region'
 
-/** Without `withReplicas`, the other regions are skipped. */
-export type Place = { region: string; withReplicas?: boolean }
+/** Without `withRegions`, the other regions are skipped. */
+export type Place = { region: string; withRegions?: boolean }
 
-export function readGlobalTable(TableName: string, table: Property, { region, withReplicas }: Place): TableProperties {
-  const [replica, others] = chooseReplica(table.required('Replicas'), region)
-  const { input, ...rest } = readShared(table, replica)
+export function readGlobalTable(TableName: string, table: Property, { region, withRegions }: Place): TableProperties {
+  const [entry, others] = chooseRegion(table.required('Replicas'), region)
+  const { input, ...rest } = readShared(table, entry)
   const scaling: TemplateScaling[] = []
 
-  /** Write settings are always global. A replica may have its own read settings. */
+  /** Write settings are always global. A region may have its own read settings. */
   function capacityOf(global: Property, regional: Property | undefined, IndexName?: string) {
     const reading = (name: string) => regional?.get(name) ?? global.get(name)
     const MaxReadRequestUnits = maximumOf(reading('ReadOnDemandThroughputSettings')?.get('MaxReadRequestUnits'))
@@ -48,25 +48,25 @@ export function readGlobalTable(TableName: string, table: Property, { region, wi
     }
   }
 
-  const capacity = capacityOf(table, replica)
-  const regional = new Map(each(replica.get('GlobalSecondaryIndexes'), own => [own.required('IndexName').text(), own]))
+  const capacity = capacityOf(table, entry)
+  const regional = new Map(each(entry.get('GlobalSecondaryIndexes'), own => [own.required('IndexName').text(), own]))
   const GlobalSecondaryIndexes = each(table.get('GlobalSecondaryIndexes'), global => {
     const index = indexOf(global)
     return { ...index, ...capacityOf(global, regional.get(index.IndexName), index.IndexName) }
   })
-  if (!withReplicas)
+  if (!withRegions)
     for (const other of others)
-      other.skip(`the replica in ${quoted(other.required('Region').text())} is not created. Add it with UpdateTable`)
-  const replicas = withReplicas && others.length > 0 ? others.map(other => replicaOf(other, table, input)) : undefined
-  return { ...rest, scaling, replicas, input: { TableName, ...input, ...capacity, GlobalSecondaryIndexes } }
+      other.skip(`the region ${quoted(other.required('Region').text())} is left out. Add it with UpdateTable`)
+  const regions = withRegions && others.length > 0 ? others.map(other => otherRegionOf(other, table, input)) : undefined
+  return { ...rest, scaling, regions, input: { TableName, ...input, ...capacity, GlobalSecondaryIndexes } }
 }
 
-/** Returns what can be set from this region. The replica's other properties are reported as left out. */
-function replicaOf(
-  replica: Property,
+/** Returns what can be set from this region. The entry's other properties are reported as left out. */
+function otherRegionOf(
+  entry: Property,
   table: Property,
   own: Pick<TableInput, 'BillingMode' | 'TableClass'>,
-): TemplateReplica {
+): TemplateRegion {
   function readsOf(regional: Property) {
     const maximum = regional.get('ReadOnDemandThroughputSettings')?.get('MaxReadRequestUnits')?.integer()
     const settings = own.BillingMode === 'PROVISIONED' ? regional.get('ReadProvisionedThroughputSettings') : undefined
@@ -77,30 +77,32 @@ function replicaOf(
       OnDemandThroughputOverride: maximum === undefined ? undefined : { MaxReadRequestUnits: maximum },
     }
   }
-  const tableClass = replica.get('TableClass')?.text() ?? 'STANDARD'
+  const tableClass = entry.get('TableClass')?.text() ?? 'STANDARD'
   const isEncrypted = table.get('SSESpecification')?.required('SSEEnabled').boolean()
-  for (const name of REGIONAL) replica.get(name)?.skip(ELSEWHERE)
+  for (const name of REGIONAL) entry.get(name)?.skip(ELSEWHERE)
   return {
-    RegionName: replica.required('Region').text(),
-    KMSMasterKeyId: isEncrypted ? replica.get('SSESpecification')?.textIfKnown('KMSMasterKeyId') : undefined,
+    RegionName: entry.required('Region').text(),
+    KMSMasterKeyId: isEncrypted ? entry.get('SSESpecification')?.textIfKnown('KMSMasterKeyId') : undefined,
     TableClassOverride: tableClass === (own.TableClass ?? 'STANDARD') ? undefined : tableClass,
-    ...readsOf(replica),
-    GlobalSecondaryIndexes: each(replica.get('GlobalSecondaryIndexes'), index => ({
+    ...readsOf(entry),
+    GlobalSecondaryIndexes: each(entry.get('GlobalSecondaryIndexes'), index => ({
       IndexName: index.required('IndexName').text(),
       ...readsOf(index),
     })),
   }
 }
 
-/** Returns the replica in `region` and the others. A table with a single replica needs no region. */
-function chooseReplica(list: Property, region: string): [Property, Property[]] {
-  const replicas = list.list()
-  const regions = replicas.map(replica => replica.required('Region').text())
-  const chosen = replicas.length === 1 ? replicas[0] : replicas[regions.indexOf(region)]
+/** Returns the entry of `region` and the others. A table with a single entry needs no region. */
+function chooseRegion(list: Property, region: string): [Property, Property[]] {
+  const entries = list.list()
+  const regions = entries.map(entry => entry.required('Region').text())
+  const chosen = entries.length === 1 ? entries[0] : entries[regions.indexOf(region)]
   if (!chosen)
-    list.fail(`no replica is in ${region}. Choose one with --region: ${regions.slice(0, 40).map(quoted).join(', ')}`)
+    list.fail(
+      `no entry has the region ${region}. Choose one with --region: ${regions.slice(0, 40).map(quoted).join(', ')}`,
+    )
   if (new Set(regions).size < regions.length) list.fail('a region is listed twice')
-  return [chosen, replicas.filter(replica => replica !== chosen)]
+  return [chosen, entries.filter(entry => entry !== chosen)]
 }
 
 function scalingOf(settings: Property, kind: 'Read' | 'Write', IndexName: string | undefined): TemplateScaling {

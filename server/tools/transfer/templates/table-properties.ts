@@ -54,7 +54,7 @@ export function readSimpleTable(TableName: string, table: Property, globals: Pro
   }
 }
 
-/** A global table has the properties of `regional` in each replica. The API's validation checks the enumerations. */
+/** A global table has the properties of `regional` in each region. The API's validation checks the enumerations. */
 export function readShared(table: Property, regional: Property) {
   const stream = table.get('StreamSpecification')
   const policy = regional.get('ResourcePolicy')?.policy()

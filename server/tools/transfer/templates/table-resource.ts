@@ -20,7 +20,7 @@ export function formatResources(tables: TemplateTable[]): string {
   return documents.join('---\n')
 }
 
-function specOf({ input, settings, scaling, hasInsights, replicas, isDeletedWithStack }: TemplateTable): object {
+function specOf({ input, settings, scaling, hasInsights, regions, isDeletedWithStack }: TemplateTable): object {
   const { timeToLive, recovery, policy } = settings
   return fieldsOf({
     ...input,
@@ -29,7 +29,7 @@ function specOf({ input, settings, scaling, hasInsights, replicas, isDeletedWith
     contributorInsights: hasInsights ? 'ENABLE' : undefined,
     resourcePolicy: policy?.document,
     autoScaling: scaling.length > 0 ? scaling.map(scalingOf) : undefined,
-    tableReplicas: replicas,
+    tableReplicas: regions,
     // CloudFormation deletes tables by default. Here the template must ask for that.
     deletionPolicy: isDeletedWithStack ? 'Delete' : 'Retain',
   }) as object

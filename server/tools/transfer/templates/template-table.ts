@@ -45,7 +45,7 @@ type ReadOverrides = {
   OnDemandThroughputOverride?: { MaxReadRequestUnits: number }
 }
 
-export type TemplateReplica = ReadOverrides & {
+export type TemplateRegion = ReadOverrides & {
   RegionName: string
   KMSMasterKeyId?: string
   TableClassOverride?: string
@@ -57,7 +57,7 @@ export type TableProperties = {
   settings: Pick<TableSettings, 'timeToLive' | 'recovery' | 'policy'>
   scaling: TemplateScaling[]
   hasInsights: boolean
-  replicas?: TemplateReplica[]
+  regions?: TemplateRegion[]
 }
 
 export type TemplateTable = TableProperties & { logicalId: string; isDeletedWithStack: boolean }

@@ -49,7 +49,7 @@ const REASONS = new Map([
   ['AWS::Lambda::EventSourceMapping', 'is not converted. A StreamTrigger can replace it'],
   [
     'Custom::DynamoDBReplica',
-    'is a replica in another region, which is not created. Add it to tableReplicas, or with UpdateTable',
+    'is the table of another region, which is not created. Add it to tableReplicas, or with UpdateTable',
   ],
 ])
 
@@ -72,14 +72,14 @@ export function readTemplate(text: string, options: TemplateOptions): Template {
 }
 
 class TemplateReader {
-  readonly #withReplicas: boolean | undefined
+  readonly #withRegions: boolean | undefined
   readonly #inputs: Inputs
   readonly #functions: Functions
   readonly #resources = new Map<string, Resource>()
   readonly #skipped: string[] = []
 
-  constructor(root: Map<string, Tree>, { region, withReplicas, stackName, values }: TemplateOptions) {
-    this.#withReplicas = withReplicas
+  constructor(root: Map<string, Tree>, { region, withRegions, stackName, values }: TemplateOptions) {
+    this.#withRegions = withRegions
     this.#inputs = new Inputs(values)
     const stack = { region, name: stackName, inputs: this.#inputs, tableName: (id: string) => this.#tableName(id) }
     this.#functions = new Functions(root, stack)
@@ -137,7 +137,7 @@ class TemplateReader {
       type === TABLE
         ? readTable(name, properties)
         : type === GLOBAL_TABLE
-          ? readGlobalTable(name, properties, { region: this.#functions.region(), withReplicas: this.#withReplicas })
+          ? readGlobalTable(name, properties, { region: this.#functions.region(), withRegions: this.#withRegions })
           : readSimpleTable(name, properties, globals())
     const refusal = refusalOf(table)
     if (refusal !== undefined) body.fail(`DynamoDB refuses this table: ${quoted(refusal)}`)

@@ -1,14 +1,14 @@
 /** Applies an UpdateTable request to a table record. */
 
 import { type TableRecord, type UpdateCause, vectorIndexesOf } from '../../../../data/model/table.ts'
-import { changeReplicas, checkMembersSettled } from '../../global-tables/replica-actions.ts'
+import { changeRegions, checkMembersSettled } from '../../global-tables/region-actions.ts'
 import { withSharedChanges } from '../../global-tables/settings.ts'
 import { checkExists, checkFree } from '../in-use.ts'
 import type { UpdateRequest } from '../request.ts'
 import { checkVectorIndexes } from '../vector-indexes.ts'
 import type { Change, Context, Step } from './change.ts'
 import { changeIndexes, changeVectorIndexes } from './indexes.ts'
-import { changeReplicationMode } from './replicas.ts'
+import { changeReplicationMode } from './replica-updates.ts'
 import {
   changeCeilings,
   changeEncryption,
@@ -20,7 +20,7 @@ import {
 import { changeBilling } from './throughput.ts'
 
 const STEPS: Step[] = [
-  changeReplicas,
+  changeRegions,
   changeBilling,
   changeStream,
   changeIndexes,

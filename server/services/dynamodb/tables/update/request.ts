@@ -7,7 +7,7 @@ import { duplicate } from '../keys.ts'
 import { subscriberLimit } from '../limits.ts'
 import type { IndexUpdateRequest, StreamRequest, UpdateRequest } from '../request.ts'
 import { checkBilling, checkBounds } from '../throughput.ts'
-import { checkReplicaUpdates } from './replicas.ts'
+import { checkReplicaUpdates } from './replica-updates.ts'
 
 const CHANGES = [
   'ProvisionedThroughput',

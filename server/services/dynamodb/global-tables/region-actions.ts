@@ -21,7 +21,7 @@ import { checkMaximum } from '../tables/throughput.ts'
 import { type Change, type Context, done, updating } from '../tables/update/change.ts'
 import { customerKeyOf, newGroup, settingName } from './settings.ts'
 
-export function changeReplicas(change: Change, request: UpdateRequest, context: Context): Change {
+export function changeRegions(change: Change, request: UpdateRequest, context: Context): Change {
   const { DisassociationProtectionEnabled: isProtected, ReplicaUpdates = [] } = request
   if (isProtected !== undefined) return changeProtection(change, isProtected)
   const { Create, Delete, Disassociate } = ReplicaUpdates.find(update => Object.keys(update).length > 0) ?? {}
@@ -43,12 +43,12 @@ function addsIndex({ GlobalSecondaryIndexUpdates = [], BillingMode }: UpdateRequ
 /** Checks that the other regions can follow a request. Errors: ValidationException. */
 export async function checkWithPeers(table: TableRecord, request: UpdateRequest, call: Call) {
   const { Create, Delete, Disassociate } = request.ReplicaUpdates?.find(update => Object.keys(update).length > 0) ?? {}
-  if (addsIndex(request)) await call.replicas!.checkWriteScaling(table)
-  if (Disassociate) await call.replicas!.checkReachable(table)
-  if (Create) await call.replicas!.checkNew(table, Create.RegionName, Create.KMSMasterKeyId)
+  if (addsIndex(request)) await call.regionChecks!.checkWriteScaling(table)
+  if (Disassociate) await call.regionChecks!.checkReachable(table)
+  if (Create) await call.regionChecks!.checkNew(table, Create.RegionName, Create.KMSMasterKeyId)
   if (!Delete) return
   checkGlobal(table, Delete.RegionName)
-  await call.replicas!.checkDeletable(table, peerIn(table, Delete.RegionName))
+  await call.regionChecks!.checkDeletable(table, peerIn(table, Delete.RegionName))
 }
 
 function create(change: Change, action: MemberRequest, request: UpdateRequest, { call, now }: Context): Change {
@@ -56,7 +56,7 @@ function create(change: Change, action: MemberRequest, request: UpdateRequest, {
   const { RegionName: region, KMSMasterKeyId: key } = action
   checkOtherRegion(region, call)
   if (request.MultiRegionConsistency === 'STRONG') throw strongIsRefused(region, call)
-  const regions = call.replicas?.regions() ?? []
+  const regions = call.regionChecks?.regions() ?? []
   if (!regions.includes(region))
     throw validation(
       `Region ${region} is not supported. The latest version of global tables are only supported in the following regions: [${[call.region, ...regions].join(', ')}]`,
@@ -127,7 +127,7 @@ function changeProtection(change: Change, isProtected: boolean): Change {
   return done(change, { group: { ...record.group, mayDisassociate: !isProtected } })
 }
 
-/** As in DynamoDB, unknown indexes are ignored, and so is provisioned capacity for a new replica of an on-demand table. */
+/** As in DynamoDB, unknown indexes are ignored, and so is provisioned capacity for a new region of an on-demand table. */
 function withOverrides(
   group: ReplicationGroup,
   id: string,
@@ -154,7 +154,7 @@ function withOverrides(
   return withSettings(group, values, now)
 }
 
-/** Refuses a change of a table that gains or loses a replica. Errors: ResourceInUseException. */
+/** Refuses a change of a table that gains or loses a region. Errors: ResourceInUseException. */
 export function checkMembersSettled(table: TableRecord): void {
   if (!isGlobal(table)) return
   if ([selfOf(table.group), ...peersOf(table)].some(({ status }) => status !== 'ACTIVE')) throw inUse()
@@ -171,7 +171,7 @@ function checkSettled(table: TableRecord): void {
   if (table.status !== 'ACTIVE') throw inUse()
 }
 
-/** Errors: ValidationException if the member has created a replica within a day that still exists. */
+/** Errors: ValidationException if the member has added a region within a day that is still a member. */
 export function checkNotSource(table: TableRecord, id: string, now: number): void {
   if (!isGlobal(table)) return
   const members = [selfOf(table.group), ...peersOf(table)]
@@ -181,7 +181,7 @@ export function checkNotSource(table: TableRecord, id: string, now: number): voi
     )
 }
 
-/** A regional table has no replica in any region. Errors: ValidationException. */
+/** A regional table has no peers. Errors: ValidationException. */
 export function checkGlobal(table: TableRecord, region: string): asserts table is GlobalTable {
   if (!isGlobal(table)) throw noReplica(region)
 }
@@ -202,7 +202,7 @@ function checkOtherRegion(region: string, call: Call): void {
 
 /** A region without any peers gets DynamoDB's text for a region that is not offered, followed by the advice. */
 function strongIsRefused(region: string, call: Call): DynamoError {
-  const known = call.replicas?.regions().includes(region)
+  const known = call.regionChecks?.regions().includes(region)
   const refusal = known
     ? 'MultiRegionConsistency STRONG is not supported.'
     : `Unsupported Region(s) specified for global tables with MultiRegionConsistency set to STRONG: [${region}].`

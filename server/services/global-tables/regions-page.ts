@@ -8,7 +8,7 @@ import { tableName } from '../../gateway/shape/common.ts'
 import { required, structure } from '../../gateway/shape/shape.ts'
 import { findForControl } from '../dynamodb/tables/find.ts'
 
-export function replicasPage({ metadata, regions, clock }: Server) {
+export function regionsPage({ metadata, regions, clock }: Server) {
   return operation({
     name: 'TableReplicas',
     kind: 'control',

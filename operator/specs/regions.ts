@@ -14,11 +14,11 @@ import type { Overrides, TableReplica } from '../resources/table.ts'
 const NO_MAXIMUM = -1
 
 /** Returns the overrides that an entry states, by the names of the group's settings. */
-export function overridesOf(replica: TableReplica): Overrides {
-  const parts = [{ ...replica, indexName: undefined }, ...(replica.globalSecondaryIndexes ?? [])]
+export function overridesOf(entry: TableReplica): Overrides {
+  const parts = [{ ...entry, indexName: undefined }, ...(entry.globalSecondaryIndexes ?? [])]
   const entries = [
-    ['key', replica.kmsMasterKeyID],
-    ['class', replica.tableClassOverride],
+    ['key', entry.kmsMasterKeyID],
+    ['class', entry.tableClassOverride],
     ...parts.flatMap(part => [
       [settingName('read', part.indexName), part.provisionedThroughputOverride?.readCapacityUnits],
       [settingName('maxRead', part.indexName), part.onDemandThroughputOverride?.maxReadRequestUnits],
@@ -40,8 +40,8 @@ export function unknownIndexes({ globalSecondaryIndexes = [] }: TableReplica, re
  */
 export function overrideChanges(record: GlobalTable, peer: Peer, stated: Overrides, applied: Overrides): Overrides {
   const group = record.group
-  const valueFor = (name: string, replica: string) =>
-    settingOf<string | number>(group, name, replica) ?? (name.startsWith('maxRead') ? NO_MAXIMUM : undefined)
+  const valueFor = (name: string, member: string) =>
+    settingOf<string | number>(group, name, member) ?? (name.startsWith('maxRead') ? NO_MAXIMUM : undefined)
   const due = Object.entries(stated).filter(
     ([name, value]) => value !== applied[name] || !isOverridden(group, name, peer),
   )

@@ -1,4 +1,4 @@
-/** The shapes of UpdateTable's replica actions, and the checks that need no table. */
+/** The shapes of UpdateTable's ReplicaUpdates, and the checks that need no table. */
 
 import { validation } from '../../../../data/model/errors.ts'
 import { isGlobal } from '../../../../data/model/replication-group.ts'
@@ -6,7 +6,7 @@ import type { TableRecord } from '../../../../data/model/table.ts'
 import { indexName, onDemandThroughput, tableClass } from '../../../../gateway/shape/common.ts'
 import { enumeration, list, long, required, string, structure } from '../../../../gateway/shape/shape.ts'
 import { regionName } from '../../global-tables/global-table.ts'
-import { noActions } from '../../global-tables/replica-actions.ts'
+import { noActions } from '../../global-tables/region-actions.ts'
 import type { UpdateRequest } from '../request.ts'
 import { refuse } from '../unsupported.ts'
 import { type Change, done } from './change.ts'
@@ -100,7 +100,7 @@ type ReplicaUpdate = NonNullable<UpdateRequest['ReplicaUpdates']>[number]
 type Kind = keyof ReplicaUpdate
 const KINDS: Kind[] = ['Create', 'Update', 'Delete', 'Disassociate']
 
-/** Returns the requested mode if a table without replicas can have it. */
+/** Returns the requested mode if a regional table can have it. */
 export function checkReplicationMode({
   GlobalTableSettingsReplicationMode: mode,
 }: UpdateRequest): TableRecord['replicationMode'] {

@@ -1,4 +1,4 @@
-/** The replicas of a global table in other regions, and how their writes arrive here. */
+/** The other regions of a global table, and how their writes arrive here. */
 import { useState } from 'preact/hooks'
 import type { Problem } from '../../model/cluster.ts'
 import { duration, number } from '../../model/format.ts'
@@ -15,7 +15,7 @@ type Peer = { region: string; status: string; lagMs?: number; backlog?: number; 
 /** `regions` are those of the server's `--peers`. */
 type Report = { regions: string[]; peers: Peer[]; problems: Problem[] }
 
-export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
+export function RegionsTab({ table: { TableName }, onChange }: TabProps) {
   const client = useClient()
   const ownRegion = client.settings.region
   const [isLive, setLive] = useState(true)
@@ -34,7 +34,7 @@ export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
       <LiveSwitch isLive={isLive} onChange={setLive} />
       {free.length > 0 && (
         <RequestButton
-          title="Add replica"
+          title="Add region"
           verb="Add"
           look="primary"
           operation="UpdateTable"
@@ -51,7 +51,7 @@ export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
     status === 'ACTIVE' && (
       <RequestButton
         label="Delete"
-        title={`Delete the replica in ${region}`}
+        title={`Delete the table in ${region}`}
         verb="Delete"
         look="link"
         isDestructive
@@ -66,7 +66,7 @@ export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
     )
   return (
     <Card
-      title="Replicas"
+      title="Regions"
       note={`This is the table in ${ownRegion}. The figures describe the writes that it receives.`}
       actions={actions}
     >
@@ -81,10 +81,10 @@ export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
               </div>
             ))}
             <Grid
-              label="Replicas"
+              label="Regions"
               rows={peers}
               rowKey={peer => peer.region}
-              empty={`This table has no replicas.${regions.length > 0 ? '' : ' The server knows no other regions.'}`}
+              empty={`This table has no other regions.${regions.length > 0 ? '' : ' The server knows none.'}`}
               columns={[
                 ['Region', peer => peer.region],
                 ['Status', peer => <PeerState peer={peer} />],
@@ -102,7 +102,7 @@ export function ReplicasTab({ table: { TableName }, onChange }: TabProps) {
   )
 }
 
-/** DescribeTable calls a replica active even if it cannot be reached. */
+/** DescribeTable calls a region active even if it cannot be reached. */
 function PeerState({ peer: { status, error } }: { peer: Peer }) {
   return status === 'ACTIVE' && error ? <Badge tone="bad">Failing</Badge> : <State state={status} />
 }

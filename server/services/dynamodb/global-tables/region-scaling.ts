@@ -1,4 +1,4 @@
-/** The auto scaling of a global table, as its replicas share it. The controller of each region applies it. */
+/** The auto scaling of a global table, as its regions share it. The controller of each region applies it. */
 import { tableName } from '../../../data/model/arn.ts'
 import { isGlobal, peersOf, selfOf, settingOf } from '../../../data/model/replication-group.ts'
 import { type GlobalTable, secondaryIndexesOf } from '../../../data/model/table.ts'
@@ -23,9 +23,9 @@ export function findGlobal(call: Call, given: string): GlobalTable {
 /** Lists all regions in alphabetical order, including this one. */
 export function describeScaling(table: GlobalTable, { account }: Call) {
   const group = table.group
-  const settingsOf = (replica: string, index?: string) => {
+  const settingsOf = (memberId: string, index?: string) => {
     const show = (kind: string) => {
-      const setting = settingOf<ScalingSetting>(group, settingName(kind, index), replica)
+      const setting = settingOf<ScalingSetting>(group, settingName(kind, index), memberId)
       if (!setting?.policy) return { AutoScalingDisabled: true, ScalingPolicies: [] }
       const { name: PolicyName, ...configuration } = setting.policy
       return {

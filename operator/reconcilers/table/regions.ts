@@ -1,13 +1,13 @@
 /**
  * Applies `spec.tableReplicas`, one action at a time. Other regions have operators too, so a resource deletes only a
- * replica that it has listed and that this region has created, and it never brings back one that was removed elsewhere.
+ * region that it has listed and that this region has added, and it never brings back one that was removed elsewhere.
  */
 
 import { isGlobal, type Peer, peersOf, selfOf } from '../../../server/data/model/replication-group.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { isBusy, isInvalid } from '../../dataplane/api.ts'
 import type { TableReplica } from '../../resources/table.ts'
-import { memberAction, overrideChanges, overridesOf, unknownIndexes } from '../../specs/replicas.ts'
+import { memberAction, overrideChanges, overridesOf, unknownIndexes } from '../../specs/regions.ts'
 import type { Context, Pause } from '../context.ts'
 import type { ReconcileState, TableStep } from './reconcile-state.ts'
 
@@ -22,19 +22,19 @@ const NO_PEERS = /only supported in the following regions: \[[^,]*\]$/
 
 type Action = () => Promise<Pause | undefined>
 
-export const syncReplicas: TableStep = async (work, context) => {
+export const syncRegions: TableStep = async (work, context) => {
   const entries = listed(work, context)
   const additions = entries.map(entry => () => applyEntry(entry, work, context))
   return runActions([...removals(work, context, entries), ...additions], work, context)
 }
 
-/** Only deletes the replicas whose entries are gone. */
+/** Only deletes the regions whose entries are gone. */
 export const removeUnlisted: TableStep = (work, context) =>
   runActions(removals(work, context, listed(work, context)), work, context)
 
-/** Deletes the resource's replicas before its table, as ACK does. */
-export const removeAllReplicas: TableStep = (work, context) => {
-  noteReplicas(work, listed(work, context))
+/** Deletes the resource's other regions before its table, as ACK does. */
+export const removeAllRegions: TableStep = (work, context) => {
+  noteRegions(work, listed(work, context))
   return runActions(removals(work, context, []), work, context)
 }
 
@@ -43,11 +43,11 @@ function listed({ table }: ReconcileState, { clients }: Context): TableReplica[]
   return (table.spec.tableReplicas ?? []).filter(({ regionName }) => regionName && regionName !== clients.region)
 }
 
-/** A replica counts as the resource's from the moment at which it is both listed and there. */
-function noteReplicas(work: ReconcileState, entries: TableReplica[]): void {
+/** A region counts as the resource's from the moment at which it is both listed and there. */
+function noteRegions(work: ReconcileState, entries: TableReplica[]): void {
   for (const { region } of peersOf(work.record!))
-    if (entries.some(({ regionName }) => regionName === region) && !work.replicas.has(region))
-      work.replicas.set(region, {})
+    if (entries.some(({ regionName }) => regionName === region) && !work.regions.has(region))
+      work.regions.set(region, {})
 }
 
 /** Stops at the first action that is under way. A fault does not hold back the other regions. */
@@ -66,16 +66,16 @@ async function runActions(
   return faults[0] && { ...faults[0], message: faults.map(({ message }) => message).join(' ') }
 }
 
-/** The newest replica goes first, as DynamoDB's rule about source regions demands. */
+/** The newest region goes first, as DynamoDB's rule about source regions demands. */
 function removals(work: ReconcileState, context: Context, kept: TableReplica[]): Action[] {
-  noteReplicas(work, kept)
+  noteRegions(work, kept)
   const record = work.record!
   const peers = peersOf(record)
-  const unwanted = [...work.replicas.keys()].filter(region => !kept.some(({ regionName }) => regionName === region))
+  const unwanted = [...work.regions.keys()].filter(region => !kept.some(({ regionName }) => regionName === region))
   const own = peers.filter(({ region, source }) => unwanted.includes(region) && source === record.group?.self)
   for (const region of unwanted.filter(region => !own.some(peer => peer.region === region))) {
-    work.replicas.delete(region)
-    const note = `The replica in ${region} is kept, because this region has not created it. Delete it in its own region.`
+    work.regions.delete(region)
+    const note = `The table in ${region} is kept, because this region has not created it. Delete it in its own region.`
     if (peers.some(peer => peer.region === region)) context.record(work.table, 'Normal', 'ReplicaKept', note)
   }
   return own.toReversed().map(
@@ -89,9 +89,9 @@ async function applyEntry(entry: TableReplica, work: ReconcileState, context: Co
   const { regionName: region } = entry
   const record = work.record!
   const peer = peersOf(record).find(each => each.region === region)
-  const applied = work.replicas.get(region)
+  const applied = work.regions.get(region)
   if (!peer && applied) {
-    const message = `The table has no replica in ${region} any more. Remove its entry from tableReplicas; add it again to create a new one.`
+    const message = `The table is no longer shared with ${region}. Remove its entry from tableReplicas, and add it again to bring the region back.`
     return { reason: 'ReplicaGone', message, isFault: true }
   }
   const unknown = unknownIndexes(entry, record)
@@ -102,7 +102,7 @@ async function applyEntry(entry: TableReplica, work: ReconcileState, context: Co
   const changes = overrideChanges(record, peer, stated, applied!)
   const isDue = Object.keys(changes).length > 0
   if (isDue) return send('Update', region, memberAction(region, changes), work, context)
-  work.replicas.set(region, stated)
+  work.regions.set(region, stated)
   return undefined
 }
 
@@ -127,7 +127,7 @@ async function send(
     work.lacksPeers = true
     return undefined
   }
-  const message = `The replica in ${region} is being ${kind.toLowerCase()}d.`
+  const message = `The table in ${region} is being ${kind.toLowerCase()}d.`
   context.record(work.table, 'Normal', `${kind.slice(0, -1)}ingReplica`, message)
   return { reason: 'ChangingReplicas', message, requeueMs: REQUEUE_MS }
 }
@@ -139,9 +139,9 @@ function unsettled(record: TableRecord): Pause | undefined {
 }
 
 function changing({ region, status }: Pick<Peer, 'region' | 'status'>): Pause {
-  return { reason: 'ChangingReplicas', message: `The replica in ${region} is ${status}.`, requeueMs: REQUEUE_MS }
+  return { reason: 'ChangingReplicas', message: `The table in ${region} is ${status}.`, requeueMs: REQUEUE_MS }
 }
 
 function refused(region: string, cause: string): Pause {
-  return { reason: 'Refused', message: `replica in ${region}: ${cause}`, requeueMs: SLOW_REQUEUE_MS, isFault: true }
+  return { reason: 'Refused', message: `region ${region}: ${cause}`, requeueMs: SLOW_REQUEUE_MS, isFault: true }
 }
