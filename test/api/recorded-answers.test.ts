@@ -146,3 +146,56 @@ test('a backup lists only enabled features, and foreign ARNs get their own error
   t.regex(await restore(TableName), /sourceTableArn is not a valid ARN/)
   t.regex(await restore('arn:aws:dynamodb:us-east-1:111122223333:table/other'), /^This action is only supported/)
 })
+
+test('UpdateTable raises no maximum and no warm throughput above the quota', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S', global: { byA: { key: 'a:S' } } })
+  const onIndex = (change: object) => ({ GlobalSecondaryIndexUpdates: [{ Update: { IndexName: 'byA', ...change } }] })
+  const maximums = (MaxReadRequestUnits?: number, MaxWriteRequestUnits?: number) => ({
+    OnDemandThroughput: { MaxReadRequestUnits, MaxWriteRequestUnits },
+  })
+  const refusals: [object, string, string][] = [
+    [maximums(40_001, 1000), 'MaxReadRequestUnits for OnDemandThroughput for table', 'Read'],
+    [onIndex(maximums(1000, 40_001)), 'MaxWriteRequestUnits for OnDemandThroughput for index : byA', 'Write'],
+    [
+      onIndex({ WarmThroughput: { ReadUnitsPerSecond: 40_001 } }),
+      'ReadUnitsPerSecond for WarmThroughput for index byA',
+      'Read',
+    ],
+  ]
+  for (const [request, what, access] of refusals)
+    t.is(
+      await refusal(update(TableName, request)),
+      `LimitExceededException: Subscriber limit exceeded: Requested ${what} exceeds TableMax${access}CapacityUnits of the account in region us-east-1`,
+    )
+  t.is((await describe(TableName)).OnDemandThroughput, undefined)
+
+  for (let i = 0; i < 2; i++) t.like(await update(TableName, maximums(40_000, 1000)), maximums(40_000, 1000))
+  t.like(await update(TableName, maximums(-1, -1)), maximums(-1, -1))
+  await update(TableName, onIndex(maximums(5000, 5000)))
+  await update(TableName, onIndex(maximums(6000)))
+  t.like(await describe(TableName), { GlobalSecondaryIndexes: [maximums(6000, 5000)] })
+
+  const warm = { WarmThroughput: { ReadUnitsPerSecond: 50_000, WriteUnitsPerSecond: 4000 } }
+  await t.notThrowsAsync(update(await makeTable(db, { key: 'pk:S', more: warm }), warm), 'it is not raised')
+})
+
+test('the class STANDARD for a table that never had a class changes nothing, and does not count', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  const change = (TableClass: string) => update(TableName, { TableClass })
+  for (let i = 0; i < 3; i++) await change('STANDARD')
+  t.is((await describe(TableName)).TableClassSummary, undefined)
+  await change('STANDARD_INFREQUENT_ACCESS')
+  await change('STANDARD')
+  t.like((await describe(TableName)).TableClassSummary, { TableClass: 'STANDARD' })
+  t.regex(await refusal(change('STANDARD_INFREQUENT_ACCESS')), /^LimitExceededException.*2 times in 30 day/)
+})
+
+/** DynamoDB throttles a second change within 15 seconds. Tavola does not imitate that delay. */
+test('deletion protection changes at once, and a table can be deleted right after', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  for (const DeletionProtectionEnabled of [true, true, false]) {
+    const { TableDescription } = await db.updateTable({ TableName, DeletionProtectionEnabled })
+    t.like(TableDescription, { TableStatus: 'ACTIVE', DeletionProtectionEnabled })
+  }
+  await t.notThrowsAsync(db.deleteTable({ TableName }))
+})

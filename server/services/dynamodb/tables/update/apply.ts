@@ -8,6 +8,7 @@ import type { UpdateRequest } from '../request.ts'
 import { checkVectorIndexes } from '../vector-indexes.ts'
 import type { Change, Context, Step } from './change.ts'
 import { changeIndexes, changeVectorIndexes } from './indexes.ts'
+import { checkRaises } from './quota.ts'
 import { changeReplicationMode } from './replica-updates.ts'
 import {
   changeCeilings,
@@ -44,6 +45,7 @@ export function applyUpdate(current: TableRecord, request: UpdateRequest, contex
   for (const wanted of kindsOf(request)) checkFree(current, wanted)
   const unchanged: Change = { record: current, shown: current }
   const changed = STEPS.reduce((change, step) => step(change, request, context), unchanged)
+  checkRaises(current, request, context.call)
   checkVectorIndexes(changed.record, vectorIndexesOf(current).length)
   return { ...changed, record: withSharedChanges(current, changed.record, context.call, context.now) }
 }
