@@ -30,7 +30,7 @@ async function itemsIn(table: string, key: string): Promise<Item[]> {
   return all.sort((a, b) => (a[key]!.S! < b[key]!.S! ? -1 : 1))
 }
 
-/** Returns the bucket's name and folder, and the prefix of the data files. */
+/** Returns the description of the ended export, the bucket's name and folder, and the prefix of the data files. */
 async function exported(name: string, ExportFormat: 'DYNAMODB_JSON' | 'ION') {
   const S3Bucket = `bucket-${name.toLowerCase().replace(/[^a-z\d]/g, '')}`
   const folder = join(node.dataDir!, 'buckets', S3Bucket)
@@ -38,8 +38,10 @@ async function exported(name: string, ExportFormat: 'DYNAMODB_JSON' | 'ION') {
   await protect(db, name)
   const { TableArn } = await describeTable(endpoint, name)
   const { ExportArn } = (await db.exportTableToPointInTime({ TableArn, S3Bucket, ExportFormat })).ExportDescription!
-  await eventually(async () => (await db.describeExport({ ExportArn })).ExportDescription!.ExportStatus, 'COMPLETED')
-  return { folder, S3Bucket, S3KeyPrefix: `AWSDynamoDB/${ExportArn!.split('/').at(-1)}/data/` }
+  const describe = async () => (await db.describeExport({ ExportArn })).ExportDescription!
+  await eventually(async () => (await describe()).ExportStatus === 'IN_PROGRESS', false)
+  const S3KeyPrefix = `AWSDynamoDB/${ExportArn!.split('/').at(-1)}/data/`
+  return { description: await describe(), folder, S3Bucket, S3KeyPrefix }
 }
 
 const CASES = [
@@ -61,7 +63,8 @@ for (const { seed, key, format } of CASES)
 
     const files = await folderWith(t, { csv: [...csvLines(items, [key])].join(''), json: jsonLines(items).join('') })
     const dump = await dumpTable(endpoint, name, files)
-    const { folder, ...S3BucketSource } = await exported(name, format)
+    const { description, folder, ...S3BucketSource } = await exported(name, format)
+    t.is(description.ExportStatus, 'COMPLETED')
     for (const path of [join(files, 'csv'), join(files, 'json'), dump.path, folder]) {
       const table = await makeTable(db, shape)
       await loadPaths(endpoint, [path], { table })
@@ -81,3 +84,15 @@ for (const { seed, key, format } of CASES)
     )
     t.deepEqual(await itemsIn(`${name}-imported`, key), items)
   })
+
+test('an export in ION fails rather than change half of a surrogate pair', async t => {
+  const name = await makeTable(db, { key: 'id:S' })
+  const items = fc.sample(hardItems('id'), { seed: 4, numRuns: 120 }).flat()
+  const writer = new BatchWriter(endpoint, { table: await describeTable(endpoint, name) })
+  for (const item of items) await writer.put(item)
+  await writer.flush()
+  t.false((await itemsIn(name, 'id')).every(isUnicode))
+  const { description } = await exported(name, 'ION')
+  t.like(description, { ExportStatus: 'FAILED', FailureCode: 'ValidationException', ExportManifest: undefined })
+  t.regex(description.FailureMessage!, /surrogate pair.*DYNAMODB_JSON/)
+})

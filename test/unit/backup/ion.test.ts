@@ -5,8 +5,9 @@ import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import { validateItem } from '../../../server/data/model/value.ts'
 import { RowRefused } from '../../../server/services/backup/formats/csv.ts'
 import { loadIon } from '../../../server/services/backup/formats/ion-reader.ts'
-import { ionChange, ionItem } from '../../../server/services/backup/formats/ion-writer.ts'
+import { ionChange, ionItem, NotUnicode } from '../../../server/services/backup/formats/ion-writer.ts'
 import fc from '../../helpers/fast-check.ts'
+import { hardItems } from '../item-files/hard-items.ts'
 import { value } from '../model/arbitraries.ts'
 
 const read = await loadIon()
@@ -75,8 +76,17 @@ test('the largest item is read, however it is printed', t => {
   t.deepEqual(read(ionItem(own)), own)
 })
 
-test('a lone surrogate is printed as the replacement character', t => {
-  t.is(ionItem({ a: { S: 'x\ud800' } }), '$ion_1_0 {Item:{a:"x\ufffd"}}')
+test('an item with a lone surrogate is refused, and any other is read back unchanged', t => {
+  const outcomes = new Set<boolean>()
+  for (const own of fc.sample(hardItems('id'), { seed: 1, numRuns: 200 }).flat() as Item[]) {
+    outcomes.add(isUnicode(own))
+    if (isUnicode(own)) t.deepEqual(imported(ionItem(own)), own)
+    else t.throws(() => ionItem(own), { instanceOf: NotUnicode })
+  }
+  t.is(outcomes.size, 2)
+  const keys: Item = { p: { S: 'a' } }
+  const halves: Item[] = [{ a: { S: 'x\ud800' } }, { '\udc00': { N: '1' } }, { a: { L: [{ SS: ['\ud800'] }] } }]
+  for (const before of halves) t.throws(() => ionChange({ keys, time: 1, before }), { instanceOf: NotUnicode })
 })
 
 test('a change', t => {

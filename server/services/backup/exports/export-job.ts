@@ -18,7 +18,7 @@ import { momentOfArchive } from '../archives/archives.ts'
 import { expectedOwner } from '../bucket-owner.ts'
 import type { DepsWith } from '../deps.ts'
 import { outputWriter } from '../encryption.ts'
-import { ionChange, ionItem } from '../formats/ion-writer.ts'
+import { ionChange, ionItem, NotUnicode } from '../formats/ion-writer.ts'
 import { type Change, changesOfPart } from '../snapshots/changes.ts'
 import type { SnapshotPart } from '../snapshots/snapshot.ts'
 import { itemsOfPart, type Moment, withKeyring } from '../snapshots/state.ts'
@@ -157,5 +157,6 @@ function itemOf(json: string | undefined): Item | undefined {
 
 /** Returns the export's failure if a retry cannot help. */
 function permanentFailure(error: Error): JobFailure | undefined {
+  if (error instanceof NotUnicode) return { code: 'ValidationException', message: error.message }
   return error instanceof Damaged ? { code: 'InternalServerError', message: error.message } : storageFailure(error)
 }

@@ -1,21 +1,25 @@
-/**
- * Prints items and changes as lines of Amazon Ion text. Strings are written as in JSON, except that Ion requires valid
- * Unicode, so a lone surrogate becomes U+FFFD.
- */
+/** Prints items and changes as lines of Amazon Ion text. Strings are written as in JSON. */
 import { type AttributeValue, type Item, typeOf } from '../../../data/model/item.ts'
 
 /** `time` is epoch milliseconds. */
 export type IonChange = { keys: Item; time: number; before?: Item; after?: Item }
 
+/** Ion requires valid Unicode. The message does not quote the string, because others may read it. */
+export class NotUnicode extends Error {
+  constructor() {
+    super('An item contains half of a UTF-16 surrogate pair, which Ion cannot hold. Use the format DYNAMODB_JSON.')
+  }
+}
+
 /** These names need no quotes. A leading `$` does, because `$4` would be a symbol id. */
 const PLAIN_NAME = /^(?!(?:null|true|false|nan)$)[A-Za-z_][\w$]*$/
 
-/** A line of a full export, without its end. The item's numbers are normalised. */
+/** A line of a full export, without its end. The item's numbers are normalised. Errors: NotUnicode. */
 export function ionItem(item: Item): string {
   return `$ion_1_0 {Item:${struct(item)}}`
 }
 
-/** A line of an incremental export, without its end. */
+/** A line of an incremental export, without its end. Errors: NotUnicode. */
 export function ionChange({ keys, time, before, after }: IonChange): string {
   const metadata = `{WriteTimestampMicros:${decimal(String(time * 1000))}}`
   const images = (after ? `,NewImage:${struct(after)}` : '') + (before ? `,OldImage:${struct(before)}` : '')
@@ -58,7 +62,8 @@ function list<T>(members: T[], print: (member: T) => string): string {
 }
 
 function string(text: string): string {
-  return JSON.stringify(text.toWellFormed())
+  if (!text.isWellFormed()) throw new NotUnicode()
+  return JSON.stringify(text)
 }
 
 function fieldName(name: string): string {
