@@ -140,7 +140,8 @@ export class Records {
   /** Deletes the owner records of deleted tables that have no backups. Errors: MetadataUnavailable. */
   async pruneOwners(): Promise<void> {
     for (const key of [...this.#entries.keys()].filter(key => key.startsWith(TABLE_OWNERS))) {
-      const [id, table] = [key.slice(TABLE_OWNERS.length), this.#read<Owner>(key)!.table]
+      const id = key.slice(TABLE_OWNERS.length)
+      const table = this.#read<Owner>(key)!.table
       if (this.table(table)?.id === id) continue
       const backups = await this.#metadata.list(
         jobsPrefix(BACKUPS, { account: DEFAULT_ACCOUNT, region: this.#region }, table),

@@ -138,7 +138,8 @@ export function withScaledUnits<S extends Partial<Normal> | undefined>(
   const result: Partial<Normal> = { ...settings }
   for (const { index, access } of scaled) {
     if (index !== undefined) {
-      const [own, units] = [result[`index:${index}`], actual[`index:${index}`]?.throughput]
+      const own = result[`index:${index}`]
+      const units = actual[`index:${index}`]?.throughput
       if (own?.throughput && units)
         result[`index:${index}`] = { ...own, throughput: { ...own.throughput, [access]: units[access] } }
     } else if (result.billing?.mode === 'PROVISIONED' && actual.billing.mode === 'PROVISIONED')

@@ -25,7 +25,8 @@ export function mergeSettings(
   const merged: Merged = { push: [], mirror: [], overruled: [], synced: {} }
   const settings = new Set([...keysOf(desired), ...keysOf(actual)])
   for (const setting of settings) {
-    const [mine, theirs] = [desired[setting], actual[setting]]
+    const mine = desired[setting]
+    const theirs = actual[setting]
     const last = base && (Object.hasOwn(base, setting) ? base[setting] : undefined)
     if (isSame(setting, mine, theirs)) {
       if (mine !== undefined) Object.assign(merged.synced, { [setting]: theirs })

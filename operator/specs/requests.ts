@@ -143,7 +143,8 @@ function billingChange({ billing, ...desired }: Normal, actual: Normal) {
 }
 
 function indexChange({ spec }: Table, name: string, desired: Normal, actual: Normal) {
-  const [mine, theirs] = [desired[`index:${name}`], actual[`index:${name}`]]
+  const mine = desired[`index:${name}`]
+  const theirs = actual[`index:${name}`]
   if (mine === undefined || (theirs !== undefined && isOther(mine, theirs)))
     return {
       [theirs?.vector ? 'VectorIndexUpdates' : 'GlobalSecondaryIndexUpdates']: [{ Delete: { IndexName: name } }],

@@ -105,7 +105,8 @@ export function actualSettings(record: TableRecord): Normal {
 /** Compares two values of a setting. An unspecified encryption key matches any key. */
 export function isSame(setting: Setting, a: unknown, b: unknown): boolean {
   if (setting !== 'encryption' || !a || !b) return isDeepStrictEqual(a, b)
-  const [left, right] = [(a as { key: string | null }).key, (b as { key: string | null }).key]
+  const left = (a as { key: string | null }).key
+  const right = (b as { key: string | null }).key
   return left === null || right === null || left === right || namesKey(left, right) || namesKey(right, left)
 }
 

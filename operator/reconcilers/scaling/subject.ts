@@ -28,7 +28,8 @@ export function loadOf(
   loads: LoadRecord[],
   { targetCores = TARGET_CORES, targetRequests }: LoadTargets,
 ): { demand: Demand; signals: ScalingPlan['signals'] } {
-  const [cores, requests] = [sum(loads.map(load => load.cores)), sum(loads.map(load => load.requests))]
+  const cores = sum(loads.map(load => load.cores))
+  const requests = sum(loads.map(load => load.requests))
   const pods = Math.max(1, loads.length)
   return {
     demand: { CPU: cores / targetCores, throughput: targetRequests ? requests / targetRequests : 0, disk: 0 },

@@ -126,7 +126,11 @@ function nodeStatus(
 ): NodeStatus {
   const held = all.filter(({ record }) => holdersOf(record).includes(name))
   return {
-    ...{ name, zone: zone ?? null, pool: pool ?? null, address: address ?? null, live },
+    name,
+    zone: zone ?? null,
+    pool: pool ?? null,
+    address: address ?? null,
+    live,
     ...(awaySince !== undefined && { awaySince: timeOf(awaySince) }),
     draining,
     replicas: held.length,
@@ -146,7 +150,11 @@ function tableStatuses(partitions: PartitionState[], reports: Reports): TableSta
     const { pool, replicas: wanted } = own[0]!.desired
     const lags = own.flatMap(partition => publishLagOf(partition, reports) ?? [])
     return {
-      ...{ name: qualifiedName(table), id: table.id, pool, partitions: own.length, replicas: { wanted, healthy } },
+      name: qualifiedName(table),
+      id: table.id,
+      pool,
+      partitions: own.length,
+      replicas: { wanted, healthy },
       status: table.status,
       led: own.filter(({ leader }) => leader !== undefined).length,
       ...(lags.length > 0 && { publishLagMs: Math.max(...lags) }),
@@ -160,7 +168,9 @@ function partitionStatus(partition: PartitionState, { nodes }: ClusterView, repo
     const report = reports.get(node)?.get(record.id)
     const absent = nodes.get(node)?.live ? 'silent' : 'away'
     return {
-      ...{ node, state: report?.state ?? absent, healthy: isHealthy(report, end) },
+      node,
+      state: report?.state ?? absent,
+      healthy: isHealthy(report, end),
       lag: report ? Math.max(0, end - report.applied) : null,
       bytes: report?.bytes ?? 0,
       ...(report?.reason !== undefined && { reason: report.reason }),

@@ -103,7 +103,8 @@ export class JobRunner {
 
   async #startDueTasks(): Promise<void> {
     for (const source of this.#sources) {
-      const [times, now] = [this.#times.get(source)!, this.#deps.clock.monotonic()]
+      const times = this.#times.get(source)!
+      const now = this.#deps.clock.monotonic()
       if (source.watched && now - times.busyAt > QUIET_MS && now - times.askedAt < QUIET_MS) continue
       times.askedAt = now
       const tasks = await source.tasks().catch(this.#cannotList)

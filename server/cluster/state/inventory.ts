@@ -41,7 +41,13 @@ export async function readInventory(metadata: Pick<Metadata, 'list' | 'space'>, 
 function summaryOf(account: string, table: TableRecord) {
   const { id, name, status, billingMode, throughput, schemaVersion } = table
   return {
-    ...{ account, id, name, status, billingMode, throughput, schemaVersion },
+    account,
+    id,
+    name,
+    status,
+    billingMode,
+    throughput,
+    schemaVersion,
     partitions: table.partitions.length,
     /** The partitions of the table and of its indexes. */
     partitionIds: partitionIds(table),

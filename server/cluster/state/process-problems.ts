@@ -129,7 +129,8 @@ export class ProcessMonitor {
     if (!appends) return undefined
     const before = this.#counted
     this.#counted = { all: appends.seconds.count, slow: appends.slowerThan(SLOW_SECONDS) }
-    const [all, slow] = [this.#counted.all - before.all, this.#counted.slow - before.slow]
+    const all = this.#counted.all - before.all
+    const slow = this.#counted.slow - before.slow
     this.#idleChecks = all === 0 ? this.#idleChecks + 1 : 0
     if (slow > all / 2) this.#slowChecks += 1
     else if (all > 0 || this.#idleChecks >= IDLE_CHECKS) this.#slowChecks = 0

@@ -42,7 +42,8 @@ export function rateReporter<Demand, Sample>(deps: ReporterDeps, report: RateRep
       if (!isWanted()) reporter.stop()
       return
     }
-    const [before, after] = [previous, await report.sample()]
+    const before = previous
+    const after = await report.sample()
     previous = after
     if (!before) return void reporter.runAfter(report.firstIntervalMs ?? interval())
     const value = JSON.stringify(await report.between(before, after))

@@ -36,7 +36,8 @@ export class CopyQueue {
 
   /** Runs `work` when a copy slot is free. Errors: those of `work`; the signal's reason. */
   turn<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    const [entered, left] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const entered = Promise.withResolvers<void>()
+    const left = Promise.withResolvers<void>()
     void this.#slots(() => {
       entered.resolve()
       return left.promise

@@ -274,7 +274,8 @@ export class PartitionHost {
     const { files, logs } = this.#deps
     const { room } = files
     return [...this.#hosted].map(hosted => {
-      const [doubt, publishLagMs] = [this.scrubber.disagreement(hosted.id), this.#publishLag?.(hosted.id)]
+      const doubt = this.scrubber.disagreement(hosted.id)
+      const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
       const conversion = this.conversion?.report(hosted)
       const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log.name) })

@@ -23,7 +23,8 @@ export async function allowDeletion(
 ): Promise<boolean> {
   const { lease } = deps.leaseKeeper
   if (!lease || !isBeingDeleted(record) || (replica && (await canBeLed(record, deps)))) return false
-  const [schema, holder] = [record.schema!, await key.holder(lease)]
+  const schema = record.schema!
+  const holder = await key.holder(lease)
   if (holder.kind !== 'free') return holder.kind === 'own' && (!replica || holder.isClosed === true)
   if (replica) {
     const isComplete = async (end: number) =>

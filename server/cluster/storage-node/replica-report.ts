@@ -17,7 +17,11 @@ export function reportOf(
   const { applied } = replica?.progress ?? { applied: 0 }
   const { bytes, received } = files.sizes(partition)
   return {
-    ...{ partition, state: stateOf(hosted), applied, end: applied + (replica?.lag ?? 0), bytes },
+    partition,
+    state: stateOf(hosted),
+    applied,
+    end: applied + (replica?.lag ?? 0),
+    bytes,
     ...(received > 0 && { received }),
     ...(room !== undefined && { room }),
     ...(publishLagMs !== undefined && { publishLagMs }),

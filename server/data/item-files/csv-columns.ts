@@ -174,7 +174,8 @@ export class Columns {
   }
 
   #withDecimalPoint(index: number, text: string): string {
-    const [point, comma] = [numberIn(text, '.'), numberIn(text, ',')]
+    const point = numberIn(text, '.')
+    const comma = numberIn(text, ',')
     if (point === comma && point !== undefined) return point
     const { name } = this.list[index]!
     if (point === undefined && comma === undefined) {

@@ -22,7 +22,8 @@ export function numberIn(text: string, mark: DecimalMark): string | undefined {
 
 /** Returns the decimal mark if the text shows it, as `1,5` and `1,234.5` do, but not `1,234` or `192.168.100.200`. */
 export function markShownBy(text: string): DecimalMark | undefined {
-  const [point, comma] = [numberIn(text, '.'), numberIn(text, ',')]
+  const point = numberIn(text, '.')
+  const comma = numberIn(text, ',')
   if (comma === undefined && point !== undefined && text.includes('.')) return '.'
   return point === undefined && comma !== undefined && text.includes(',') ? ',' : undefined
 }

@@ -27,7 +27,8 @@ function actionWarnings({ Action, NotAction }: StatementDocument): string[] {
     const name = action.toLowerCase()
     if (!JUDGED_ACTION.test(name)) return false
     if (name.length > MAX_ACTION_LENGTH) return true
-    const [pattern, budget] = [new Pattern(name), new Budget()]
+    const pattern = new Pattern(name)
+    const budget = new Budget()
     return !ACTIONS.some(known => pattern.matches(known, budget))
   })
   return unknown.map(action => `names the action ${quote(action)}, which no request needs`)

@@ -93,7 +93,8 @@ function applyStreams(
   { schema, time = 0 }: Extract<Entry, { kind: 'schema' }>,
   before: PartitionSchema | undefined,
 ): void {
-  const [old, now] = [before?.table.stream?.label, schema.table.stream?.label]
+  const old = before?.table.stream?.label
+  const now = schema.table.stream?.label
   const sequence = sequenceOf(numbered(position, schema))
   if (old !== now) {
     if (old !== undefined) writer.changes.close(old, sequence, time)

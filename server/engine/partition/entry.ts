@@ -223,7 +223,8 @@ type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | nu
 /** Encodes an effect. The size -1 means absent. */
 function encodeEffect(effect: Effect): PackedEffect {
   const { key, image, before, local, global } = effect
-  const [json, size] = [image?.json ?? null, image?.size ?? -1]
+  const json = image?.json ?? null
+  const size = image?.size ?? -1
   const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encodeChange), global.map(encodeChange)]
   const { recorded, expires, old, stamp } = effect
   if (!isMarked(effect) && !stamp) return packed

@@ -117,7 +117,8 @@ export function imageChange(
   before: Image | undefined,
   image: Image | undefined,
 ): { effect: Effect; units: WriteUnits } {
-  const [old, now] = [stored(before), stored(image)]
+  const old = stored(before)
+  const now = stored(image)
   const { local, global, units, vectorBytes } = indexEffects(table, old, now)
   return {
     effect: mark(table, { key, image, before: before?.size, local, global }, old, now),

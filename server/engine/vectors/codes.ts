@@ -170,7 +170,8 @@ export class BitCoder implements Coder {
   }
 
   #minusCentre(vector: Float64Array, share: number): Float64Array {
-    const [difference, centre] = [this.#difference, this.#centre]
+    const difference = this.#difference
+    const centre = this.#centre
     for (let i = 0; i < vector.length; i++) difference[i] = vector[i]! - share * centre[i]!
     return difference
   }

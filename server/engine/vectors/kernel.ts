@@ -84,7 +84,8 @@ export function plainKernel(): Kernel {
       kernel.buffer = larger.buffer
     },
     scan(mode, factors, codes, length, blocks, weight, step, low, limit) {
-      const [bytes, floats] = [new Uint8Array(kernel.buffer), new Float32Array(kernel.buffer)]
+      const bytes = new Uint8Array(kernel.buffer)
+      const floats = new Float32Array(kernel.buffer)
       let found = 0
       for (let slot = 0; slot < CHUNK; slot++) {
         if (!(blocks & (1 << (slot >> 4)))) continue
@@ -93,7 +94,8 @@ export function plainKernel(): Kernel {
             ? sumOfEntries(bytes, codes + firstByte(slot, length), length, QUERY + (mode - BITS) * 4 * length)
             : sumOfFloats(floats, codes / 4 + firstFloat(slot, length), length, mode)
         const sum = (floats[CHUNK + slot] = part + (mode > BITS ? floats[CHUNK + slot]! : 0))
-        const [scale, offset] = [floats[factors / 4 + slot]!, floats[factors / 4 + CHUNK + slot]!]
+        const scale = floats[factors / 4 + slot]!
+        const offset = floats[factors / 4 + CHUNK + slot]!
         const estimate = round(scale * round(round(round(step) * sum) + round(low)))
         const bound = round(round(round(weight) * offset) + estimate)
         floats[slot] = Number.isFinite(bound) ? bound : Number.NaN
@@ -117,7 +119,8 @@ function sumOfEntries(bytes: Uint8Array, first: number, length: number, tables: 
 function sumOfFloats(floats: Float32Array, first: number, length: number, mode: number): number {
   let sum = 0
   for (let i = 0; i < length; i++) {
-    const [x, q] = [floats[first + 4 * i]!, floats[QUERY / 4 + i]!]
+    const x = floats[first + 4 * i]!
+    const q = floats[QUERY / 4 + i]!
     sum = Math.fround(sum + Math.fround(mode === DISTANCE ? Math.fround(x - q) ** 2 : -x * q))
   }
   return sum

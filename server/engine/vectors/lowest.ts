@@ -40,7 +40,9 @@ export class Lowest {
 
   /** Returns the slots whose bounds are at most `highest`, in ascending order. Nothing may be added afterwards. */
   sorted(highest: number): { slots: Int32Array; bounds: Float64Array } {
-    const [slots, bounds, added] = [this.#slots, this.#bounds, this.#size]
+    const slots = this.#slots
+    const bounds = this.#bounds
+    const added = this.#size
     this.#size = 0
     for (let at = 0; at < added; at++) {
       if (bounds[at]! > highest) continue

@@ -111,7 +111,8 @@ export class QuotaTables implements Tables {
   async #claim(current: TableRecord | undefined, next: TableRecord): Promise<string | undefined> {
     const { clock, random, quotas } = this.#deps
     const limits = { ...this.unitQuotas(), tables: quotas.of(this.#account).tables }
-    const [before, after] = [usageOf(current), usageOf(next)]
+    const before = usageOf(current)
+    const after = usageOf(next)
     const growing = KINDS.filter(kind => limits[kind] !== undefined && after[kind] > before[kind])
     if (growing.length === 0) return undefined
     const id = random.uuid()

@@ -14,7 +14,8 @@ export function normalizeBase64(text: string): string {
   if (WELL_FORMED.test(padded) && !hasStrayBits(padded)) return padded
   checkPadded(text)
   if (hasStrayBits(text)) throw refused('Invalid last non-pad Base64 character dectected')
-  const [head, last] = [text.slice(0, -4), text.slice(-4)]
+  const head = text.slice(0, -4)
+  const last = text.slice(-4)
   if (!DIGITS.test(head) || !LENIENT_GROUP.test(last)) throw refused('')
   return head + decodeWithDashes(last.slice(0, 2).replaceAll('=', '-') + last.slice(2)).toString('base64')
 }

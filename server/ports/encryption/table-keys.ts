@@ -138,7 +138,8 @@ export class TableKeys {
 
   async #loadRotated(): Promise<void> {
     for (const tableId of this.#unchecked) {
-      const [own, record] = [this.#keyrings.get(tableId), this.records.get(tableId)]
+      const own = this.#keyrings.get(tableId)
+      const record = this.records.get(tableId)
       if (!own || !record || record.inaccessible || record.keys.keyId === own.keyring.wrapped?.keyId) {
         this.#unchecked.delete(tableId)
         continue

@@ -108,7 +108,8 @@ export function changeNames(partition: string) {
 /** Returns the first position whose public number is at least `text` or, with `after`, greater than it. */
 export function sequenceAt(partition: string, text: string, after: boolean): bigint {
   const number = BigInt(text)
-  const [sequence, rest] = [number / OWN - FLOOR, number % OWN]
+  const sequence = number / OWN - FLOOR
+  const rest = number % OWN
   const own = ownOf(partition)
   const isReached = after ? own > rest : own >= rest
   return isReached ? sequence : sequence + 1n

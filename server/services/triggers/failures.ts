@@ -18,7 +18,8 @@ export type FailureSource = { functionArn: string; streamArn: string; shard: str
 export function failureText(records: Delivered[], givenUp: GivenUp, source: FailureSource): string {
   const { condition, invocations, status, error } = givenUp
   const { functionArn, streamArn, shard, requestId, now } = source
-  const [first, last] = [records[0]!, records.at(-1)!]
+  const first = records[0]!
+  const last = records.at(-1)!
   return JSON.stringify({
     requestContext: { requestId, functionArn, condition, approximateInvokeCount: invocations },
     ...(invocations > 0 && {

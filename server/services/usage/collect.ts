@@ -20,7 +20,8 @@ export async function collectUsage(ledger: UsageLedger, { tables, sizes }: Sourc
   const { metadata, region } = ledger
   const key = usageKeys(region).sampled
   const entry = await metadata.get(key)
-  const [last, to] = [Number(entry?.value ?? 0), now - (now % SAMPLE_MS)]
+  const last = Number(entry?.value ?? 0)
+  const to = now - (now % SAMPLE_MS)
   if (to > last) {
     const from = to - last > MAX_GAP_MS ? to - SAMPLE_MS : last
     const lines: UsageLine[] = []

@@ -49,7 +49,8 @@ function* batchesOf(reports: MetadataEntry[], { region, months }: UsageLedger): 
     if (months === 0) continue
     const { from, to, lines } = JSON.parse(entry.value) as UsageReport
     const date = dateOf((from + to) / 2)
-    const [month, day] = [date.slice(0, 7), Number(date.slice(8))]
+    const month = date.slice(0, 7)
+    const day = Number(date.slice(8))
     for (const line of lines) {
       const key = usageKeys(region).tablesOf(month) + line.table
       if (!batch.lines.has(key)) batch.lines.set(key, [])

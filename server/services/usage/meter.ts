@@ -98,7 +98,8 @@ function takeLine(series: TableSeries, { table, reported }: Tracked, index: stri
     index === undefined ? units.table : units.indexes.get(index),
   )
   const before = reported.get(index) ?? { read: 0, write: 0 }
-  const [readUnits, writeUnits] = [read - before.read, write - before.write]
+  const readUnits = read - before.read
+  const writeUnits = write - before.write
   if (readUnits === 0 && writeUnits === 0) return []
   reported.set(index, { read, write })
   const onDemand = table.billingMode === 'PAY_PER_REQUEST' && {

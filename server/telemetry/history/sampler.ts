@@ -45,7 +45,8 @@ export class StepSampler {
   }
 
   #end(tablesPerTurn: number): void {
-    const [time, used] = [this.#time, this.#used]
+    const time = this.#time
+    const used = this.#used
     this.#used = []
     const turn = () => {
       const tables: Step['tables'] = []

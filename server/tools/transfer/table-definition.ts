@@ -115,7 +115,8 @@ function projectionOf({ ProjectionType, NonKeyAttributes }: ProjectionDefinition
 }
 
 function provisionedCapacity({ ProvisionedThroughput: units }: Capacity): Capacity {
-  const [ReadCapacityUnits, WriteCapacityUnits] = [units?.ReadCapacityUnits || 1, units?.WriteCapacityUnits || 1]
+  const ReadCapacityUnits = units?.ReadCapacityUnits || 1
+  const WriteCapacityUnits = units?.WriteCapacityUnits || 1
   return { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } }
 }
 

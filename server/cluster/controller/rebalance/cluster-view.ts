@@ -123,7 +123,12 @@ function nodeStates(
     const outage = node ? undefined : view.downNodes.get(name)
     const { zone, pool } = node ?? outage ?? {}
     return {
-      ...{ name, zone, pool, address: node?.address, live: node !== undefined, awaySince: outage?.since },
+      name,
+      zone,
+      pool,
+      address: node?.address,
+      live: node !== undefined,
+      awaySince: outage?.since,
       format: node && formatOf(node),
       lost: outage !== undefined && now - outage.since >= repairAfterMs && !mayBeStarting,
       draining: view.drains.has(name),

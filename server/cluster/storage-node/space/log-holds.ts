@@ -33,7 +33,8 @@ export class LogHolds {
 
   /** Revokes stuck holds, and returns the tables that are still over `limit`, each with what holds the most. */
   enforce(logs: LedLog[], limit: number): Map<string, string> {
-    const [before, now] = [this.#since, this.#deps.clock.monotonic()]
+    const before = this.#since
+    const now = this.#deps.clock.monotonic()
     this.#since = new Map()
     const over = new Map<string, string>()
     const untrimmed = logs.filter(({ leader }) => bytesAfter(leader, 0) > 0)

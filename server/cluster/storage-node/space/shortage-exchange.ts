@@ -30,7 +30,8 @@ export class ShortageExchange {
       await this.#records.start(metadata)
       this.#watches = 'records'
     }
-    const [value, empty] = [JSON.stringify(record), JSON.stringify({ node })]
+    const value = JSON.stringify(record)
+    const empty = JSON.stringify({ node })
     if (this.#watches !== 'all' && (value !== empty || this.#records.size > 0) && !this.#isStopped) {
       await Promise.all([this.#partitions.start(metadata), this.#systemTables.start(metadata)])
       this.#watches = 'all'

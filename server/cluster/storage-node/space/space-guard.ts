@@ -143,7 +143,8 @@ export class SpaceGuard {
     this.#own = own
     // With a higher limit, the usual checkpoints trim the logs in time.
     this.#isTight = this.isDiskTight || (this.logLimit < TIGHT_BYTES && logs.size() > this.logLimit / 4)
-    const [full, exhausted] = [this.#exchange.tablesAt('full', own), this.#exchange.tablesAt('exhausted', own)]
+    const full = this.#exchange.tablesAt('full', own)
+    const exhausted = this.#exchange.tablesAt('exhausted', own)
     const shortageOf = (table: string, { checkpoints }: Replica): Shortage | undefined => {
       const { log } = own
       if (log?.level === 'exhausted') return { cause: `${log.service}-full`, refusesDeletes: true }

@@ -73,7 +73,8 @@ export class Removals {
     const key = CREDENTIALS_FILE + NAME
     try {
       const entry = await metadata.get(key)
-      const [present, now] = [this.#present, this.#unsavedSince]
+      const present = this.#present
+      const now = this.#unsavedSince
       if (now === undefined) return
       const stored: FileRecord = entry ? JSON.parse(entry.value) : EMPTY
       const removedAt = latest([stored.removedAt, this.#removedAt, missing(stored.present, present, now)], now)

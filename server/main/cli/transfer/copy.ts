@@ -49,7 +49,9 @@ export function defineCopy(command: Command): Run {
     const { keepHeapSmall } = await import('./small-heap.ts')
     keepHeapSmall()
     const endpointOf = (side: 'from' | 'to') => {
-      const [profile, region, ca] = [options[`${side}Profile`], options[`${side}Region`], options[`${side}Ca`]]
+      const profile = options[`${side}Profile`]
+      const region = options[`${side}Region`]
+      const ca = options[`${side}Ca`]
       return { url: options[side], streams: options[`${side}Streams`], profile, region, ca, ...environment }
     }
     const confirm = options.yes ? async () => {} : waitForConfirmation

@@ -78,7 +78,8 @@ function sourceDetails({ table, statistics }: BackupRecord, call: BackupCall): o
 
 function sourceFeatures(table: TableRecord): object {
   const { localIndexes, stream, timeToLive, sse } = table
-  const [globalIndexes, vectorIndexes] = [secondaryIndexesOf(table), vectorIndexesOf(table)]
+  const globalIndexes = secondaryIndexesOf(table)
+  const vectorIndexes = vectorIndexesOf(table)
   return {
     LocalSecondaryIndexes: localIndexes.length > 0 ? localIndexes.map(indexInfo) : undefined,
     GlobalSecondaryIndexes: globalIndexes.length > 0 ? globalIndexes.map(globalIndexInfo) : undefined,

@@ -78,7 +78,8 @@ export class ExportFiles {
     const folder = request.from === undefined ? `${this.#folder}${id}/data/` : `${this.#folder}data/`
     const name = `${folder}${nameOf(`${id}/${this.#files.length}`)}.${suffix}.gz`
     const stored = await this.#putData(name, compressed)
-    const [md5Checksum, etag] = [hash('md5', stored, 'base64'), hash('md5', stored, 'hex')]
+    const md5Checksum = hash('md5', stored, 'base64')
+    const etag = hash('md5', stored, 'hex')
     this.#files.push({ itemCount: this.#lines.length, md5Checksum, etag, dataFileS3Key: name })
     this.#items += this.#lines.length
     this.#lines = []

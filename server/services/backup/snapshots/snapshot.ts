@@ -136,7 +136,8 @@ async function copyLog({ part, history, objects, folder, signal }: Copy, upTo: P
     const read = await history.entries(part.end, READ_BYTES)
     const entries = read.filter(({ position }) => position <= upTo)
     invariant(entries[0]?.position === part.end + 1, `partition ${part.partition} no longer has entry ${part.end + 1}`)
-    const [first, last] = [part.end + 1, entries.at(-1)!.position]
+    const first = part.end + 1
+    const last = entries.at(-1)!.position
     const name = `${folder}log-${numbered(part.log.length)}.zst`
     part.log.push({ ...(await putVerified(objects, name, packEntries(entries))), first, last })
     part.end = last

@@ -88,7 +88,8 @@ export function newGroup(table: TableRecord, self: string, place: Place, now: nu
 export function withSharedChanges(before: TableRecord, after: TableRecord, call: Call, time: number): TableRecord {
   if (!isGlobal(after)) return after
   const group = after.group
-  const [old, now] = [settingsOf(before, group.self, call), settingsOf(after, group.self, call)]
+  const old = settingsOf(before, group.self, call)
+  const now = settingsOf(after, group.self, call)
   for (const name of old.keys()) if (name.startsWith('index/') && !now.has(name)) now.set(name, null)
   // Each region has its own readers, so auto scaling changes only that region's read capacity.
   const nameOf = (name: string) => (call.isScaling && /^read\b/.test(name) ? overrideOf(name, group.self) : name)

@@ -52,7 +52,8 @@ function defineLocalIndex(
   checkSimpleKey(KeySchema, definitions)
   const [hash, range] = KeySchema
   if (!range) throw invalidParameter(`Index KeySchema does not have a range key for index: ${IndexName}`)
-  const [own, tables] = [hash!.AttributeName, tableKey[0]!.AttributeName]
+  const own = hash!.AttributeName
+  const tables = tableKey[0]!.AttributeName
   if (own !== tables) {
     throw invalidParameter(
       `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${IndexName}. index hash key: ${own}, table hash key: ${tables}`,

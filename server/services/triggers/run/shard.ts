@@ -155,7 +155,13 @@ export class ShardRun {
       return filters.some(filter => matches(filter, parsed)) ? record : undefined
     }
     const deps = {
-      ...{ number, of, settings, stopping, counters, clock, recordOf },
+      number,
+      of,
+      settings,
+      stopping,
+      counters,
+      clock,
+      recordOf,
       source: { shard: shard.id, streamArn },
       isRetired: isRetired(stream.table, shard.partition),
       read: (from: bigint) => this.#read(from),

@@ -151,7 +151,8 @@ export class Capture {
   }
 
   async #round(start: number): Promise<void> {
-    const [writes, quiet] = [this.writes, this.#quiet]
+    const writes = this.writes
+    const quiet = this.#quiet
     if (this.#needsListing(start)) await this.#list(start)
     const readers = this.#unfinished()
     const wasBehind = readers.some(reader => reader.isBehind)

@@ -155,7 +155,8 @@ export class TableCopy {
 
   /** A key leaves the queue only after its current item has been written or deleted. */
   async #replayForever(): Promise<void> {
-    const [context, state] = [this.#context, this.state]
+    const context = this.#context
+    const state = this.state
     const writer = new BatchWriter(this.pair.target.endpoint, { ...this.#writes, onWritten: this.#replayed.add })
     await context.until(() => context.now() >= this.#replayFrom)
     while (true) {
@@ -182,7 +183,8 @@ export class TableCopy {
   }
 
   async #repair(): Promise<void> {
-    const [context, state] = [this.#context, this.state]
+    const context = this.#context
+    const state = this.state
     const repair = state.record.repair!
     const save = (change: () => void) => {
       if (state.record.repair !== repair) throw new RepairReplaced()

@@ -31,7 +31,8 @@ export async function verifyTables(context: Context, pair: Pair, follower?: Foll
       const sources = await readDigests(context, pair, pair.source, remaining)
       const targets = await readDigests(context, pair, pair.target, remaining)
       for (const [id, suspect] of suspects) {
-        const [source, target] = [sources.get(id)!, targets.get(id)!]
+        const source = sources.get(id)!
+        const target = targets.get(id)!
         const digests = `${source} ${target}`
         suspect.sightings = digests === suspect.digests && !follower?.isPending(suspect.key) ? suspect.sightings + 1 : 1
         suspect.digests = digests

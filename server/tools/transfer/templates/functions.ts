@@ -1,7 +1,7 @@
 /** Evaluates CloudFormation's parameters, conditions and intrinsic functions. */
 import type { Tree } from '../../../base/tagged-yaml.ts'
 import { InvalidFile } from '../../../base/text-file.ts'
-import { Budget, type Inputs, MissingValue, quoted } from './inputs.ts'
+import { ExpansionBudget, type Inputs, MissingValue, quoted } from './inputs.ts'
 import { DEFAULT_REGION, ServerlessVariables } from './serverless-variables.ts'
 
 export type Stack = {
@@ -22,7 +22,7 @@ export function longForm(tag: string, value: Tree): Tree {
 
 /** Nothing is evaluated before it is asked for, so unused parts of a template cannot fail. Errors: InvalidFile. */
 export class Functions {
-  readonly budget = new Budget()
+  readonly budget = new ExpansionBudget()
   readonly #sections: Map<string, Tree>
   readonly #stack: Stack
   readonly #variables: ServerlessVariables

@@ -46,7 +46,7 @@ export class Inputs {
 }
 
 /** Stops templates that refer to themselves, or that multiply a small text through aliases and functions. */
-export class Budget {
+export class ExpansionBudget {
   #depth = 0
   #steps = 0
 

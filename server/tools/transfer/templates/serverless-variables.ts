@@ -1,7 +1,7 @@
 /** Replaces the Serverless Framework's variables, such as `${self:service}` and `${opt:stage, 'dev'}`. */
 import type { Tree } from '../../../base/tagged-yaml.ts'
 import { InvalidFile } from '../../../base/text-file.ts'
-import { type Budget, type Inputs, MissingValue, quoted } from './inputs.ts'
+import { type ExpansionBudget, type Inputs, MissingValue, quoted } from './inputs.ts'
 
 /** Other texts in `${}` belong to Fn::Sub, or to policies, which have `${aws:username}`. */
 const START = /\$\{ *(?:(?:self|opt|env|sls|param):|(?:ssm|cf|s3|file)[:(]|aws:(?:region|accountId))/
@@ -14,11 +14,11 @@ export const DEFAULT_REGION = 'us-east-1'
 export class ServerlessVariables {
   readonly #root: Tree
   readonly #inputs: Inputs
-  readonly #budget: Budget
+  readonly #budget: ExpansionBudget
   readonly #region: string | undefined
 
   /** `region` is the value of `--region`, if it was given. */
-  constructor(root: Tree, inputs: Inputs, budget: Budget, region: string | undefined) {
+  constructor(root: Tree, inputs: Inputs, budget: ExpansionBudget, region: string | undefined) {
     this.#root = root
     this.#inputs = inputs
     this.#budget = budget

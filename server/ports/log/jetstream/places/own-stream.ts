@@ -5,7 +5,7 @@ import type { AppendOutcome } from '../appender.ts'
 import { type Address, type Message, type NatsStreams, unknown } from '../streams.ts'
 
 /** A read has met the fence. The entries after `end` are in the shared stream `to`. */
-export class Moved extends Error {
+export class LogMoved extends Error {
   readonly to: string
   readonly end: Position
 
@@ -56,7 +56,7 @@ export class OwnStream {
     await this.#streams.publish(this.address, { data: new Uint8Array(), movedTo, expects })
   }
 
-  /** Errors: Moved; LogLost. */
+  /** Errors: LogMoved; LogLost. */
   async extent(): Promise<Extent> {
     const state = await this.#streams.state(this.address.stream)
     if (!state) throw new LogLost(`the stream ${this.address.stream} is gone from NATS`)
@@ -72,14 +72,14 @@ export class OwnStream {
     return (await this.#streams.state(this.address.stream))?.first
   }
 
-  /** Errors: Moved; LogLost. */
+  /** Errors: LogMoved; LogLost. */
   async entry(position: Position): Promise<Uint8Array | undefined> {
     const message = await this.#streams.next(this.address, position)
     checkNoFence(message)
     return message?.sequence === position ? message.data : undefined
   }
 
-  /** Errors: Moved. */
+  /** Errors: LogMoved. */
   async page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
     const messages = await this.#streams.page(this.address, first, maxBytes)
     checkNoFence(messages[0])
@@ -97,5 +97,5 @@ export class OwnStream {
 }
 
 function checkNoFence(message: Message | undefined): void {
-  if (message?.movedTo) throw new Moved(message.movedTo, message.sequence - 1)
+  if (message?.movedTo) throw new LogMoved(message.movedTo, message.sequence - 1)
 }

@@ -15,7 +15,7 @@ import type { Extent } from '../../remote-log.ts'
 import type { AppendOutcome, Transport } from '../appender.ts'
 import type { NatsStreams } from '../streams.ts'
 import { type Directory, OWN, type StreamId } from './directory.ts'
-import { Moved, OwnStream } from './own-stream.ts'
+import { LogMoved, OwnStream } from './own-stream.ts'
 import { SharedSubject } from './shared-subject.ts'
 
 /** What this process knows of the log. It advances through these states in their order, and may skip some. */
@@ -207,17 +207,17 @@ export class LogPlace implements Transport {
    * if the own stream is gone without a move.
    */
   async #follow(error: unknown): Promise<SharedSubject> {
-    if (!(error instanceof Moved || error instanceof LogLost)) throw error
+    if (!(error instanceof LogMoved || error instanceof LogLost)) throw error
     let streamId = (await this.#directory.find(this.#log)) ?? OWN
     if (streamId === OWN) {
-      if (!(error instanceof Moved)) throw error
+      if (!(error instanceof LogMoved)) throw error
       // The move is not complete. The marker comes first, because a recorded subject without messages is a lost log.
       streamId = error.to
       await this.#subjectIn(streamId).begin('continuation', error.end)
       await this.#directory.record(this.#log, streamId)
     }
     const shared = this.#shared ?? this.#use(streamId)
-    if (error instanceof Moved) this.#ownEndsAt(error.end)
+    if (error instanceof LogMoved) this.#ownEndsAt(error.end)
     return shared
   }
 
