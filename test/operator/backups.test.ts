@@ -138,12 +138,31 @@ test.serial('a Table from an export has what was exported', async t => {
 
 test.serial('a ScheduledBackup creates Backups when due and applies its retention', async t => {
   t.timeout(PATIENCE_MS)
-  await apply('ScheduledBackup', 'often', { table: 'orders', schedule: '* * * * *', retention: { count: 1 } })
+  const schedule = (schedule: string) =>
+    apply('ScheduledBackup', 'often', { table: 'orders', schedule, retention: { count: 1 } })
   const look = () => get<ScheduledBackup>('scheduledbackups', 'often')
+  await schedule('@yearly')
+  await waitFor('scheduled', look, ({ status }) => status?.nextScheduleTime !== undefined)
+  // A missed time is made up at once, so the test waits for only one full minute to begin.
+  const missed = JSON.stringify({ status: { lastScheduleTime: '2000-01-01T00:00:00Z' } })
+  await kubernetes.kubectl([
+    'patch',
+    'scheduledbackup',
+    'often',
+    '-n',
+    SHOP,
+    '--subresource=status',
+    '--type=merge',
+    '-p',
+    missed,
+  ])
   const { status } = await waitFor('begun', look, ({ status }) => status?.lastBackup !== undefined)
   const former = status!.lastBackup!
   await available(former)
-  await waitFor('gone on', look, ({ status }) => status!.lastBackup !== former)
+  await schedule('* * * * *')
+  const changedAt = Date.now()
+  const due = await waitFor('gone on', look, ({ status }) => Date.parse(status!.lastScheduleTime!) > changedAt)
+  await available(due.status!.lastBackup!)
   const names = async () => (await kubernetes.kubectl(['get', 'backups', '-n', SHOP, '-o', 'name'])).stdout
   await waitFor('only the last one kept', names, text => !text.includes(former))
   const summaries = async () => (await db.listBackups({ TableName: 'Orders' })).BackupSummaries!
