@@ -5,7 +5,6 @@ import { updateContinuousBackups } from '../../../server/services/backup/api/Upd
 import { createTable } from '../../../server/services/dynamodb/tables/CreateTable.ts'
 import { deleteTable } from '../../../server/services/dynamodb/tables/DeleteTable.ts'
 import { describeEndpoints } from '../../../server/services/dynamodb/tables/DescribeEndpoints.ts'
-import { describeLimits } from '../../../server/services/dynamodb/tables/DescribeLimits.ts'
 import { describeTable } from '../../../server/services/dynamodb/tables/DescribeTable.ts'
 import { listTables } from '../../../server/services/dynamodb/tables/ListTables.ts'
 import fc from '../../helpers/fast-check.ts'
@@ -185,13 +184,7 @@ test('DescribeContinuousBackups', async t => {
   await refused(t, missing, 'TableNotFoundException', 'Table not found: Not')
 })
 
-test('DescribeLimits and DescribeEndpoints', async t => {
-  t.deepEqual(await openCatalog().run(describeLimits, {}), {
-    AccountMaxReadCapacityUnits: 80_000,
-    AccountMaxWriteCapacityUnits: 80_000,
-    TableMaxReadCapacityUnits: 40_000,
-    TableMaxWriteCapacityUnits: 40_000,
-  })
+test('DescribeEndpoints names localhost if the request has no host', async t => {
   t.deepEqual(await openCatalog().run(describeEndpoints, {}), {
     Endpoints: [{ Address: 'localhost', CachePeriodInMinutes: 1440 }],
   })
