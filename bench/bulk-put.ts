@@ -4,9 +4,9 @@
  */
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { gzipSync } from 'node:zlib'
+import { waitFor } from '../test/helpers/wait.ts'
 import { ask } from './client.ts'
 import { launch, type Running, stopAll, TAVOLA } from './contestants.ts'
 import { isPinned, load, makeFolder, residentMb } from './process.ts'
@@ -27,7 +27,7 @@ const { values } = parseArgs({
 const table = tableOf(Number(values.items), Number(values.bytes))
 
 const FILE_BYTES = 50e6
-const POLL_MS = 50
+const PACE = { limitMs: 6 * 3_600_000, pauseMs: 50 }
 const PARTS = 5
 
 if (!isPinned()) console.log('servers and load cannot be pinned to separate cores, so the figures are unreliable')
@@ -92,12 +92,13 @@ async function bulkPut({ port, folder, process: { pid } }: Running): Promise<str
     OutputS3Configuration: { S3Bucket: 'output', OutputType: ['ERROR'] },
   })
   const peaks = Array<number>(PARTS).fill(0)
-  while (description.BulkOperationStatus === 'IN_PROGRESS') {
+  const hasEnded = async () => {
     const part = Math.min(PARTS - 1, Math.floor((PARTS * description.ProcessedItemCount) / table.items))
     peaks[part] = Math.max(peaks[part]!, Math.round(residentMb(pid!) ?? 0))
-    await sleep(POLL_MS)
     description = await described('DescribeBulkOperation', { BulkOperationArn: description.BulkOperationArn })
+    return description.BulkOperationStatus !== 'IN_PROGRESS'
   }
+  await waitFor('the bulk put ends', hasEnded, Boolean, PACE)
   if (description.BulkOperationStatus !== 'COMPLETED' || description.ProcessedItemCount !== table.items)
     throw new Error(JSON.stringify(description))
   return `, peak memory in each fifth ${peaks.join(', ')} MiB`

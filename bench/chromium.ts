@@ -1,7 +1,7 @@
 /** Drives one page of Chromium. Playwright would record every request, which slows a page that sends thousands. */
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
+import { launch } from '../scripts/process.ts'
 import { drop, makeFolder } from './process.ts'
 
 const FLAGS = [
@@ -14,13 +14,15 @@ const FLAGS = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
   '--remote-debugging-pipe',
 ]
+const FIND_MS = 3_600_000
 
 type Result = { targetId: string; sessionId: string; result: { objectId: string }; exceptionDetails?: object }
 
 /** The variable CHROMIUM names a browser that is not `chromium` on the PATH. It ends when its pipe is closed. */
 export async function openPage(url: string) {
   const profile = await makeFolder()
-  const browser = spawn(process.env.CHROMIUM || 'chromium', [...FLAGS, `--user-data-dir=${profile}`], {
+  const { child: browser } = launch([process.env.CHROMIUM || 'chromium', ...FLAGS, `--user-data-dir=${profile}`], {
+    endsItself: true,
     stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
   })
   const [commands, answers] = [browser.stdio[3] as Writable, browser.stdio[4] as Readable]
@@ -49,14 +51,15 @@ export async function openPage(url: string) {
   await send('Page.navigate', { url }, sessionId)
   await loaded.promise
 
-  /** Waits for an element, and fails if the page shows an error. */
+  /** Waits for an element, and fails if the page shows an error. The loop runs in the page, which is cheaper. */
   async function find(selector: string, text = ''): Promise<string> {
     const expression = `(async () => {
-      for (;; await new Promise(resolve => setTimeout(resolve, 20))) {
+      for (const began = Date.now(); Date.now() - began < ${FIND_MS}; await new Promise(resolve => setTimeout(resolve, 20))) {
         const [alert, found] = ['[role=alert]', ${JSON.stringify(selector)}].map(s => document.querySelector(s))
         if (alert) throw alert.textContent
         if (found?.textContent.includes(${JSON.stringify(text)})) return found
       }
+      throw ${JSON.stringify(`${selector} did not appear`)}
     })()`
     return (await send('Runtime.evaluate', { expression, awaitPromise: true }, sessionId)).result.objectId
   }

@@ -1,6 +1,8 @@
 /**
  * The built-in load generator runs as its own process. `node bench/load.ts '{"port":8000,...}'` prints a line of JSON.
  */
+
+import { waitFor } from '../test/helpers/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from './client.ts'
 import { POOL_BYTES, poolOf } from './request-pool.ts'
 import { BATCH, type BenchTable, batchOf, createTable, type Operation } from './workload.ts'
@@ -64,12 +66,9 @@ async function fill({ port, table }: FillTask): Promise<{ items: number }> {
 
 /** Some contestants need a moment until a new table is there. */
 async function becomesActive(port: number, table: BenchTable): Promise<void> {
-  for (const end = performance.now() + ACTIVE_TIMEOUT_MS; performance.now() < end; ) {
-    const answer = (await ask(port, 'DescribeTable', { TableName: table.name })).toString()
-    if (/"TableStatus"\s*:\s*"ACTIVE"/.test(answer)) return
-    await new Promise(resolve => setTimeout(resolve, 50))
-  }
-  throw new Error(`the table ${table.name} did not become ACTIVE`)
+  const describe = async () => String(await ask(port, 'DescribeTable', { TableName: table.name }))
+  const isActive = (answer: string) => /"TableStatus"\s*:\s*"ACTIVE"/.test(answer)
+  await waitFor(`the table ${table.name} is ACTIVE`, describe, isActive, { limitMs: ACTIVE_TIMEOUT_MS, pauseMs: 50 })
 }
 
 async function run(task: RunTask): Promise<LoadResult> {

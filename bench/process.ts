@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../scripts/cluster/ports.ts'
 import { type Launched, launch } from '../scripts/process.ts'
+import { allowTimeout, waitFor } from '../test/helpers/wait.ts'
 import { ask } from './client.ts'
 import type { FillTask, LoadResult, LoadTask, RunTask } from './load.ts'
 
@@ -122,10 +123,13 @@ export async function startServer(port: number, command: string[], cwd: string):
   const output = () => launched.stdout() + launched.stderr()
   const ended = () => (hasEnded() ? `it ended with ${child.signalCode ?? child.exitCode}\n${output()}` : undefined)
   const server = { port, process: launched, ended }
-  for (const end = begin + START_TIMEOUT_MS; performance.now() < end; await sleep(POLL_MS)) {
-    if (launched.hasEnded()) throw new Error(server.ended())
-    if (await answers(port)) return { ...server, startMs: performance.now() - begin }
+  const isUp = () => {
+    if (hasEnded()) throw new Error(ended())
+    return answers(port)
   }
+  const pace = { limitMs: START_TIMEOUT_MS, pauseMs: POLL_MS }
+  if (await waitFor('the server answers', isUp, Boolean, pace).catch(allowTimeout))
+    return { ...server, startMs: performance.now() - begin }
   await endServer(server)
   throw new Error(`it did not answer within ${START_TIMEOUT_MS / 1000} s\n${output()}`)
 }

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { freePorts } from '../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../scripts/cluster/tavola.ts'
+import { allowTimeout, waitFor, waitForSuccess } from '../test/helpers/wait.ts'
 import { Connection, encodeRequest, type Refusal } from './client.ts'
 import { CREDENTIALS } from './disk/tavola.ts'
 import { cpuMicroseconds, makeFolder, processTree, readProc, unpin } from './process.ts'
@@ -59,14 +60,13 @@ let retries = 0
 
 /** Like an SDK, it repeats a request after an error of the server. */
 async function call(connection: Connection, operation: string, table: number, body = {}): Promise<Buffer> {
-  for (const end = performance.now() + RETRY_LIMIT_MS; ; retries++) {
-    try {
-      return await connection.send(encodeRequest(port, operation, { TableName: nameOf(table), ...body }))
-    } catch (error) {
-      if (!((error as Refusal).status >= 500) || performance.now() > end) throw error
-      await sleep(100)
-    }
+  let attempts = 0
+  const send = () => {
+    if (attempts++ > 0) retries++
+    return connection.send(encodeRequest(port, operation, { TableName: nameOf(table), ...body }))
   }
+  const isOfServer = (error: unknown) => (error as Refusal).status >= 500
+  return waitForSuccess(`${operation} succeeds`, send, { limitMs: RETRY_LIMIT_MS, pauseMs: 100, retries: isOfServer })
 }
 
 /** Visits all tables on `--connections` connections. */
@@ -96,7 +96,8 @@ async function create(connection: Connection, table: number): Promise<void> {
     KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
     BillingMode: 'PAY_PER_REQUEST',
   })
-  while (!(await call(connection, 'DescribeTable', table)).includes('"TableStatus":"ACTIVE"')) await sleep(100)
+  const isActive = async () => (await call(connection, 'DescribeTable', table)).includes('"TableStatus":"ACTIVE"')
+  await waitFor(`${nameOf(table)} is active`, isActive, Boolean, { limitMs: 3_600_000, pauseMs: 100 })
   await write(connection, table)
   await read(connection, table)
 }
@@ -123,7 +124,8 @@ async function createAll(): Promise<void> {
 async function awaitRest(): Promise<void> {
   const begin = performance.now()
   const isOpen = () => pidsOf('storage').some(pid => openPartitions(pid) > 0)
-  while (isOpen() && performance.now() - begin < Number(values['rest-seconds']) * 1000) await sleep(1000)
+  const pace = { limitMs: Number(values['rest-seconds']) * 1000, pauseMs: 1000 }
+  await waitFor('all partition files are closed', isOpen, open => !open, pace).catch(allowTimeout)
   console.log(
     `${isOpen() ? 'Files were still open' : 'All partition files were closed'} after ${secondsSince(begin)} s.`,
   )

@@ -1,4 +1,4 @@
-/** Starts the child processes of scripts, tests and benchmarks. No child outlives this process. */
+/** Starts the child processes of scripts, tests and benchmarks. A child is killed when this process ends. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 
 export type Exit = { code: number | null; signal: NodeJS.Signals | null }
@@ -18,8 +18,12 @@ export type Launched = {
   kill(signal?: NodeJS.Signals, limitMs?: number): Promise<Exit>
 }
 
-/** `keptCharacters` limits the memory for the output of a process that runs for long. The end is kept. */
-export type LaunchOptions = SpawnOptions & { keptCharacters?: number }
+export type LaunchOptions = SpawnOptions & {
+  /** Limits the memory for the output of a process that runs for long. The end is kept. */
+  keptCharacters?: number
+  /** The child is not killed with this process, because it has to clean up and then ends by itself. */
+  endsItself?: boolean
+}
 
 /** This script kills the registered children when its input closes, which also happens if this process is killed. */
 const REAPER = `
@@ -56,9 +60,9 @@ function tellReaper(sign: '+' | '-', pid: number): void {
 
 /** Starts a command without waiting for it. */
 export function launch([file, ...args]: string[], options: LaunchOptions = {}): Launched {
-  const { keptCharacters = Number.POSITIVE_INFINITY, ...rest } = options
+  const { keptCharacters = Number.POSITIVE_INFINITY, endsItself = false, ...rest } = options
   const child = spawn(file!, args, { stdio: ['ignore', 'pipe', 'pipe'], ...rest })
-  register(child)
+  if (!endsItself) register(child)
   const output = { stdout: '', stderr: '' }
   for (const name of ['stdout', 'stderr'] as const)
     child[name]?.setEncoding('utf8').on('data', (text: string) => {
@@ -101,7 +105,7 @@ export function launch([file, ...args]: string[], options: LaunchOptions = {}): 
     exit,
     prints,
     kill,
-    hasEnded: () => !running.has(child),
+    hasEnded: () => child.pid === undefined || child.exitCode !== null || child.signalCode !== null,
     stdout: () => output.stdout,
     stderr: () => output.stderr,
   }

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from '../client.ts'
 import { drop, makeFolder } from '../process.ts'
 import { areActive } from '../table-status.ts'
@@ -24,7 +25,7 @@ export async function measureAccuracy(seconds: number, processes: string): Promi
     await createTable(port)
     const running = clients.run()
     // Until requests are throttled, the table is still spending saved units.
-    for (let i = 0; i < 300 && clients.throttled.size < OPERATIONS.length; i++) await sleep(100)
+    await waitFor('reads and writes are throttled', () => clients.throttled.size === OPERATIONS.length)
     await sleep(WARMUP_MS)
     console.log(`| Servers | Reads admitted | Writes admitted |\n| --- | --- | --- |`)
     await clients.measure('three', seconds)

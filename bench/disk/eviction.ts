@@ -1,6 +1,6 @@
 /** Keeps a table uncached. Without this, a fast database would have read most of it into memory within seconds. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+
+import { launch } from '../../scripts/process.ts'
 import type { Volume } from './volume.ts'
 
 const CHECK_MS = 50
@@ -19,18 +19,20 @@ done`
 
 /** Evicts the volume's files whenever this many MiB have been read from its device. Returns a function that stops. */
 export function limitCache(volume: Volume, mebibytes: number): () => Promise<void> {
-  const evictor = spawn('sh', ['-c', EVICTOR, volume.folder], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
-  const exit = once(evictor, 'exit')
+  const { child, exit } = launch(['sh', '-c', EVICTOR, volume.folder], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  })
   let evictedAtKb = 0
   const timer = setInterval(() => {
     const { readKb } = volume.counts()
     if (readKb - evictedAtKb < mebibytes * 1024) return
     evictedAtKb = readKb
-    evictor.stdin.write('\n')
+    child.stdin!.write('\n')
   }, CHECK_MS)
   return async () => {
     clearInterval(timer)
-    evictor.stdin.end()
+    child.stdin!.end()
     await exit
   }
 }

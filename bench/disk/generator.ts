@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
+import { allowTimeout, until } from '../../test/helpers/wait.ts'
 import { encodeRequest } from '../client.ts'
 import { now, type Request, type Sample, type StopTraffic, type Traffic } from './contestant.ts'
 import {
@@ -158,7 +158,7 @@ class Generator {
   async stop(): Promise<Sample[]> {
     this.#isRunning = false
     clearInterval(this.#timer)
-    for (const end = now() + DRAIN_MS; this.#idle.length < this.#clients.size && now() < end; ) await sleep(5)
+    await until(() => this.#idle.length >= this.#clients.size, DRAIN_MS).catch(allowTimeout)
     const unanswered = [...this.#clients].flatMap(({ sample }) => sample ?? []).concat(this.#samples.slice(this.#sent))
     for (const sample of unanswered) Object.assign(sample, { ms: now() - sample.due, error: 'unanswered' })
     for (const { socket } of this.#clients) socket.destroy()

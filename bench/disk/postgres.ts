@@ -1,11 +1,10 @@
 /** Runs Debian's PostgreSQL with its default settings, and drives it with pgbench. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
+import { type Launched, launch } from '../../scripts/process.ts'
 import { drop, makeFolder } from '../process.ts'
 import type { Contestant, Request, Sample, StopTraffic, TicketRequest, Traffic } from './contestant.ts'
 import {
@@ -22,7 +21,7 @@ import {
 import { ASSIGNEES, anyAssignee, TICKET_TABLE, TICKETS } from './tickets.ts'
 
 /** `succeeds` rejects with the output if the program fails. */
-type Program = { child: ChildProcess; output(): string; succeeds: Promise<void> }
+type Program = Launched & { succeeds: Promise<void> }
 
 const VERSIONS = '/usr/lib/postgresql'
 const USER = 'postgres'
@@ -42,13 +41,13 @@ export function postgres(standbys: number): Contestant {
     async start(folder, dataset) {
       const data = join(folder, 'postgres')
       if (!existsSync(data))
-        await launch('initdb', ['--auth=trust', '--locale=C', '--no-sync', own(data)], USER).succeeds
+        await startProgram('initdb', ['--auth=trust', '--locale=C', '--no-sync', own(data)], USER).succeeds
       const primary = await serve(data, standbys > 0 ? ['synchronous_standby_names=ANY 1 (*)'] : [])
       const { address } = primary
       const servers = [primary]
       for (let i = 1; i <= standbys; i++) {
         const copy = own(`${data}-${i}`)
-        await launch('pg_basebackup', ['-R', '--checkpoint=fast', '-D', copy, '-d', address], USER).succeeds
+        await startProgram('pg_basebackup', ['-R', '--checkpoint=fast', '-D', copy, '-d', address], USER).succeeds
         servers.push(await serve(copy, []))
       }
       return {
@@ -78,8 +77,8 @@ function own(path: string): string {
 async function serve(data: string, more: string[]): Promise<Program & { address: string }> {
   const port = await freePorts(1)
   const settings = [...SETTINGS, ...more].map(setting => `-c${setting}`)
-  const server = launch('postgres', ['-D', data, `-p${port}`, ...settings], USER)
-  await prints(server, 'database system is ready to accept')
+  const server = startProgram('postgres', ['-D', data, `-p${port}`, ...settings], USER)
+  await server.prints(/database system is ready to accept/)
   return { ...server, address: `host=127.0.0.1 port=${port} user=${USER} dbname=postgres` }
 }
 
@@ -90,29 +89,24 @@ export function postgresVersion(): string {
 }
 
 /** Starts one of PostgreSQL's programs. It gets SIGQUIT if the benchmark ends first. */
-function launch(name: string, words: string[], user?: string): Program {
+function startProgram(name: string, words: string[], user?: string): Program {
   const program = join(VERSIONS, postgresVersion(), 'bin', name)
   const identity = user ? [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'] : []
-  const child = spawn('setpriv', [...identity, `--pdeathsig=${user ? 'QUIT' : 'KILL'}`, program, ...words], {
+  const launched = launch(['setpriv', ...identity, `--pdeathsig=${user ? 'QUIT' : 'KILL'}`, program, ...words], {
     cwd: '/',
     env: { PATH: process.env.PATH, LC_ALL: 'C' },
     stdio: ['pipe', 'ignore', 'pipe'],
+    keptCharacters: 4000,
+    endsItself: true,
   })
-  let output = ''
-  child.stderr.setEncoding('utf8').on('data', text => (output = (output + text).slice(-4000)))
-  const succeeds = once(child, 'close').then(([code]) => {
-    if (code !== 0) throw new Error(`${name} failed\n${output}`)
+  const succeeds = launched.exit.then(({ code }) => {
+    if (code !== 0) throw new Error(`${name} failed\n${launched.stderr()}`)
   })
-  return { child, output: () => output, succeeds }
-}
-
-async function prints({ child, output }: Program, text: string): Promise<void> {
-  for (; !output().includes(text); await sleep(5))
-    if (child.exitCode !== null) throw new Error(`a program ended before it printed "${text}"\n${output()}`)
+  return { ...launched, succeeds }
 }
 
 function psql(address: string, statements: string[]): Program {
-  return launch('psql', ['-Xq', '-vON_ERROR_STOP=1', ...statements.map(statement => `-c${statement}`), address])
+  return startProgram('psql', ['-Xq', '-vON_ERROR_STOP=1', ...statements.map(statement => `-c${statement}`), address])
 }
 
 /** The index exists from the start, as it does in Tavola. Freezing keeps later reads from writing hint bits. */
@@ -221,14 +215,14 @@ async function offer(address: string, dataset: Dataset, { mix, connections, rate
     writeFileSync(join(folder, `${i}.sql`), `${scriptOf(request, dataset)}\n`)
     return `--file=${join(folder, `${i}.sql`)}@${mix[request]}`
   })
-  const pgbench = launch('pgbench', [
+  const pgbench = startProgram('pgbench', [
     ...['--no-vacuum', '--protocol=prepared', `--client=${connections}`, `--time=${LONGEST_SECONDS}`, '--progress=1'],
     ...['--log', `--log-prefix=${join(folder, 'log')}`, `--define=item=${itemText(dataset, 0, 0, 0)}`],
     ...(rate === undefined ? [] : [`--rate=${rate}`]),
     ...scripts,
     address,
   ])
-  await prints(pgbench, 'progress:')
+  await pgbench.prints(/progress:/)
   return async () => {
     // This is the signal of pgbench's own timer, so it finishes its requests and its log.
     pgbench.child.kill('SIGALRM')

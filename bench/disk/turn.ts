@@ -1,5 +1,6 @@
 /** One turn mounts an image, starts the database, warms it up, measures one row and stops the database. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { allowTimeout, waitFor } from '../../test/helpers/wait.ts'
 import { percentile } from '../statistics.ts'
 import { type Contestant, now, type Request, type Sample } from './contestant.ts'
 import type { Dataset } from './dataset.ts'
@@ -100,13 +101,11 @@ export async function watch(
   isFinished: () => Promise<boolean>,
   { jobSeconds }: Pick<Settings, 'jobSeconds'>,
 ): Promise<boolean> {
-  for (const end = now() + jobSeconds * 1000; now() < end; ) {
-    const hasFinished = await isFinished()
-    // The last pause includes the requests that follow the end of the job.
-    await sleep(JOB_POLL_MS)
-    if (hasFinished) return true
-  }
-  return false
+  const pace = { limitMs: jobSeconds * 1000, pauseMs: JOB_POLL_MS }
+  const hasFinished = await waitFor('the job ends', isFinished, Boolean, pace).catch(allowTimeout)
+  // This pause includes the requests that follow the end of the job.
+  if (hasFinished) await sleep(JOB_POLL_MS)
+  return hasFinished
 }
 
 /** Rates count the answers within the period. Latencies count all requests that were under way in it, however late. */

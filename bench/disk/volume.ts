@@ -1,10 +1,10 @@
 /** Creates ext4 images and mounts them, either directly or behind the emulated network disk. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { type Launched, launch } from '../../scripts/process.ts'
 
 export type DeviceCounts = { reads: number; readKb: number; writes: number; writtenKb: number }
 
@@ -41,11 +41,15 @@ export class Volume {
   /** The root of the mounted file system. */
   readonly folder: string
   readonly #parent = mkdtempSync(join(tmpdir(), 'tavola-volume-'))
-  readonly #janitor: ChildProcess
+  readonly #janitor: Launched
   #device = ''
 
   private constructor() {
-    this.#janitor = spawn('sh', ['-c', JANITOR, this.#parent], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+    this.#janitor = launch(['sh', '-c', JANITOR, this.#parent], {
+      detached: true,
+      endsItself: true,
+      stdio: ['pipe', 'ignore', 'ignore'],
+    })
     // PostgreSQL runs as another user.
     chmodSync(this.#parent, 0o755)
     this.folder = join(this.#parent, 'files')
@@ -67,9 +71,11 @@ export class Volume {
     const words = [image, String(Math.round(delayMs * 1000)), file]
     if (limits) words.push(String(limits.operations), String(limits.megabytes))
     // Ctrl-C must not reach the emulator, because the file system needs it until it is unmounted.
-    const child = spawn(emulator, words, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] })
-    await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
-    if (child.exitCode !== null) throw new Error('the disk emulator could not start')
+    await launch([emulator, ...words], {
+      detached: true,
+      endsItself: true,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    }).prints(/./s)
     // With this option, the kernel frees the loop device when the file system is unmounted.
     run('mount', '-t', 'ext4', '-o', `loop,${MOUNT_OPTIONS}`, file, volume.folder)
     volume.#device = run('findmnt', '-no', 'SOURCE', '--mountpoint', volume.folder)
@@ -91,9 +97,8 @@ export class Volume {
   }
 
   async unmount(): Promise<void> {
-    const exit = once(this.#janitor, 'exit')
-    this.#janitor.stdin!.end()
-    await exit
+    this.#janitor.child.stdin!.end()
+    await this.#janitor.exit
   }
 }
 

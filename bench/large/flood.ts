@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ask, Connection, encodeRequest, Refusal } from '../client.ts'
+import { areActive } from '../table-status.ts'
 import { type BenchTable, createTable, keyOf } from '../workload.ts'
 
 export type FloodResult = {
@@ -14,7 +15,7 @@ export type FloodResult = {
 /** Creates the table and sends `batch` as a BatchWriteItem on each connection. Errors: a GetItem failed. */
 export async function flood(port: number, table: BenchTable, batch: object, count: number): Promise<FloodResult> {
   await ask(port, 'CreateTable', createTable(table))
-  while (!(await ask(port, 'DescribeTable', { TableName: table.name })).includes('"ACTIVE"')) await sleep(20)
+  await areActive(port, [table.name])
   const request = encodeRequest(port, 'BatchWriteItem', batch)
   const connections = await Promise.all(Array.from({ length: count }, () => Connection.open(port)))
   const result: FloodResult = { outcomes: {}, smallMs: [] }

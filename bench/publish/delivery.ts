@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { until } from '../../test/helpers/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import type { Running } from '../contestants.ts'
 import { load } from '../process.ts'
@@ -95,7 +96,7 @@ class Watch {
   }
 
   async first(): Promise<void> {
-    while (!this.#hasSeen) await sleep(5)
+    await until(() => this.#hasSeen)
   }
 
   get missing(): number {

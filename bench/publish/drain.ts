@@ -1,7 +1,7 @@
 /** Measures how fast a backlog of changes is published. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { jetstreamManager } from '@nats-io/jetstream'
 import { freePorts } from '../../scripts/cluster/ports.ts'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { tavola } from '../contestants.ts'
 import { endServer, load, makeFolder, startServer } from '../process.ts'
 import { tableOf } from '../workload.ts'
@@ -20,9 +20,10 @@ export async function drain(setup: Servers, changes: number): Promise<number> {
     const manager = await jetstreamManager(connection)
     const stream = `tavola-changes-123456789012-${table.name}`
     const count = async () => (await manager.streams.info(stream).catch(() => undefined))?.state.messages ?? 0
-    while ((await count()) === 0) await sleep(5)
+    await waitFor('publishing begins', count, published => published > 0, { pauseMs: 5 })
     const [begin, before] = [performance.now(), await count()]
-    while ((await count()) < changes) await sleep(20)
+    const pace = { limitMs: 3_600_000, pauseMs: 20 }
+    await waitFor(`${changes} changes are published`, count, published => published >= changes, pace)
     return (changes - before) / ((performance.now() - begin) / 1000)
   })
   await endServer(second)

@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
 import { routeOf, startDelayProxy } from '../../test/helpers/delay-proxy.ts'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { ask } from '../client.ts'
 import { load, makeFolder, pinToServers, processTree } from '../process.ts'
 import { type BenchTable, tableOf } from '../workload.ts'
@@ -86,7 +86,7 @@ export async function startInstallations(isCluster: boolean): Promise<Installati
 
 async function addReplica({ port }: Region, TableName: string, RegionName: string): Promise<void> {
   await ask(port, 'UpdateTable', { TableName, ReplicaUpdates: [{ Create: { RegionName } }] })
-  for (const end = performance.now() + START_MS; performance.now() < end; await sleep(200))
-    if (!/"(CREATING|UPDATING)"/.test(String(await ask(port, 'DescribeTable', { TableName })))) return
-  throw new Error(`the replica in ${RegionName} did not become active`)
+  const describe = async () => String(await ask(port, 'DescribeTable', { TableName }))
+  const isActive = (answer: string) => !/"(CREATING|UPDATING)"/.test(answer)
+  await waitFor(`the replica in ${RegionName} is active`, describe, isActive, { limitMs: START_MS, pauseMs: 200 })
 }

@@ -1,6 +1,7 @@
 /** Measures the time from the acknowledgement of a write until another region returns it. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { load, unpin } from '../process.ts'
 import { table as markdownTable } from '../report.ts'
@@ -76,9 +77,9 @@ async function watcherOf({ name, port }: Region, TableName: string) {
   const connection = await Connection.open(port)
   const find = async ({ Key, writtenAt }: Probe) => {
     const request = encodeRequest(port, 'GetItem', { TableName, Key }, name)
-    for (; performance.now() < writtenAt + PATIENCE_MS; await sleep(POLL_MS))
-      if ((await connection.send(request)).includes('"Item"')) return performance.now() - writtenAt
-    throw new Error(`a write did not reach ${name}`)
+    const isThere = async () => (await connection.send(request)).includes('"Item"')
+    await waitFor(`a write reaches ${name}`, isThere, Boolean, { limitMs: PATIENCE_MS, pauseMs: POLL_MS })
+    return performance.now() - writtenAt
   }
   let last = Promise.resolve(0)
   return { lagOf: (probe: Probe) => (last = last.then(() => find(probe))), close: () => connection.close() }

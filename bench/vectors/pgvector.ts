@@ -1,9 +1,9 @@
 /** Loads and searches PostgreSQL with pgvector. The queries are stored in a table, which spares it their parsing. */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { launch } from '../../scripts/process.ts'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { drop, freePort, makeFolder } from '../process.ts'
 import { CHECKED, type Dataset, type Neighbours, TOP_K } from './dataset.ts'
 import { type Timing, timingOf } from './tavola.ts'
@@ -32,18 +32,19 @@ export async function withPgvector<T>(bin: string, folder: string, use: (server:
     execFileSync(join(bin, 'initdb'), ['--auth=trust', '--locale=C', '--no-sync', '-Ubench', folder], options)
   }
   const port = await freePort()
-  const child = spawn(join(bin, 'postgres'), ['-D', folder, `-p${port}`, ...SETTINGS.map(each => `-c${each}`)], options)
-  const ended = once(child, 'exit')
+  const postgres = launch(
+    [join(bin, 'postgres'), '-D', folder, `-p${port}`, ...SETTINGS.map(each => `-c${each}`)],
+    options,
+  )
   const server = new Pgvector(bin, `host=127.0.0.1 port=${port} user=bench dbname=postgres`)
   try {
-    while (!server.isReady()) {
-      if (child.exitCode !== null) throw new Error('PostgreSQL did not start')
-      await sleep(200)
-    }
+    await waitFor('PostgreSQL is ready', () => {
+      if (postgres.hasEnded()) throw new Error('PostgreSQL did not start')
+      return server.isReady()
+    })
     return await use(server)
   } finally {
-    child.kill('SIGINT')
-    await ended
+    await postgres.kill('SIGINT')
   }
 }
 
@@ -87,13 +88,13 @@ class Pgvector {
     const folder = await makeFolder()
     writeFileSync(join(folder, 'search.sql'), `\\set query random(0, ${queries - 1})\n${select(search, ':query')};\n`)
     const options = ['-n', '-Mprepared', `-c${connections}`, `-T${seconds}`, '-fsearch.sql', '-l', '--log-prefix=log']
-    const child = spawn(join(this.#bin, 'pgbench'), [...options, this.#address], {
+    const { pid, exit } = launch([join(this.#bin, 'pgbench'), ...options, this.#address], {
       cwd: folder,
       env: environment(search),
       stdio: 'ignore',
     })
-    if ((await once(child, 'exit'))[0] !== 0) throw new Error('pgbench failed')
-    const lines = readFileSync(join(folder, `log.${child.pid}`), 'utf8').match(/.+/g)!
+    if ((await exit).code !== 0) throw new Error('pgbench failed')
+    const lines = readFileSync(join(folder, `log.${pid}`), 'utf8').match(/.+/g)!
     await drop(folder)
     return timingOf(
       lines.map(line => Number(line.split(' ')[2]) / 1000),

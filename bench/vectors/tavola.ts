@@ -9,6 +9,7 @@ import { SCHEMA } from '../../server/engine/partition/apply.ts'
 import type { PartitionSchema } from '../../server/engine/partition/schema.ts'
 import { Store } from '../../server/engine/store/store.ts'
 import { scrape } from '../../test/helpers/metrics.ts'
+import { waitFor } from '../../test/helpers/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { tavola } from '../contestants.ts'
 import { endServer, freePort, type Server, startServer } from '../process.ts'
@@ -45,7 +46,8 @@ export async function withTavola<T>(folder: string, use: (server: Server, startM
   const [port, begin] = [await freePort(), performance.now()]
   const server = await startServer(port, tavola(['--processes', '1']).command(port, folder), folder)
   try {
-    while ((await metric(server, 'tavola_vector_partitions_loading')) > 0) await sleep(500)
+    const loading = () => metric(server, 'tavola_vector_partitions_loading')
+    await waitFor('the vectors are loaded', loading, count => !(count > 0), { limitMs: 3_600_000, pauseMs: 500 })
     return await use(server, performance.now() - begin)
   } finally {
     await endServer(server)

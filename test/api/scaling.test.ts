@@ -2,7 +2,6 @@
 
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { ApplicationAutoScaling, paginateDescribeScheduledActions } from '@aws-sdk/client-application-auto-scaling'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
@@ -14,7 +13,7 @@ import { clientConfig } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
+import { until, waitFor } from '../helpers/wait.ts'
 import { BANK, keyOf, policyOf, SHOP, signedFetch, tableOf, writeCredentials } from './access.ts'
 
 const folder = await makeTempFolder()
@@ -87,8 +86,12 @@ test('the capacity of a table and its index follows the load up and down', async
     await scaling.registerScalableTarget({ ...target, ...BOUNDS })
     await scaling.putScalingPolicy({ ...target, ...trackingOf(70) })
   }
-  for (let n = 0; (await writeUnits('tracked')) !== '20,20'; n++, await sleep(20))
-    await dynamo.putItem({ TableName: 'tracked', Item: { ...ITEM, n: { N: `${n}` } } })
+  let n = 0
+  const write = async () => {
+    await dynamo.putItem({ TableName: 'tracked', Item: { ...ITEM, n: { N: `${n++}` } } })
+    return writeUnits('tracked')
+  }
+  await waitFor('the writes have raised the capacity', write, units => units === '20,20', { pauseMs: 20 })
   await until(async () => (await writeUnits('tracked')) === '1,1')
   await until(async () => (await activities(id, 2))[0]!.Description === 'Setting write capacity units to 1.')
   const raised = (await activities(id, 2)).find(({ Description }) => Description!.endsWith('to 20.'))!

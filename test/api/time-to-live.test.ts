@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { scrape } from '../helpers/metrics.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
+import { eventually, waitFor } from '../helpers/wait.ts'
 import { type Api, fill, indexed, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { call } from './http.ts'
 import { readAll, streamsClient, withStream } from './streams.ts'
@@ -164,15 +164,15 @@ test.serial('many items expire while requests are served', async t => {
     Array.from({ length: 2000 }, (_, i) => ({ pk: `${i}`, expires: seconds(-1) })),
   )
   await enable(TableName)
-  const waits: number[] = []
-  const start = Date.now()
-  while ((await docs.scan({ TableName, Select: 'COUNT' })).Count! > 0) {
-    const begin = performance.now()
+  let writes = 0
+  const writeUnlessEmpty = async () => {
+    if ((await docs.scan({ TableName, Select: 'COUNT' })).Count === 0) return true
     await docs.put({ TableName, Item: { pk: 'busy', expires: seconds(-1) } })
-    waits.push(performance.now() - begin)
-    if (Date.now() - start > 60_000) return t.fail('not within a minute')
+    writes++
+    return false
   }
-  t.true(waits.length > 0)
+  await waitFor('all items have expired', writeUnlessEmpty, Boolean, { limitMs: 60_000, pauseMs: 0 })
+  t.true(writes > 0)
 })
 
 async function expiring(t: ExecutionContext, dataDir: string): Promise<string> {

@@ -49,11 +49,11 @@ async function start(...args: string[]): Promise<Call> {
 async function longestDelay(): Promise<number> {
   const { length } = server.stdout()
   process.kill(server.pid, 'SIGUSR2')
-  for (; !isInterrupted; await sleep(10)) {
-    const printed = /longest delay (\d+)/.exec(server.stdout().slice(length))
-    if (printed) return Number(printed[1])
-  }
-  throw new Error('The campaign was interrupted.')
+  const [, delay] = await until(() => {
+    if (isInterrupted) throw new Error('The campaign was interrupted.')
+    return /longest delay (\d+)/.exec(server.stdout().slice(length))
+  }, LIMIT_MS)
+  return Number(delay)
 }
 
 /** Returns the KiB that the request thread and the whole process have read from devices. */

@@ -19,7 +19,7 @@ import { clientOf, RETRYING } from '../helpers/clients.ts'
 import { scrape } from '../helpers/metrics.ts'
 import { launchTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
+import { eventually, waitForSuccess } from '../helpers/wait.ts'
 
 /** This is long enough for a busy machine. */
 const PATIENCE_MS = 60_000
@@ -111,15 +111,12 @@ test('etcd, NATS, servers and storage nodes show each other certificates', async
   })
   const writes = async (pk: string) => {
     const Item = { pk: { S: pk } }
-    const end = performance.now() + PATIENCE_MS
     // A put can still succeed under a lease from before the restart, which then runs out before the get.
     const putAndGet = async () => {
       await db.putItem({ TableName: 'Table', Item })
       return (await db.getItem({ TableName: 'Table', Key: Item, ConsistentRead: true })).Item
     }
-    const retry = (error: Error): Promise<unknown> =>
-      performance.now() < end ? putAndGet().catch(retry) : Promise.reject(error)
-    t.deepEqual(await putAndGet().catch(retry), Item)
+    t.deepEqual(await waitForSuccess(`${pk} is written and read`, putAndGet, { limitMs: PATIENCE_MS }), Item)
   }
   for (let i = 0; i < 12; i++) await writes(`first ${i}`)
   const services = async () => {

@@ -1,6 +1,7 @@
 /** Reads JetStream streams with an independent client. */
 import { type JetStreamManager, jetstreamManager, type StoredMsg } from '@nats-io/jetstream'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
+import { waitForSuccess } from './wait.ts'
 
 export type StoredMessage = {
   subject: string
@@ -49,16 +50,13 @@ export class NatsReader {
 
   /** Retries, because a new stream may not have a leader yet. */
   async #batch(manager: JetStreamManager, stream: string, seq: number): Promise<StoredMsg[]> {
-    for (let tries = 0; ; tries++) {
-      try {
-        const messages: StoredMsg[] = []
-        for await (const message of await manager.direct.getBatch(stream, { seq, batch: 500 })) messages.push(message)
-        return messages
-      } catch (error) {
-        if (tries === 50 || (error as { code?: number }).code !== NO_RESPONDERS) throw error
-        await new Promise(resolve => setTimeout(resolve, 100))
-      }
+    const read = async () => {
+      const messages: StoredMsg[] = []
+      for await (const message of await manager.direct.getBatch(stream, { seq, batch: 500 })) messages.push(message)
+      return messages
     }
+    const retries = (error: unknown) => (error as { code?: number }).code === NO_RESPONDERS
+    return waitForSuccess(`${stream} has a leader`, read, { limitMs: 10_000, pauseMs: 100, retries })
   }
 
   close(): Promise<void> {

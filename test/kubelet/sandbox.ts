@@ -1,13 +1,12 @@
 /** Runs a script of `machine/` as root in namespaces and cgroups of its own, without a route out. */
-import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { mkdir, open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { cacheOf, type Fetch, present } from '../../scripts/cache.ts'
 import { MACHINE_SYSTEM } from '../../scripts/kubelet/binaries.ts'
+import { launch } from '../../scripts/process.ts'
 import { waitForSuccess } from '../helpers/wait.ts'
 
 export const SCRIPTS = fileURLToPath(new URL('machine', import.meta.url))
@@ -40,22 +39,21 @@ export async function startSandbox(script: string[], files: Record<string, strin
   const shared = Object.entries(files).map(pair => pair.join('='))
   const logPath = join(logs, `${script[0]}.log`)
   const log = await open(logPath, 'w')
-  // The guard must outlive this process to clean up, so `launch` cannot start it.
-  const guard = spawn('bash', [join(SCRIPTS, 'guard.sh'), work, system, logs, ...shared, '--', ...script], {
+  const guard = launch(['bash', join(SCRIPTS, 'guard.sh'), work, system, logs, ...shared, '--', ...script], {
     stdio: ['pipe', log.fd, log.fd],
     detached: true,
+    endsItself: true,
   })
-  const exit = once(guard, 'exit')
   await log.close()
   const stop = async () => {
-    guard.stdin!.destroy()
-    await exit
+    guard.child.stdin!.destroy()
+    await guard.exit
     if (existsSync(work)) throw new Error(`The sandbox ${work} could not be removed. See ${logPath}.`)
   }
 
   const isReady = () => existsSync(join(work, 'ready'))
   try {
-    await waitForSuccess(`${script[0]} has ended`, () => isReady() || guard.exitCode !== null, { limitMs: START_MS })
+    await waitForSuccess(`${script[0]} has ended`, () => isReady() || guard.hasEnded(), { limitMs: START_MS })
     if (!isReady()) throw new Error(`${script[0]} failed:\n${(await readFile(logPath, 'utf8')).slice(-3000)}`)
   } catch (error) {
     await stop()

@@ -1,12 +1,13 @@
 /** Starts a real control plane with a simulated kubelet in unprivileged namespaces. See README.md. */
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { appendFileSync } from 'node:fs'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { helmBinaryHere, kubernetesBinariesHere } from '../../scripts/kubernetes/binaries.ts'
+import { launch } from '../../scripts/process.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
+import { allowTimeout, waitFor } from '../helpers/wait.ts'
 import { type Access, Client } from './client.ts'
 import { kubeconfigOf } from './control-plane.ts'
 import { type Forward, forward } from './network/gateway.ts'
@@ -93,13 +94,14 @@ export async function startKubernetes(options: KubernetesOptions = {}): Promise<
     helm: (args, input) => program(helmBinaryHere())(args, input),
     reach: async place => `http://127.0.0.1:${(await gateway(place)).port}`,
     ready: async (namespace, selector, count, timeoutMs = READY_MS) => {
-      const end = performance.now() + timeoutMs
-      while (true) {
-        const found = await pods(namespace, selector)
-        if (found.length === count && found.every(pod => isReady(pod) && !pod.metadata.deletionTimestamp)) return found
-        if (performance.now() > end) throw new Error(await complaint(found, count, selector, logs))
-        await sleep(POLL_MS)
+      let found: Pod[] = []
+      const areReady = async () => {
+        found = await pods(namespace, selector)
+        return found.length === count && found.every(pod => isReady(pod) && !pod.metadata.deletionTimestamp)
       }
+      const pace = { limitMs: timeoutMs, pauseMs: POLL_MS }
+      if (await waitFor('the pods are ready', areReady, Boolean, pace).catch(allowTimeout)) return found
+      throw new Error(await complaint(found, count, selector, logs))
     },
     crashPod: pod => ask('crashPod', pod.metadata.uid),
     crashNode: name => ask('crashNode', name),
@@ -122,17 +124,16 @@ async function enter(options: InsideOptions): Promise<Inside> {
   const namespaces = ['--map-root-user', '--net', '--mount', '--pid', '--fork', '--kill-child']
   const script = 'ip link set lo up && exec "$@"'
   const command = [...namespaces, 'sh', '-c', script, 'sh', process.execPath, INSIDE, JSON.stringify(options)]
-  const child = spawn('unshare', command, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], detached: true })
-  let said = ''
-  const hear = (text: Buffer) => {
-    said = `${said}${text}`.slice(-10_000)
-    appendFileSync(join(options.folder, 'inside.log'), text)
-  }
-  child.stdout!.on('data', hear)
-  child.stderr!.on('data', hear)
+  const { child, stdout, stderr } = launch(['unshare', ...command], {
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    detached: true,
+    keptCharacters: 10_000,
+  })
+  for (const output of [child.stdout!, child.stderr!])
+    output.on('data', text => appendFileSync(join(options.folder, 'inside.log'), text))
   const gone = new Promise<never>((_, reject) => {
     child.once('error', reject)
-    child.once('exit', () => reject(new Error(`Kubernetes ended:\n${said}`)))
+    child.once('exit', () => reject(new Error(`Kubernetes ended:\n${stdout()}${stderr()}`)))
   })
   gone.catch(() => {})
   const end = async () => {

@@ -8,6 +8,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import test from 'ava'
 import type { Table } from '../../operator/resources/table.ts'
+import { waitFor } from '../helpers/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { type Installation, install, NAMESPACE } from '../operator/installation.ts'
 import { KillSwitch } from '../operator/kill-switch.ts'
@@ -121,14 +122,12 @@ test(`${COUNT} Tables of ${NAMESPACES} namespaces share one pool`, async t => {
   async function settled(wanted: number): Promise<void> {
     const isReady = ({ status }: Table) =>
       status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True')
-    // Keep waiting as long as there is progress.
-    let [most, end] = [0, performance.now() + PATIENCE_MS]
-    while (most < wanted) {
+    const countReady = async () => (await kubernetes.client.list<Table>(`${API}/tables`)).filter(isReady).length
+    const pace = { limitMs: PATIENCE_MS, pauseMs: POLL_MS }
+    // The time limit starts anew with each progress.
+    for (let most = 0; most < wanted; ) {
       await sleep(POLL_MS)
-      const ready = (await kubernetes.client.list<Table>(`${API}/tables`)).filter(isReady).length
-      if (ready > most) end = performance.now() + PATIENCE_MS
-      most = Math.max(most, ready)
-      if (performance.now() > end) throw new Error(`${ready} of ${wanted} are ready`)
+      most = await waitFor(`more than ${most} of ${wanted} are ready`, countReady, ready => ready > most, pace)
     }
   }
 })

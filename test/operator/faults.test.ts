@@ -7,7 +7,7 @@ import test from 'ava'
 import { KubeError } from '../../operator/kube/errors.ts'
 import type { Request, Transport } from '../../operator/kube/transport.ts'
 import type { Table } from '../../operator/resources/table.ts'
-import { waitForSuccess } from '../helpers/wait.ts'
+import { waitFor, waitForSuccess } from '../helpers/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { type Installation, install, NAMESPACE } from './installation.ts'
 import { KillSwitch } from './kill-switch.ts'
@@ -15,8 +15,6 @@ import { type OperatorSettings, type RunningOperator, runOperator } from './runn
 
 const TABLES = '/apis/tavola.dev/v1alpha1/namespaces/default/tables'
 const PATIENCE_MS = 300_000
-/** The time in which a busy operator reaches its last step. */
-const DYING_MS = 10_000
 
 const SPEC = {
   attributeDefinitions: [{ attributeName: 'id', attributeType: 'S' }],
@@ -73,11 +71,8 @@ const isReady = ({ status, metadata }: Table) =>
   ) ?? false
 const ready = (name: string) =>
   waitForSuccess(`${name} ready`, async () => isReady(await kubernetes.client.get<Table>(`${TABLES}/${name}`)))
-const gone = (name: string) =>
-  waitForSuccess(
-    `${name} gone`,
-    async () => !(await kubernetes.kubectl(['get', 'tables', '-o', 'name'])).stdout.includes(`/${name}\n`),
-  )
+const anyLeft = async (prefix: string) =>
+  (await kubernetes.client.list<Table>(TABLES)).some(({ metadata }) => metadata.name.startsWith(`${prefix}-`))
 const remove = (name: string) => kubernetes.kubectl(['delete', 'table', name, '--wait=false'])
 
 for (const isAfter of [false, true])
@@ -106,11 +101,15 @@ for (const isAfter of [false, true])
     for (let last = 1; last <= 6; last++) {
       const killSwitch = new KillSwitch(last, isAfter)
       const dying = await run({ killSwitch })
-      for (const end = performance.now() + DYING_MS; !killSwitch.isDead && performance.now() < end; ) await sleep(200)
+      await waitForSuccess('dead, or done', async () => killSwitch.isDead || !(await anyLeft(prefix)))
       await end(dying)
     }
     const survivor = await run()
-    for (let last = 1; last <= steps; last++) await gone(`${prefix}-${last}`)
+    await waitFor(
+      'all Tables are gone',
+      () => anyLeft(prefix),
+      isLeft => !isLeft,
+    )
     await end(survivor)
   })
 

@@ -1,5 +1,4 @@
 /** The kit for tests, `--seed`, and the flags of DynamoDB Local. package/ tests the kit of the installed package. */
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { connect as connectSocket } from 'node:net'
@@ -10,6 +9,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import test from 'ava'
 import { parse } from 'yaml'
+import { launch, run } from '../../scripts/process.ts'
 import { silent } from '../../server/base/logger.ts'
 import type { Seed } from '../../server/main/api/seeding.ts'
 import { createProgram } from '../../server/main/cli/config.ts'
@@ -87,9 +87,9 @@ test('a server that can be reset refuses a data folder', async t => {
 test('the server ends when the process of the tests is killed', async t => {
   const kit = JSON.stringify(fileURLToPath(new URL('../../testing', import.meta.url)))
   const program = `require(${kit}).startTavola().then(({ endpoint }) => console.log(endpoint)); process.stdin.resume()`
-  const tests = spawn(process.execPath, ['--input-type=commonjs', '--eval', program])
+  const tests = launch([process.execPath, '--input-type=commonjs', '--eval', program], { stdio: 'pipe' }).child
   t.teardown(() => void tests.kill())
-  const [endpoint] = await once(createInterface(tests.stdout), 'line')
+  const [endpoint] = await once(createInterface(tests.stdout!), 'line')
   const { port } = new URL(endpoint)
   const socket = connectSocket(Number(port), '127.0.0.1')
   await once(socket, 'connect')
@@ -198,11 +198,11 @@ test('the health check of the compose file passes on a server that has seeded un
   await t.throwsAsync(connect({ url: server.endpoint }).call('ListTables', {}), { message: /UnrecognizedClient/ })
   const { services } = parse(await readFile(join(EXAMPLES, 'compose.yaml'), 'utf8'))
   const [, , ...args] = services.dynamodb.healthcheck.test as string[]
-  const check = spawn(
+  const check = await run(
     process.execPath,
     args.map(arg => arg.replace('http://localhost:8000', server.endpoint)),
   )
-  t.deepEqual(await once(check, 'exit'), [0, null])
+  t.is(check.code, 0, check.stderr)
 })
 
 test('the flags of DynamoDB Local are translated, and nothing else is', t => {

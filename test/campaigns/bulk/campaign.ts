@@ -10,6 +10,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import type { BulkOperationDescription, ScanOutput } from '@aws-sdk/client-dynamodb'
 import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
+import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, ApiError, apiOf, CutOff, createTable } from '../crash/api.ts'
 import { type Deployment, oneProcess, wholeCluster } from './deployment.ts'
 
@@ -56,7 +57,8 @@ export async function runBulkCampaign(options: BulkOptions): Promise<{ operation
       const killing = async () => {
         while (kills < options.kills && isRunning(operation)) {
           const target = operation.newer.size + choices.between(1, Math.min(60, records / STRIDE / 3))
-          while (operation.newer.size < target && isRunning(operation)) await sleep(2)
+          const isDue = () => operation.newer.size >= target || !isRunning(operation)
+          await waitFor('the next kill is due', isDue, Boolean, { limitMs: OPERATION_MS, pauseMs: 2 })
           report(`kill ${++kills}, after ${operation.newer.size} newer writes: ${await deployment.kill(choices)}`)
         }
       }
@@ -76,16 +78,12 @@ export async function runBulkCampaign(options: BulkOptions): Promise<{ operation
 
 /** Repeats calls during outages. */
 function patientApi(deployment: Deployment, choices: Random): Api {
-  return async (operation, input) => {
-    for (const end = Date.now() + OUTAGE_MS; ; await sleep(20)) {
-      try {
-        return await apiOf(deployment.endpoint(choices))(operation, input)
-      } catch (error) {
-        const passes = error instanceof ApiError && /InternalServerError|Unavailable|Throttling/.test(error.type)
-        if (!(passes || error instanceof CutOff) || Date.now() > end) throw error
-      }
-    }
-  }
+  const retries = (error: unknown) =>
+    error instanceof CutOff ||
+    (error instanceof ApiError && /InternalServerError|Unavailable|Throttling/.test(error.type))
+  const patience = { limitMs: OUTAGE_MS, pauseMs: 20, retries }
+  return (operation, input) =>
+    waitForSuccess(`${operation} succeeds`, () => apiOf(deployment.endpoint(choices))(operation, input), patience)
 }
 
 /** The records are dealt to the files in consecutive parts. Odd records must not find their item. */
@@ -131,10 +129,11 @@ function isRunning({ description }: Operation): boolean {
 
 async function follow(api: Api, operation: Operation): Promise<void> {
   const { BulkOperationArn } = operation.description
-  for (const end = Date.now() + OPERATION_MS; isRunning(operation); await sleep(100)) {
-    assert(Date.now() < end, 'the operation does not end')
+  const describe = async () => {
     operation.description = (await api('DescribeBulkOperation', { BulkOperationArn })).BulkOperationDescription!
+    return operation.description
   }
+  await waitFor('the operation ends', describe, () => !isRunning(operation), { limitMs: OPERATION_MS, pauseMs: 100 })
 }
 
 async function changeItems(api: Api, operation: Operation, records: number): Promise<void> {

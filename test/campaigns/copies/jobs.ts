@@ -1,6 +1,6 @@
 /** Copy jobs that are requested during writes and verified after a restart. */
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitFor } from '../../helpers/wait.ts'
 import { type Api, ApiError, TABLE } from '../crash/api.ts'
 import { CREATE } from '../crash/campaign.ts'
 import { exportedIn, requireSame, rowsOf, type Whole } from './table.ts'
@@ -109,9 +109,7 @@ export async function settled(
   member: string,
   status: string,
 ): Promise<Described> {
-  for (const end = Date.now() + PATIENCE_MS; ; await sleep(25)) {
-    const description = (await api(operation, request))[member] as unknown as Described
-    if (!['IN_PROGRESS', 'CREATING'].includes(description[status]!)) return description
-    if (Date.now() > end) throw new Error(`it does not end: ${JSON.stringify(description)}`)
-  }
+  const describe = async () => (await api(operation, request))[member] as unknown as Described
+  const hasEnded = (description: Described) => !['IN_PROGRESS', 'CREATING'].includes(description[status]!)
+  return waitFor('the job ends', describe, hasEnded, { limitMs: PATIENCE_MS, pauseMs: 25 })
 }

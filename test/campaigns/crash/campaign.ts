@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
 import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
+import { allowTimeout, waitFor } from '../../helpers/wait.ts'
 import { type Api, apiOf, CutOff, createTable, TABLE } from './api.ts'
 import { loadBallast } from './ballast.ts'
 import {
@@ -126,10 +127,10 @@ async function writeAndKill(api: Api, writers: Writer[], choices: Random, server
 
 /** Resolves when the late index is being built or removed, or after a while. */
 async function indexStirs(api: Api): Promise<void> {
-  for (const end = Date.now() + 500; Date.now() < end; ) {
-    const status = await describeIndexes(api).then(indexes => indexes.get(LATE_INDEX.name))
-    if (status === 'CREATING' || status === 'DELETING') return
-  }
+  const status = async () => (await describeIndexes(api)).get(LATE_INDEX.name)
+  const stirs = (found: string | undefined) => found === 'CREATING' || found === 'DELETING'
+  // The change may be over before the first look. The kill then comes at another moment.
+  await waitFor('the index changes', status, stirs, { limitMs: 500, pauseMs: 0 }).catch(allowTimeout)
 }
 
 /** Adds the late index if it is not there, removes it if it is; in the middle of which the process dies, or not. */

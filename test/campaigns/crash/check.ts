@@ -1,7 +1,7 @@
 /** Checks after a restart that every item has a possible state and that the indexes match the table. */
 import { isDeepStrictEqual } from 'node:util'
 import { getOwn, type Item } from '../../../server/data/model/item.ts'
-import { eventually } from '../../helpers/wait.ts'
+import { eventually, waitFor } from '../../helpers/wait.ts'
 import { type Api, scanAll, TABLE } from './api.ts'
 import { checkBallast } from './ballast.ts'
 import type { Writer } from './writer.ts'
@@ -70,14 +70,9 @@ export async function checkIndexes(api: Api, indexes: IndexShape[]): Promise<voi
     const wanted = new Map(
       items.filter(item => getOwn(item, index.key)).map(item => [nameOf(item), carried(item, index)]),
     )
-    const end = Date.now() + (index.name === 'Local' ? 0 : SETTLE_MS)
-    while (true) {
-      const rows = await scanAll(api, index.name)
-      const difference = compare(wanted, rows)
-      if (!difference) break
-      if (Date.now() >= end) throw new Error(`index ${index.name}: ${difference}`)
-      await new Promise(resolve => setTimeout(resolve, 50))
-    }
+    const difference = async () => compare(wanted, await scanAll(api, index.name))
+    const pace = { limitMs: index.name === 'Local' ? 0 : SETTLE_MS, pauseMs: 50 }
+    await waitFor(`the index ${index.name} matches its table`, difference, found => !found, pace)
   }
 }
 
@@ -95,12 +90,9 @@ export async function checkVectors(api: Api, writers: Writer[]): Promise<void> {
       SearchConditionExpression: 'pk = :writer',
       ExpressionAttributeValues: { ':writer': { S: writer.partitionKey() } },
     }
-    for (const end = Date.now() + SETTLE_MS; ; await new Promise(resolve => setTimeout(resolve, 50))) {
-      const found = await api('SearchVectors', search).then(({ SearchResults }) => SearchResults, String)
-      if (isDeepStrictEqual(found, wanted)) break
-      if (Date.now() >= end)
-        throw new Error(`a search found ${JSON.stringify(found)} instead of ${JSON.stringify(wanted)}`)
-    }
+    const find = () => api('SearchVectors', search).then(({ SearchResults }) => SearchResults, String)
+    const pace = { limitMs: SETTLE_MS, pauseMs: 50 }
+    await waitFor(`a search finds ${JSON.stringify(wanted)}`, find, found => isDeepStrictEqual(found, wanted), pace)
   }
 }
 

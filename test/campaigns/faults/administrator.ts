@@ -1,10 +1,10 @@
 /** Checks what an administrator is told about a fault: by the status, the metrics of alerts, a client and the logs. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import type { Finding } from '../../../server/cluster/controller/diagnosis.ts'
 import type { ProblemReason } from '../../../server/cluster/controller/problem-reasons.ts'
+import { waitForSuccess } from '../../helpers/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { closeClient, connectTo } from './clients.ts'
 import type { Diagnosis } from './fault.ts'
@@ -84,22 +84,15 @@ export class Administrator {
 
   /** Repeats a check until it passes at one server. Another may be frozen or cut off. */
   async #atAnyServer<T>(check: (url: string) => Promise<T>): Promise<T> {
-    let end = performance.now() + PATIENCE_MS
-    const repeat = async (url: string) => {
-      for (; ; await sleep(LOOK_MS)) {
-        try {
-          return await check(url)
-        } catch (error) {
-          if (performance.now() + LOOK_MS > end) throw error
-        }
-      }
-    }
+    let isOver = false
+    const patience = { limitMs: PATIENCE_MS, pauseMs: LOOK_MS, retries: () => !isOver }
+    const repeat = (url: string) => waitForSuccess(`${url} tells what is expected`, () => check(url), patience)
     try {
       return await Promise.any(this.#endpoints.map(repeat))
     } catch (error) {
       throw new Error((error as AggregateError).errors.map(({ message }) => message).join('; '))
     } finally {
-      end = 0
+      isOver = true
     }
   }
 

@@ -2,14 +2,14 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitForSuccess } from '../../helpers/wait.ts'
 
 const FILL = '.fill'
 /** The long commit interval ensures that only synced data reaches the image. */
 const COMMIT_SECONDS = 600
 /** Calls EXT4_IOC_SHUTDOWN with the flag that skips writing the journal. */
 const SHUTDOWN = 'open(F, "<", $ARGV[0]) or die $!; my $flag = pack("I", 2); ioctl(F, 0x8004587D, $flag) or die $!'
-const BUSY_TRIES = 200
+const BUSY_MS = 30_000
 
 export class Disk {
   readonly folder: string
@@ -51,14 +51,8 @@ export class Disk {
 
   /** Unmounts the disk as soon as no file is open. */
   async unmount(): Promise<void> {
-    for (let tries = 0; ; tries++) {
-      try {
-        return void execFileSync('umount', [this.folder], { stdio: 'pipe' })
-      } catch (error) {
-        if (tries === BUSY_TRIES) throw error
-        await sleep(50)
-      }
-    }
+    const unmount = () => execFileSync('umount', [this.folder], { stdio: 'pipe' })
+    await waitForSuccess(`${this.folder} is unmounted`, unmount, { limitMs: BUSY_MS, pauseMs: 50 })
   }
 
   mount(): void {

@@ -1,6 +1,7 @@
 /** The load during faults: registers, counters, a probe per partition, and bank transactions. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { randomOf } from '../../helpers/random.ts'
+import { waitFor } from '../../helpers/wait.ts'
 import { type Op, Recorder } from '../../linearizability/history.ts'
 import { Workload } from '../../linearizability/workload.ts'
 import type { Api } from '../crash/api.ts'
@@ -76,14 +77,12 @@ export class Load {
     const gaps = this.probes.flatMap(({ reads, writes }) => [reads, writes])
     const before = gaps.map(({ answers }) => answers)
     const isBack = (gap: Gap, i: number) => gap.answers > before[i]! + 2
-    for (const end = performance.now() + patienceMs; !gaps.every(isBack); await sleep(20)) {
+    const countAway = () => {
       if (this.#failed) throw this.#failed
-      if (performance.now() < end) continue
-      const away = this.probes.filter(
-        ({ reads, writes }) => ![reads, writes].every(gap => isBack(gap, gaps.indexOf(gap))),
-      )
-      throw new Error(`not answered for a minute: ${away.length} of ${this.probes.length} probes`)
+      return gaps.filter((gap, i) => !isBack(gap, i)).length
     }
+    const what = `none of the ${gaps.length} probing readers and writers is stalled`
+    await waitFor(what, countAway, count => count === 0, { limitMs: patienceMs, pauseMs: 20 })
   }
 
   /** Stops the load, and rejects if an answer was wrong. */

@@ -1,8 +1,9 @@
 /** Puts each zone in its own network namespace on one bridge, so that packets between zones can be dropped. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Zone } from '../../../scripts/cluster/zone.ts'
+import { type Launched, launch } from '../../../scripts/process.ts'
+import { until } from '../../helpers/wait.ts'
 
 const BRIDGE = 'tavola'
 const NOBODY = '02:00:00:00:ff:ff'
@@ -15,24 +16,24 @@ const cardOf = (zone: number) => `02:00:00:00:00:0${zone + 1}`
 export class Network {
   readonly zones: Zone[]
   /** Each of these processes keeps one zone's namespace alive. */
-  readonly #holders: ChildProcess[]
+  readonly #holders: Launched[]
 
   /** Creates the networks. It must run in the sandbox. */
   static async open(count: number): Promise<Network> {
     ip('link', 'add', BRIDGE, 'type', 'bridge')
     ip('addr', 'add', '10.77.0.254/24', 'dev', BRIDGE)
     ip('link', 'set', BRIDGE, 'up')
-    const holders = Array.from({ length: count }, () => spawn('unshare', ['--net', 'sleep', 'infinity']))
+    const holders = Array.from({ length: count }, () => launch(['unshare', '--net', 'sleep', 'infinity']))
     const network = new Network(holders)
     for (const [zone, { pid }] of holders.entries()) {
-      while (readlinkSync(`/proc/${pid}/ns/net`) === readlinkSync('/proc/self/ns/net')) await sleep(5)
-      network.#wire(zone, pid!)
+      await until(() => readlinkSync(`/proc/${pid}/ns/net`) !== readlinkSync('/proc/self/ns/net'))
+      network.#wire(zone, pid)
     }
     network.heal()
     return network
   }
 
-  private constructor(holders: ChildProcess[]) {
+  private constructor(holders: Launched[]) {
     this.#holders = holders
     this.zones = holders.map(({ pid }, zone) => ({
       host: hostOf(zone),
@@ -61,7 +62,7 @@ export class Network {
   close(): void {
     for (const zone of this.zones.keys()) ip('link', 'del', wireOf(zone))
     ip('link', 'del', BRIDGE)
-    for (const holder of this.#holders) holder.kill('SIGKILL')
+    for (const holder of this.#holders) holder.child.kill('SIGKILL')
   }
 
   #others(zone: number): number[] {

@@ -1,6 +1,5 @@
 /** Starts splits and merges on demand, as the controller does by size and load. */
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
@@ -8,6 +7,7 @@ import { overNodes } from '../../../server/cluster/state/placement.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
+import { waitForSuccess } from '../../helpers/wait.ts'
 import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { TABLE } from '../crash/api.ts'
 import { PARTITIONS } from './table.ts'
@@ -27,8 +27,8 @@ const ROUND: Shape[] = [
   { of: 'table', count: 2 * PARTITIONS },
   { of: 'index', count: PARTITIONS },
 ]
-const PATIENCE_MS = 120_000
-const POLL_MS = 20
+/** A look can fail during a fault, because etcd may be electing a leader. */
+const PATIENCE = { limitMs: 120_000, pauseMs: 20 }
 
 export class Resharder {
   readonly #catalog: WatchingCatalog
@@ -61,27 +61,21 @@ export class Resharder {
 
   async #take(shape: Shape): Promise<void> {
     let begun: string | undefined
-    await this.#until(`${shape.of} to ${shape.count} partitions: it can not begin`, async () => {
+    const begin = async () => {
       await this.#catalog.change(TABLE, (table, now) => {
         const next = beginResharding(table, cutsOf(table, shape), systemRandom.uuid, now)
         begun = next?.resharding?.id
         return next ?? table
       })
       return begun !== undefined
-    })
-    await this.#until(`${shape.of} to ${shape.count} partitions: it comes to no end`, async () => {
+    }
+    const hasEnded = async () => {
       const { resharding } = (await this.#catalog.latest(TABLE))!
       return resharding?.id !== begun
-    })
-  }
-
-  /** Polls a condition and ignores errors, because etcd may be electing a leader. */
-  async #until(what: string, isDone: () => Promise<boolean>): Promise<void> {
-    for (const end = performance.now() + PATIENCE_MS; ; await sleep(POLL_MS)) {
-      // A look can fail during a fault. If all do, the time limit reports it.
-      if (await isDone().catch(() => false)) return
-      if (performance.now() > end) throw new Error(what)
     }
+    const what = `the change of the ${shape.of} to ${shape.count} partitions`
+    await waitForSuccess(`${what} begins`, begin, PATIENCE)
+    await waitForSuccess(`${what} ends`, hasEnded, PATIENCE)
   }
 }
 

@@ -2,8 +2,8 @@
  * A sandbox of network, mount and process namespaces. Faults stay inside it, and it disappears with the campaign. It
  * needs root.
  */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
+import { launch } from '../../../scripts/process.ts'
 
 const INSIDE = 'TAVOLA_FAULTS_BOX'
 const UNSHARE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc']
@@ -19,10 +19,12 @@ export async function inBox(): Promise<number | undefined> {
   }
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const command = ['sh', '-c', 'ip link set lo up && exec "$@"', 'sh', ...program]
-  const child = spawn('unshare', [...UNSHARE, ...command], { stdio: 'inherit', env: { ...process.env, [INSIDE]: '1' } })
+  const { child, exit } = launch(['unshare', ...UNSHARE, ...command], {
+    stdio: 'inherit',
+    env: { ...process.env, [INSIDE]: '1' },
+  })
   // The terminal sends SIGINT to the child too, which shuts down cleanly.
   process.on('SIGINT', () => {})
   process.on('SIGTERM', () => child.kill('SIGKILL'))
-  const [code] = (await once(child, 'exit')) as [number | null]
-  return code ?? 1
+  return (await exit).code ?? 1
 }

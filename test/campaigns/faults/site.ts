@@ -2,7 +2,6 @@
 
 import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { systemClock } from '../../../server/base/clock.ts'
@@ -17,6 +16,7 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder, type TempFolder } from '../../helpers/temp.ts'
+import { waitFor } from '../../helpers/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { Disk } from './disk.ts'
 import { Network } from './network.ts'
@@ -124,11 +124,8 @@ export class Site {
 
   /** Resolves when every partition has its preferred leader, and every stream of logs is led from its zone. */
   async leadersReturned(): Promise<void> {
-    for (const end = performance.now() + RETURN_MS; ; await sleep(LOOK_MS)) {
-      const away = await this.#leadersAway().catch(error => [error.message])
-      if (away.length === 0) return
-      if (performance.now() > end) throw new Error(`the leaders of ${away.join(', ')} have not returned`)
-    }
+    const away = () => this.#leadersAway().catch(error => [error.message])
+    await waitFor('no leader is away', away, ({ length }) => length === 0, { limitMs: RETURN_MS, pauseMs: LOOK_MS })
   }
 
   async #leadersAway(): Promise<string[]> {
@@ -156,12 +153,11 @@ export class Site {
 
   /** Resolves when the node holds no replica, and rejects after a timeout. */
   async emptied({ name }: Server): Promise<void> {
-    for (const end = performance.now() + EMPTY_MS; ; await sleep(LOOK_MS)) {
+    const countHeld = async () => {
       const records = (await this.#metadata.list(PARTITION_RECORDS)).map(({ value }) => parsePartition(value))
-      const held = records.filter(record => holdersOf(record).includes(name))
-      if (held.length === 0) return
-      if (performance.now() > end) throw new Error(`${name} is drained, and has ${held.length} replicas, still`)
+      return records.filter(record => holdersOf(record).includes(name)).length
     }
+    await waitFor(`${name} holds no replica`, countHeld, count => count === 0, { limitMs: EMPTY_MS, pauseMs: LOOK_MS })
   }
 
   /** Stops the cluster. `keep` leaves the logs and disk images for inspection. */

@@ -1,9 +1,10 @@
 /** Moves the leaders of JetStream's streams. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
+import { allowTimeout, waitForSuccess } from '../../helpers/wait.ts'
 
-const ASK_TRIES = 10
-const LEAD_TRIES = 30
+const ASKING = { limitMs: 30_000, pauseMs: 200 }
+/** A damaged server may never lead some streams. */
+const LEADING = { limitMs: 15_000, pauseMs: 200 }
 
 /** Makes the server lead as many streams as possible, and returns their number. */
 export async function leadStreams(servers: string[], name: string): Promise<number> {
@@ -18,28 +19,20 @@ export async function leadStreams(servers: string[], name: string): Promise<numb
 }
 
 /** Lists the streams. It retries because the servers may be electing a leader. */
-async function streamsAt(connection: NatsConnection, tries = ASK_TRIES): Promise<string[]> {
-  try {
-    return (await asked<{ streams: string[] | null }>(connection, 'STREAM.NAMES')).streams ?? []
-  } catch (error) {
-    if (tries === 1) throw error
-    await sleep(200)
-    return streamsAt(connection, tries - 1)
-  }
+async function streamsAt(connection: NatsConnection): Promise<string[]> {
+  const list = () => asked<{ streams: string[] | null }>(connection, 'STREAM.NAMES')
+  return (await waitForSuccess('NATS lists its streams', list, ASKING)).streams ?? []
 }
 
-async function leadOne(connection: NatsConnection, stream: string, name: string): Promise<boolean> {
-  for (let tries = 0; tries < LEAD_TRIES; tries++) {
-    try {
-      const { cluster } = await asked<{ cluster: { leader?: string } }>(connection, `STREAM.INFO.${stream}`)
-      if (cluster.leader === name) return true
-      await asked(connection, `STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred: name } })
-    } catch {
-      // There is no leader just now.
-    }
-    await sleep(200)
+/** Requests fail while the stream has no leader. */
+function leadOne(connection: NatsConnection, stream: string, name: string): Promise<boolean> {
+  const handOver = async () => {
+    const { cluster } = await asked<{ cluster: { leader?: string } }>(connection, `STREAM.INFO.${stream}`)
+    if (cluster.leader === name) return true
+    await asked(connection, `STREAM.LEADER.STEPDOWN.${stream}`, { placement: { preferred: name } })
+    return false
   }
-  return false
+  return waitForSuccess(`${name} leads ${stream}`, handOver, LEADING).catch(allowTimeout)
 }
 
 async function asked<T>(connection: NatsConnection, what: string, question: object = {}): Promise<T> {

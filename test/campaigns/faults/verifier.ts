@@ -1,7 +1,7 @@
 /** Verifies after each fault that no acknowledged write was lost and no answer was wrong. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Item } from '../../../server/data/model/item.ts'
+import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { check } from '../../linearizability/checker.ts'
 import type { Operation, Value } from '../../linearizability/history.ts'
 import { type Api, ApiError, apiOf, CutOff, scanAll, TABLE } from '../crash/api.ts'
@@ -78,31 +78,28 @@ export class Verifier {
 
   /** Waits until replaying the stream yields the table, and returns the items. */
   async #settled(): Promise<Item[]> {
-    if (!this.#consumer) return scanAll(this.#api)
-    for (const end = Date.now() + SETTLE_MS; ; await sleep(100)) {
-      await this.#consumer.read(this.#api)
-      const items = await scanAll(this.#api)
-      const { copy } = this.#consumer
-      if (isDeepStrictEqual(copy, new Map(items.map(item => [nameOf(item), item])))) return items
-      if (Date.now() < end) continue
+    const consumer = this.#consumer
+    if (!consumer) return scanAll(this.#api)
+    let items: Item[] = []
+    const difference = async () => {
+      await consumer.read(this.#api)
+      items = await scanAll(this.#api)
+      const { copy } = consumer
+      if (isDeepStrictEqual(copy, new Map(items.map(item => [nameOf(item), item])))) return undefined
       const wrong = items.filter(item => !isDeepStrictEqual(copy.get(nameOf(item)), item)).map(nameOf)
-      throw new Error(`${TABLE} has ${items.length} items, its stream makes ${copy.size}; ${wrong} differ`)
+      return `${TABLE} has ${items.length} items, its stream makes ${copy.size}; ${wrong} differ`
     }
+    await waitFor('the stream matches the table', difference, found => !found, { limitMs: SETTLE_MS, pauseMs: 100 })
+    return items
   }
 }
 
 /** Retries requests, because a cluster that has just recovered may still be moving leaders. */
 function patient(api: Api): Api {
-  return async (operation, input) => {
-    for (const end = Date.now() + SETTLE_MS; ; await sleep(100)) {
-      try {
-        return await api(operation, input)
-      } catch (error) {
-        const isAway = error instanceof CutOff || (error instanceof ApiError && error.type === 'InternalServerError')
-        if (!isAway || Date.now() > end) throw error
-      }
-    }
-  }
+  const retries = (error: unknown) =>
+    error instanceof CutOff || (error instanceof ApiError && error.type === 'InternalServerError')
+  const patience = { limitMs: SETTLE_MS, pauseMs: 100, retries }
+  return (operation, input) => waitForSuccess(`${operation} succeeds`, () => api(operation, input), patience)
 }
 
 /** Throws if the history is not linearizable. */

@@ -1,7 +1,7 @@
 /** Ordinary requests that set up and inspect the server during a campaign. */
 import { readFile } from 'node:fs/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { waitFor } from '../../helpers/wait.ts'
 import { serviceOf } from './stream-requests.ts'
 import { TABLES } from './tables.ts'
 
@@ -84,19 +84,15 @@ export async function contents(endpoint: string): Promise<Map<string, string[]>>
   return all
 }
 
-const REST_MS = 60_000
+const SETTLING = { limitMs: 60_000, pauseMs: 50 }
 
 /** Waits until the table is stable and returns its description, or undefined if it was deleted. */
 async function atRest(endpoint: string, TableName: string): Promise<Description | undefined> {
-  const end = Date.now() + REST_MS
-  while (true) {
-    if (!(await tableNames(endpoint)).includes(TableName)) return undefined
-    const table = await describe(endpoint, TableName)
-    const statuses = [table.TableStatus, ...(table.GlobalSecondaryIndexes ?? []).map(index => index.IndexStatus)]
-    if (statuses.every(status => status === 'ACTIVE')) return table
-    if (Date.now() > end) throw new Error(`table ${TableName} does not come to rest: ${statuses}`)
-    await sleep(50)
-  }
+  const look = async () =>
+    (await tableNames(endpoint)).includes(TableName) ? describe(endpoint, TableName) : undefined
+  const isActive = ({ TableStatus, GlobalSecondaryIndexes = [] }: Description) =>
+    [TableStatus, ...GlobalSecondaryIndexes.map(index => index.IndexStatus)].every(status => status === 'ACTIVE')
+  return waitFor(`the table ${TableName} is stable`, look, table => !table || isActive(table), SETTLING)
 }
 
 /** Checks that an index contains exactly the items with a complete and valid index key. */
@@ -114,17 +110,10 @@ async function checkIndex(endpoint: string, table: Description, index: IndexDesc
     .filter(item => wanted.every(name => isFit(item, name)))
     .map(keyOf)
     .sort()
-  const end = Date.now() + REST_MS
-  while (true) {
-    const found = await scan(endpoint, { TableName: table.TableName, IndexName: index.IndexName })
-    if (isDeepStrictEqual(found.map(keyOf).sort(), expected)) return
-    if (Date.now() > end) {
-      throw new Error(
-        `index ${index.IndexName} of ${table.TableName} has ${found.length} items instead of ${expected.length}`,
-      )
-    }
-    await sleep(50)
-  }
+  const keys = async () =>
+    (await scan(endpoint, { TableName: table.TableName, IndexName: index.IndexName })).map(keyOf).sort()
+  const what = `the index ${index.IndexName} of ${table.TableName} has its ${expected.length} items`
+  await waitFor(what, keys, found => isDeepStrictEqual(found, expected), SETTLING)
 }
 
 async function scan(endpoint: string, input: object): Promise<Item[]> {

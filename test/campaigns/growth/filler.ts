@@ -1,6 +1,7 @@
 /** Fills a table, and scans it while its partitions are split and merged. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AttributeValue, DynamoDB, QueryCommandInput } from '@aws-sdk/client-dynamodb'
+import { waitForSuccess } from '../../helpers/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { INDEX, keyOf } from '../faults/table.ts'
 
@@ -69,13 +70,8 @@ export class Filler {
 
   /** Like `#check`, but allows missing items a minute to arrive. */
   async #checkSoon(what: string, since: number, ask: Ask, residue: number): Promise<void> {
-    for (const end = since + PATIENCE_MS; ; await sleep(PAUSE_MS)) {
-      try {
-        return await this.#check(what, since, ask, residue)
-      } catch (error) {
-        if (!(error instanceof Missing) || performance.now() > end) throw error
-      }
-    }
+    const patience = { limitMs: PATIENCE_MS, pauseMs: PAUSE_MS, retries: (error: unknown) => error instanceof Missing }
+    await waitForSuccess(`${what} is complete`, () => this.#check(what, since, ask, residue), patience)
   }
 
   /** Checks that all items written before `since` are found. `residue` selects items by their number. */

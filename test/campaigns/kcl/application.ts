@@ -1,12 +1,12 @@
 /** Compiles and runs Consumer.java, and checks what it delivers. */
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { type Launched, launch } from '../../../scripts/process.ts'
+import { allowTimeout, until } from '../../helpers/wait.ts'
 
 /** `received` counts distinct records. `late` ones came after a newer change of the same item. */
 export type Tally = { received: number; late: number; repeated: number }
@@ -37,7 +37,7 @@ export class Application {
   readonly #newest = new Map<string, number>()
   #isWaiting = false
   #slowRecord = ''
-  #worker: { process: ReturnType<typeof spawn>; closed: Promise<unknown> } | undefined
+  #worker: Launched | undefined
 
   /** KCL's warnings are written to `<folder>/<name>.log`. */
   constructor(name: string, classPath: string, folder: string) {
@@ -54,12 +54,12 @@ export class Application {
     // The worker must not find the AWS settings of whoever runs the campaign.
     const env = { PATH: process.env.PATH, HOME: this.#folder, AWS_EC2_METADATA_DISABLED: 'true' }
     const log = openSync(join(this.#folder, `${this.name}.log`), 'a')
-    const worker = spawn('java', [...options, ...args], { env, stdio: ['pipe', 'pipe', log] })
+    this.#worker = launch(['java', ...options, ...args], { env, stdio: ['pipe', 'pipe', log], keptCharacters: 1000 })
+    const { stdin, stdout } = this.#worker.child
     closeSync(log)
     // A worker that has ended shows in the tally.
-    worker.stdin!.on('error', () => {})
-    createInterface(worker.stdout!).on('line', line => this.#receive(line))
-    this.#worker = { process: worker, closed: once(worker, 'close') }
+    stdin!.on('error', () => {})
+    createInterface(stdout!).on('line', line => this.#receive(line))
   }
 
   /** Waits for `count` distinct records. It gives up when none has arrived for `patienceMs`. */
@@ -72,14 +72,15 @@ export class Application {
     await this.#until(() => this.#isWaiting, patienceMs)
     if (this.#slowRecord && !this.#isWaiting) throw new Error(`${this.name} did not reach its slow record`)
     await this.#until(() => false, QUIET_MS)
-    this.#worker?.process.stdin?.write('\n')
+    this.#worker?.child.stdin?.write('\n')
   }
 
+  /** Returns early if the worker ends or no record arrives for `patienceMs`. The callers judge the tally. */
   async #until(isDone: () => boolean, patienceMs: number): Promise<void> {
-    let [received, since] = [this.tally.received, Date.now()]
-    while (!isDone() && Date.now() - since < patienceMs && this.#worker?.process.exitCode === null) {
-      await sleep(100)
-      if (this.tally.received > received) [received, since] = [this.tally.received, Date.now()]
+    const isOver = () => isDone() || (this.#worker?.hasEnded() ?? true)
+    while (!isOver()) {
+      const { received } = this.tally
+      if (!(await until(() => isOver() || this.tally.received > received, patienceMs).catch(allowTimeout))) return
     }
   }
 
@@ -87,9 +88,9 @@ export class Application {
     const worker = this.#worker
     if (!worker) return
     this.#worker = undefined
-    worker.process.stdin!.destroy()
-    const deadline = setTimeout(() => worker.process.kill('SIGKILL'), SHUTDOWN_MS)
-    await worker.closed
+    worker.child.stdin!.destroy()
+    const deadline = setTimeout(() => worker.child.kill('SIGKILL'), SHUTDOWN_MS)
+    await worker.exit
     clearTimeout(deadline)
   }
 

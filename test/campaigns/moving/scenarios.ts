@@ -12,7 +12,7 @@ import { startApiProxy } from '../../helpers/api-proxy.ts'
 import { type LaunchedTavola, launchTavola, spawnTavola } from '../../helpers/process.ts'
 import { randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
+import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { Application, TableName } from './application.ts'
 import { faulty } from './faults.ts'
 
@@ -152,6 +152,11 @@ function assertNoRepair(copy: LaunchedTavola): void {
 }
 
 async function untilItSays(copy: LaunchedTavola, text: string): Promise<void> {
-  while (!copy.stderr().includes(text))
-    if (await Promise.race([copy.exit, sleep(20)])) assert.fail(`It has ended:\n${copy.stderr()}${copy.stdout()}`)
+  await waitFor(`the copy says "${text}"`, copy.stderr, said => said.includes(text) || copy.hasEnded(), {
+    limitMs: 600_000,
+    pauseMs: 20,
+  })
+  // The last output may arrive after the end of the process.
+  if (copy.hasEnded()) await copy.exit
+  if (!copy.stderr().includes(text)) assert.fail(`It has ended:\n${copy.stderr()}${copy.stdout()}`)
 }

@@ -1,6 +1,5 @@
 /** A cluster with an API server, a storage node, etcd and NATS in each of three sites. The first site is its home. */
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
@@ -10,6 +9,7 @@ import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
+import { waitFor } from '../../helpers/wait.ts'
 import { PARTITIONS } from '../faults/table.ts'
 import { Lines, SITES, ZONE } from './lines.ts'
 
@@ -77,7 +77,7 @@ export class Installation {
   async awaitLeadersAtHome(table: string): Promise<void> {
     const { storage, nats } = this.cluster
     const key = tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, table)
-    for (const end = performance.now() + HOME_MS; ; await sleep(1000)) {
+    const countAway = async () => {
       const [record, partitions, leaders, { account_details }] = await Promise.all([
         this.#metadata.get(key),
         this.#metadata.list(PARTITION_RECORDS),
@@ -89,10 +89,10 @@ export class Installation {
       const logsAway = (JSON.parse(record!.value) as TableRecord).partitions.filter(
         ({ id }) => streams.find(({ name }) => name.endsWith(id))?.cluster.leader !== nats!.servers[HOME]!.name,
       )
-      const away = partitions.length - led.length
-      if (away === 0 && logsAway.length === 0) return
-      if (performance.now() > end) throw new Error(`${away} partitions and ${logsAway.length} logs are not led at home`)
+      return { partitions: partitions.length - led.length, logs: logsAway.length }
     }
+    const pace = { limitMs: HOME_MS, pauseMs: 1000 }
+    await waitFor('no leader is away from home', countAway, away => away.partitions === 0 && away.logs === 0, pace)
   }
 
   /** Returns the NATS server that manages the streams. */

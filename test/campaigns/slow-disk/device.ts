@@ -1,8 +1,8 @@
 /** A disk image whose reads can be throttled and whose file system can be frozen. No other device is affected. */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { launch } from '../../../scripts/process.ts'
 import { Disk } from '../faults/disk.ts'
 
 const CONTROLLER = '/sys/fs/cgroup/blkio'
@@ -30,12 +30,13 @@ export class SlowDevice {
   /** A separate process freezes and thaws, so the disk is thawed even if the campaign is killed. */
   async freeze(seconds: number): Promise<void> {
     const script = 'mountpoint -q "$0" && fsfreeze -f "$0" && { sleep "$1"; fsfreeze -u "$0"; }'
-    const exit = once(
-      spawn('sh', ['-c', script, this.folder, String(seconds)], { detached: true, stdio: 'ignore' }),
-      'exit',
-    )
+    const { exit } = launch(['sh', '-c', script, this.folder, String(seconds)], {
+      detached: true,
+      endsItself: true,
+      stdio: 'ignore',
+    })
     this.#thawed = exit
-    if ((await exit)[0] !== 0) throw new Error(`${this.folder} could not be frozen and thawed`)
+    if ((await exit).code !== 0) throw new Error(`${this.folder} could not be frozen and thawed`)
   }
 
   /** Removes the disk's pages from the system's cache. */

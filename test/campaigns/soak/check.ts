@@ -1,7 +1,7 @@
 /** Checks after the soak that every acknowledged write is present. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Item } from '../../../server/data/model/item.ts'
+import { waitFor } from '../../helpers/wait.ts'
 import { type Api, apiOf } from '../crash/api.ts'
 import { GLOBAL, INDEXED, LOCAL, PLAIN } from './mix.ts'
 
@@ -15,11 +15,11 @@ export async function checkContents(endpoint: string, counted: number): Promise<
   const visits = [...items, ...(await scan(api, PLAIN))].reduce((sum, { visits }) => sum + numberOf(visits), 0)
   if (visits !== counted) throw new Error(`${counted} updates were acknowledged, the counters say ${visits}`)
   const rows = rowsOf(items)
-  for (const index of [LOCAL, GLOBAL])
-    for (const end = Date.now() + FEED_MS; !isDeepStrictEqual(rowsOf(await scan(api, INDEXED, index)), rows); ) {
-      if (Date.now() > end) throw new Error(`the index ${index} differs from its table of ${rows.length} items`)
-      await sleep(100)
-    }
+  for (const index of [LOCAL, GLOBAL]) {
+    const matches = async () => isDeepStrictEqual(rowsOf(await scan(api, INDEXED, index)), rows)
+    const what = `the index ${index} matches its table of ${rows.length} items`
+    await waitFor(what, matches, Boolean, { limitMs: FEED_MS, pauseMs: 100 })
+  }
 }
 
 async function scan(api: Api, TableName: string, IndexName?: string): Promise<Item[]> {

@@ -9,6 +9,7 @@ import type { Item } from '../../../server/data/model/item.ts'
 import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
 import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
+import { waitFor } from '../../helpers/wait.ts'
 import { type Api, apiOf, createTable } from '../crash/api.ts'
 import { Consumer, changesOf, nameOf, shardsOf } from './consumer.ts'
 import { TABLE, Writer } from './writer.ts'
@@ -92,21 +93,21 @@ async function writeAndKill(
 
 /** Checks that the copy equals the table and that every write produced the expected number of records. */
 async function checkStream(api: Api, consumer: Consumer, writers: Writer[]): Promise<number> {
-  for (const end = Date.now() + SETTLE_MS; ; await sleep(100)) {
+  let items = new Map<string, Item>()
+  const look = async () => {
     await consumer.read(api)
-    const items = new Map((await scanAll(api)).map(item => [nameOf(item), item]))
-    const isStill = (await consumer.read(api)) === 0
+    items = new Map((await scanAll(api)).map(item => [nameOf(item), item]))
+    const newRecords = await consumer.read(api)
     const now = Date.now() / 1000
     const due = [...items.values()].filter(({ expires }) => expires && Number(expires.N) < now + 5)
-    if (isStill && due.length === 0) {
-      compare(consumer.copy, items)
-      const rows = await scanAll(api, 'ByCategory')
-      const indexed = [...items.values()].filter(({ category }) => category)
-      if (rows.length !== indexed.length) throw new Error(`${rows.length} rows in the index, not ${indexed.length}`)
-      break
-    }
-    if (Date.now() > end) throw new Error(`${due.length} items have not expired in time`)
+    return { newRecords, due: due.length }
   }
+  const pace = { limitMs: SETTLE_MS, pauseMs: 100 }
+  await waitFor('all due items have expired', look, ({ newRecords, due }) => newRecords === 0 && due === 0, pace)
+  compare(consumer.copy, items)
+  const rows = await scanAll(api, 'ByCategory')
+  const indexed = [...items.values()].filter(({ category }) => category)
+  if (rows.length !== indexed.length) throw new Error(`${rows.length} rows in the index, not ${indexed.length}`)
   for (const { marks } of writers) for (const [mark, { items, sure }] of marks) checkMark(consumer, mark, items, sure)
   return changesSeen(consumer)
 }

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
+import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, ApiError, createTable } from '../crash/api.ts'
 
 export const ACCOUNTS = 'Accounts'
@@ -93,28 +94,22 @@ async function checkFree(api: Api): Promise<void> {
     ...(await all(api, LEDGER)).map(({ id }) => [LEDGER, id!]),
     ...(await all(api, PAIRS)).map(({ id }) => [PAIRS, id!]),
   ] as [string, AttributeValue][]
+  const isHeld = (error: unknown) => error instanceof ApiError && error.type === 'TransactionConflictException'
   for (const [TableName, id] of keys) {
     const update = { TableName, Key: { id }, UpdateExpression: 'REMOVE nothing' }
-    for (const end = Date.now() + SETTLE_MS; ; await new Promise(resolve => setTimeout(resolve, 20))) {
-      try {
-        await api('UpdateItem', update)
-        break
-      } catch (error) {
-        const isHeld = error instanceof ApiError && error.type === 'TransactionConflictException'
-        if (!isHeld || Date.now() > end) throw error
-      }
-    }
+    const patience = { limitMs: SETTLE_MS, pauseMs: 20, retries: isHeld }
+    await waitForSuccess(`an item of ${TableName} is unlocked`, () => api('UpdateItem', update), patience)
   }
 }
 
 async function checkIndex(api: Api): Promise<void> {
   const byId = (a: Item, b: Item) => (a.id!.S! < b.id!.S! ? -1 : 1)
-  for (const end = Date.now() + SETTLE_MS; ; await new Promise(resolve => setTimeout(resolve, 50))) {
+  const check = async () => {
     const rows = (await all(api, ACCOUNTS, INDEX)).sort(byId)
     const items = (await all(api, ACCOUNTS)).sort(byId)
-    if (isDeepStrictEqual(rows, items)) return
-    if (Date.now() > end) throw new Error('the index differs from its table')
+    return isDeepStrictEqual(rows, items) ? undefined : 'the index differs from its table'
   }
+  await waitFor('the index has caught up', check, difference => !difference, { limitMs: SETTLE_MS, pauseMs: 50 })
 }
 
 export async function all(api: Api, TableName: string, IndexName?: string): Promise<Item[]> {

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { NatsReader } from '../../helpers/nats-reader.ts'
 import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
+import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, apiOf, CutOff, createTable, HEADERS } from '../crash/api.ts'
 import { type Change, changesOf, shardsOf } from '../streams/consumer.ts'
 import { checkPublished, follow, type Truth } from './check.ts'
@@ -117,22 +118,23 @@ async function write(
 
 /** Waits until all changes are delivered and published. */
 async function settle(api: Api, arn: string, deployment: Deployment, functions: Functions, written: Set<string>) {
-  const { truth, marks } = await patiently(() => readTruth(api, arn))
+  const { truth, marks } = await waitForSuccess('the stream can be read', () => readTruth(api, arn))
   for (const mark of written) if (!marks.has(mark)) throw new Error(`write ${mark} is not in the stream`)
   const reader = await NatsReader.connect(deployment.nats)
   const stream = `tavola-changes-123456789012-${TABLE}`
-  for (const end = Date.now() + SETTLE_MS; ; await sleep(500)) {
-    const messages = await reader.all(stream).catch(() => [])
+  let messages: Awaited<ReturnType<NatsReader['all']>> = []
+  const countMissing = async () => {
+    messages = await reader.all(stream).catch(() => [])
     const left = ['/patient', '/poisoned'].map(path => truth.length - follow(path, functions.of(path), truth).size)
-    if (left.every(count => count === 0) && messages.length >= truth.length) {
-      checkPublished(messages, truth)
-      break
-    }
-    if (Date.now() > end)
-      throw new Error(
-        `after ${SETTLE_MS} ms ${left} changes have not arrived, and ${messages.length} of ${truth.length} are on NATS`,
-      )
+    return { atFunctions: left, onNats: truth.length - messages.length }
   }
+  await waitFor(
+    `none of ${truth.length} changes is missing`,
+    countMissing,
+    ({ atFunctions, onNats }) => atFunctions.every(count => count === 0) && onNats <= 0,
+    { limitMs: SETTLE_MS, pauseMs: 500 },
+  )
+  checkPublished(messages, truth)
   await reader.close()
   const all = [...functions.sights.values()].flat()
   const dead = all.filter(({ kind }) => kind === 'given up')
@@ -166,15 +168,4 @@ function truthOf({ eventID: id, dynamodb }: Change, shard: string): Truth {
   const { SequenceNumber, Keys, NewImage } = dynamodb
   const poison = NewImage !== undefined && Object.hasOwn(NewImage, 'poison')
   return { id, number: BigInt(SequenceNumber), key: Keys.pk!.S!, shard, text: JSON.stringify(dynamodb), poison }
-}
-
-async function patiently<T>(work: () => Promise<T>): Promise<T> {
-  for (let tries = 1; ; tries++) {
-    try {
-      return await work()
-    } catch (error) {
-      if (tries === 20) throw error
-      await sleep(500)
-    }
-  }
 }

@@ -1,6 +1,6 @@
 /** What every adapter of the log port must do: INV-L1 to INV-L3, and what `LogStore` promises. */
 import { randomUUID } from 'node:crypto'
-import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import {
   type LoggedEntry,
@@ -10,6 +10,7 @@ import {
   PositionConflict,
 } from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
+import { until } from '../../helpers/wait.ts'
 
 export type LogFixture = {
   store: LogStore
@@ -271,10 +272,10 @@ export function logContract(
     )
     t.is(follower.end(), 60)
     log.trim(10)
-    for (let i = 0; i < 1500 && follower.start() === 1; i++) {
+    await until(async () => {
       await follower.refresh()
-      await sleep(20)
-    }
+      return follower.start() !== 1
+    })
     t.is(follower.start(), 11)
     t.is((await follower.read(0, 1))[0]!.position, 11)
   })

@@ -1,6 +1,7 @@
 /** A container's process. */
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
+import { launch as launchProcess } from '../../../scripts/process.ts'
 
 export type Launched = {
   pid: number
@@ -17,13 +18,12 @@ const CANNOT_RUN = 127
 /** Appends the output of the process to the file `log`. */
 export function launch(command: string[], env: NodeJS.ProcessEnv, log: string): Launched {
   const output = openSync(log, 'a')
-  const [file, ...args] = command
-  const child = spawn(file!, args, { env, stdio: ['ignore', output, output], detached: true })
+  const { child, exit } = launchProcess(command, { env, stdio: ['ignore', output, output], detached: true })
   closeSync(output)
-  const ended = new Promise<number>(resolve => {
-    child.once('error', () => resolve(CANNOT_RUN))
-    child.once('exit', (code, signal) => resolve(code ?? SIGNALS[signal!] ?? CANNOT_RUN))
-  })
+  const ended = exit.then(
+    ({ code, signal }) => code ?? SIGNALS[signal!] ?? CANNOT_RUN,
+    () => CANNOT_RUN,
+  )
   return { pid: child.pid ?? 0, ended, kill: signal => killGroup(child, signal) }
 }
 

@@ -15,6 +15,7 @@ import {
   userKey,
 } from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
+import { until } from '../../helpers/wait.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 
 const UNKNOWN = 'UnrecognizedClientException: The security token included in the request is invalid.'
@@ -94,10 +95,10 @@ test('the credentials file is reloaded, and a broken version changes nothing', a
   const { attempt, clock, errors } = await startAccess(t, { credentialsFile })
   const key = { accessKeyId: 'a', secretAccessKey: 'hush' }
   await writeFile(credentialsFile, 'accessKeys: [{secretAccessKey: "hush')
-  while (errors.length === 0) await clock.advance(500)
+  await until(() => clock.advance(500).then(() => errors.length > 0))
   t.is(attempt(key), '000000000017')
   await writeFile(credentialsFile, '{"accessKeys": []}')
-  while (attempt(key) !== UNKNOWN) await clock.advance(500)
+  await until(() => clock.advance(500).then(() => attempt(key) === UNKNOWN))
   t.notRegex(errors.join(), /hush/)
 })
 

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { ALLOW_ALL, roleArn } from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
+import { until } from '../../helpers/wait.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 
 const KEY = { accessKeyId: 'ann', secretAccessKey: 'hush' }
@@ -29,7 +30,7 @@ async function start(t: ExecutionContext) {
     async edit(file: object): Promise<void> {
       const before = loaded()
       await writeFile(credentialsFile, JSON.stringify(file))
-      while (loaded().some((identity, i) => identity === before[i])) await clock.advance(500)
+      await until(() => clock.advance(500).then(() => loaded().every((identity, i) => identity !== before[i])))
       await clock.advance(2000)
     },
     async restart(file: object): Promise<void> {

@@ -4,7 +4,6 @@ import { createHmac } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { DynamoDBClient } from '@aws-sdk/client-dynamodb'
 import { CreateTableCommand, DescribeTableCommand, PutItemCommand, UpdateTableCommand } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
@@ -24,7 +23,7 @@ import { issue } from '../../helpers/certificates.ts'
 import { clientOf } from '../../helpers/clients.ts'
 import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { Receiver } from '../../helpers/receiver.ts'
-import { until } from '../../helpers/wait.ts'
+import { eventually, until } from '../../helpers/wait.ts'
 import { triggerOf } from './stream-triggers.ts'
 
 const PATIENCE_MS = 60_000
@@ -266,8 +265,10 @@ async function setStream(db: DynamoDBClient, StreamEnabled: boolean): Promise<vo
 }
 
 async function active(db: DynamoDBClient): Promise<void> {
-  while ((await db.send(new DescribeTableCommand({ TableName: TABLE }))).Table!.TableStatus !== 'ACTIVE')
-    await sleep(20)
+  await eventually(
+    async () => (await db.send(new DescribeTableCommand({ TableName: TABLE }))).Table!.TableStatus,
+    'ACTIVE',
+  )
 }
 
 function numbers(body: string): number[] {

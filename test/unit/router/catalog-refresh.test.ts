@@ -14,6 +14,7 @@ import { type Metadata, MetadataUnavailable } from '../../../server/ports/metada
 import { findByArn } from '../../../server/services/backup/api/table-arn.ts'
 import type { BackupCall } from '../../../server/services/backup/services.ts'
 import { findForControl, findForData } from '../../../server/services/dynamodb/tables/find.ts'
+import { until } from '../../helpers/wait.ts'
 import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock, settled } from '../replica/fakes.ts'
@@ -151,7 +152,7 @@ test('a caller that arrives during a run shares the next run', async t => {
   answers[0]!(1)
   t.is(await first, 1)
   t.false(queued.isIdle)
-  while (answers.length < 2) await new Promise(resolve => setImmediate(resolve))
+  await until(() => answers.length >= 2)
   answers[1]!(2)
   t.deepEqual(await Promise.all([second, third]), [2, 2])
   t.is(answers.length, 2)

@@ -1,7 +1,7 @@
 /** The helpers on which other tests rely to fail. */
 import test from 'ava'
 import { launch, run } from '../../../scripts/process.ts'
-import { eventually, until, untilSuccess, waitForSuccess } from '../../helpers/wait.ts'
+import { allowTimeout, eventually, until, untilSuccess, waitFor, waitForSuccess } from '../../helpers/wait.ts'
 
 const refuse = () => Promise.reject(new Error('refused'))
 
@@ -25,6 +25,25 @@ test('a wait returns the awaited value, and does not hide errors', async t => {
   let looks = 0
   t.is(await until(() => ++looks > 2 && looks), 3)
   await t.throwsAsync(until(refuse), { message: 'refused' })
+})
+
+test('a wait repeats only the chosen errors, and only a timeout can be allowed', async t => {
+  const errors = ['busy', 'busy', 'wrong']
+  const attempt = () => Promise.reject(new Error(errors.shift()))
+  const retries = (error: unknown) => (error as Error).message === 'busy'
+  await t.throwsAsync(waitForSuccess('it works', attempt, { pauseMs: 1, retries }).catch(allowTimeout), {
+    message: 'wrong',
+  })
+  t.false(await waitFor('it is so', () => 0, Boolean, { limitMs: 10, pauseMs: 1 }).catch(allowTimeout))
+})
+
+test('children are killed with their parent, unless they end by themselves', async t => {
+  const program = `import { launch } from '${import.meta.resolve('../../../scripts/process.ts')}'
+    launch(['sleep', '600'], { stdio: 'inherit' })
+    launch(['sh', '-c', 'read -r _; echo cleaned'], { stdio: ['pipe', 'inherit', 'inherit'], endsItself: true })
+    process.exit()`
+  // The output ends only when both children have ended.
+  t.like(await run(process.execPath, ['--input-type=module', '--eval', program]), { code: 0, stdout: 'cleaned\n' })
 })
 
 test('a process that ends early or cannot start is an error', async t => {

@@ -8,7 +8,7 @@ import { EtcdClient, EtcdUnavailable } from '../../../../server/ports/etcd/clien
 import { EtcdMetadata } from '../../../../server/ports/metadata/etcd/etcd.ts'
 import { MetadataUnavailable } from '../../../../server/ports/metadata/metadata.ts'
 import { startEtcd, type TestCluster } from '../../../helpers/cluster.ts'
-import { until } from '../../../helpers/wait.ts'
+import { until, waitFor, waitForSuccess } from '../../../helpers/wait.ts'
 
 const LEASE_MS = 5000
 
@@ -23,14 +23,9 @@ function connect(t: ExecutionContext, prefix: string, clock = systemClock): Etcd
 
 /** Puts a value, however often that takes. */
 async function put(metadata: EtcdMetadata, key: string, value: string): Promise<void> {
-  for (const end = performance.now() + 20_000; ; ) {
-    try {
-      await metadata.commit({ guards: [], puts: [{ key, value }] })
-      return
-    } catch (error) {
-      if (!(error instanceof MetadataUnavailable) || performance.now() > end) throw error
-    }
-  }
+  const commit = async () => void (await metadata.commit({ guards: [], puts: [{ key, value }] }))
+  const retries = (error: unknown) => error instanceof MetadataUnavailable
+  await waitForSuccess(`${key} is written`, commit, { limitMs: 20_000, pauseMs: 0, retries })
 }
 
 /** What a watch has told, by key. */
@@ -118,16 +113,19 @@ test.serial('a lease outlives a late event loop, but not one that hangs', async 
   await holder.commit({ guards: [], puts: [{ key: 'leased', value: 'x', lease }] })
   t.true(await until(() => state.has('leased')))
   // The first pause starts the standby. It is running once the validity grows during a pause.
-  for (let isCovered = false; !isCovered; await sleep(500)) {
+  const growsInPause = async () => {
     clock.pause()
     await sleep(500)
     const before = lease.validUntil()
     await sleep(2000)
-    isCovered = lease.validUntil() > before
+    const hasGrown = lease.validUntil() > before
     clock.resume()
-    t.false(lease.lost.aborted)
-    if (lease.lost.aborted) return
+    lease.lost.throwIfAborted()
+    await sleep(500)
+    return hasGrown
   }
+  await waitFor('the standby renews the lease', growsInPause)
+  t.false(lease.lost.aborted)
   const pausedAt = performance.now()
   clock.pause()
   t.true(await until(() => !state.has('leased')))
