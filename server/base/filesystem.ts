@@ -1,15 +1,22 @@
 /** Operations on whole files are a port, so that the simulation can replace the disk. */
-import { open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import type { Stats } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 
 export interface FileSystem {
   exists(path: string): Promise<boolean>
-  /** Returns the file's size in bytes, or undefined if it does not exist. */
+  /** Returns the bytes of a file, or of all files in a folder, or undefined if it does not exist. */
   size(path: string): Promise<number | undefined>
   /** Returns the names in a folder. */
   list(folder: string): Promise<string[]>
-  /** Deletes a file if it exists. */
+  /** Returns the paths of the files in a folder and its subfolders, relative to it and with slashes. */
+  filesIn(folder: string): Promise<string[]>
+  makeFolder(folder: string): Promise<void>
+  /** Makes the names in a folder durable. */
+  syncFolder(folder: string): Promise<void>
+  /** Deletes a file or a whole folder if it exists. */
   remove(path: string): Promise<void>
-  /** Renames a file, replacing `to` if it exists. SQLite must not have `to` open. */
+  /** Renames a file or a folder. It replaces `to` if that is a file. */
   rename(from: string, to: string): Promise<void>
   /** Yields the file in chunks of at most `chunkBytes`. */
   read(path: string, chunkBytes: number): AsyncIterable<Uint8Array>
@@ -20,11 +27,14 @@ export interface FileSystem {
 }
 
 export const systemFiles: FileSystem = {
-  exists: async path => (await size(path)) !== undefined,
+  exists: async path => (await statOf(path)) !== undefined,
   size,
   list: folder => readdir(folder),
-  remove: path => rm(path, { force: true }),
-  rename: replace,
+  filesIn,
+  makeFolder: async folder => void (await mkdir(folder, { recursive: true })),
+  syncFolder,
+  remove: path => rm(path, { force: true, recursive: true }),
+  rename,
   read,
   write: (path, chunks) => writeFile(path, chunks, { flush: true }),
   async space(folder) {
@@ -33,26 +43,30 @@ export const systemFiles: FileSystem = {
   },
 }
 
-async function size(path: string): Promise<number | undefined> {
-  try {
-    return (await stat(path)).size
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
-  }
+function statOf(path: string): Promise<Stats | undefined> {
+  return stat(path).catch(orAbsent)
 }
 
-/** Freeing a large file takes seconds. An open descriptor delays that until after the rename has returned. */
-async function replace(from: string, to: string): Promise<void> {
-  // Windows cannot replace a file that is open.
-  // If the old file cannot be opened, the rename only takes longer.
-  const old = process.platform === 'win32' ? undefined : await open(to).catch(() => undefined)
-  await rename(from, to).catch(async error => {
-    await old?.close()
-    throw error
-  })
-  // Nothing was written through this descriptor.
-  old?.close().catch(() => {})
+function orAbsent(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error
+}
+
+/** The engine deletes files while a folder is being measured. */
+async function size(path: string): Promise<number | undefined> {
+  const stats = await statOf(path)
+  if (!stats?.isDirectory()) return stats?.size
+  let bytes = 0
+  for (const name of (await readdir(path).catch(orAbsent)) ?? []) bytes += (await size(join(path, name))) ?? 0
+  return bytes
+}
+
+async function filesIn(folder: string): Promise<string[]> {
+  const files: string[] = []
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    if (!entry.isDirectory()) files.push(entry.name)
+    else for (const name of await filesIn(join(folder, entry.name))) files.push(`${entry.name}/${name}`)
+  }
+  return files.sort()
 }
 
 async function* read(path: string, chunkBytes: number): AsyncIterable<Uint8Array> {
@@ -71,6 +85,8 @@ async function* read(path: string, chunkBytes: number): AsyncIterable<Uint8Array
 
 /** Makes the names in a folder durable. */
 export async function syncFolder(folder: string): Promise<void> {
+  // Windows cannot sync a folder, and its file system journals the names.
+  if (process.platform === 'win32') return
   const handle = await open(folder, 'r')
   await handle.sync().finally(() => handle.close())
 }

@@ -22,7 +22,11 @@ export function spaceMetrics(source: SpaceSource | undefined): Definition[] {
       () => source?.disk?.reserve,
       'max',
     ),
-    gauge('tavola_disk_reusable_bytes', 'Free bytes within the partition files.', () => source?.reusableBytes),
+    gauge(
+      'tavola_disk_reusable_bytes',
+      'Bytes of deleted rows that a compaction would free.',
+      () => source?.reusableBytes,
+    ),
     gauge(
       'tavola_log_store_used_bytes',
       'Bytes used in the NATS or etcd of the logs. Logs in NATS count twice.',

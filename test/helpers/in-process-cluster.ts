@@ -3,7 +3,7 @@
  */
 import { type Logger, silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import { noCheckpointer } from '../../server/engine/store/checkpointer.ts'
+import { memoryEngine } from '../../server/engine/store/engines/memory.ts'
 import type { RunningNode } from '../../server/main/common.ts'
 import { type ServerOptions, startServer } from '../../server/main/server.ts'
 import { type RunningStorage, type StorageOptions, startStorage } from '../../server/main/storage-node.ts'
@@ -34,7 +34,7 @@ export function makeCluster(logger: Logger = silent): InProcessCluster {
     metadata,
     storage(node, options) {
       const place = { node, zone: `zone of ${node}`, rpcHost: '127.0.0.1', rpcPort: 0 }
-      const ground = { checkpointer: noCheckpointer, folder: undefined, diskMetrics: undefined }
+      const ground = { engine: memoryEngine, folder: undefined, diskMetrics: undefined }
       const shared = { metadata: lent(metadata), logs: lentLogs(logs) }
       return started(startStorage({ ...defaults, ...place, ...options }, { ...ground, ...shared }))
     },

@@ -29,8 +29,9 @@ import type { GlobalIndexRecord, TableRecord } from '../../server/data/model/tab
 import { NotLeading } from '../../server/engine/replica/errors.ts'
 import type { Leader } from '../../server/engine/replica/leader.ts'
 import type { NodeClient } from '../../server/engine/replica/node-client.ts'
-import { noCheckpointer, ThreadCheckpointer } from '../../server/engine/store/checkpointer.ts'
-import type { Converter } from '../../server/engine/store/conversion/converter.ts'
+import { memoryEngine } from '../../server/engine/store/engines/memory.ts'
+import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
+import { FORMAT } from '../../server/engine/store/format.ts'
 import type { LogStore } from '../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../server/ports/log/memory.ts'
 import { CONTROLLER_ELECTION, LEADERS } from '../../server/ports/metadata/keys.ts'
@@ -59,7 +60,6 @@ export type NodesOptions = {
   scrubbing?: ScrubSettings
   /** Returns the newest format that a node reads, to simulate mixed versions. */
   maxFormat?: (node: string) => number
-  converter?: (node: string) => Converter
   fileSystem?: FileSystem
   /** Whether a node's files may lack their last entries. */
   hasCrashed?: (node: string) => boolean
@@ -103,7 +103,7 @@ export class StorageNode {
       node: name,
       folder: options.folder?.(name),
       logs: gatedLogs(nodes.logs, this.fate),
-      checkpointer: options.folder ? nodes.checkpointer : noCheckpointer,
+      engine: options.folder ? nodes.engine : memoryEngine,
       indexes: indexPartitions(find),
       peers: peers(find, nodes.exists),
       isLed: partition => nodes.leader(partition) !== undefined,
@@ -113,7 +113,6 @@ export class StorageNode {
       grace: options.grace,
       copyRate: 1e12,
       scrubbing: options.scrubbing,
-      converter: options.converter?.(name),
       fileSystem: options.fileSystem,
       maxFormat: options.maxFormat?.(name),
       formats:
@@ -155,7 +154,7 @@ export class Nodes {
   readonly options: NodesOptions
   readonly metadata = new LocalMetadata(':memory:', systemRandom)
   logs: LogStore = new MemoryLogStore()
-  readonly checkpointer = new ThreadCheckpointer()
+  readonly engine = new RocksEngine()
   readonly reach: Reach = { down: false }
   /** The running nodes by name. */
   readonly running = new Map<string, StorageNode>()
@@ -246,7 +245,7 @@ export class Nodes {
 
   readonly nodeClient: NodeClient = {
     standings: (name, partitions) => this.#reach(name, ({ host }) => host.standings(partitions)),
-    snapshot: (name, partition) => this.node(name).host.snapshot(partition),
+    snapshot: (name, partition) => this.node(name).host.snapshot(partition, FORMAT),
     chain: (name, partition, position) => this.#reach(name, ({ host }) => host.chain(partition, position)),
     digest: (name, partition, question) => this.#reach(name, ({ host }) => host.digest(partition, question)),
     distrust: (name, partition, finding) => this.#reach(name, ({ host }) => host.distrust(partition, finding)),
@@ -276,7 +275,7 @@ export class Nodes {
     this.#unwatch()
     this.catalog.stop()
     for (const name of [...this.running.keys()]) await this.kill(name)
-    await this.checkpointer.close()
+    await this.engine.close()
     await this.metadata.close()
   }
 }

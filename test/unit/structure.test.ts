@@ -48,7 +48,9 @@ const HOMES: Record<string, string[]> = {
   pino: ['main/cli'],
   yaml: ['base'],
   jose: ['services/sts'],
-  'node:sqlite': ['engine/store', 'ports/metadata', 'tools/transfer'],
+  '@harperfast/rocksdb-js': ['engine/store/engines/rocksdb'],
+  'sorted-btree': ['engine/store/keyspace'],
+  'node:sqlite': ['engine/store/conversion', 'services/backup/snapshots', 'ports/metadata', 'tools/transfer'],
   '@aws-sdk/client-s3': ['ports/objects'],
   'ion-js': ['services/backup'],
   '@aws-sdk/client-kms': ['ports/encryption'],
@@ -68,6 +70,8 @@ const ADAPTERS = [
   ...['local', 'etcd'].map(name => `ports/metadata/${name}`),
   ...['folder.ts', 'memory.ts', 's3'].map(name => `ports/objects/${name}`),
   'ports/encryption/providers',
+  'engine/store/engines/rocksdb',
+  'engine/store/engines/memory.ts',
   'services/streams/publish/nats',
 ]
 

@@ -162,6 +162,10 @@ export class FrameReader {
     this.#frame = frame
   }
 
+  get isAtEnd(): boolean {
+    return this.#at >= this.#frame.length
+  }
+
   u8(): number {
     return this.#frame[this.#skip(1)]!
   }

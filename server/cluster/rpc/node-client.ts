@@ -2,6 +2,7 @@
 
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
+import { FORMAT } from '../../engine/store/format.ts'
 import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
@@ -49,7 +50,7 @@ function known(node: string, address: string | undefined): string {
 }
 
 async function* receive(client: RpcCaller, address: string, partition: string): AsyncIterable<Uint8Array> {
-  const sending = await client.ask(address, snapshotOpen, partition, undefined)
+  const sending = await client.ask(address, snapshotOpen, partition, FORMAT)
   try {
     while (true) {
       const chunk = await client.ask(address, snapshotNext, partition, sending)

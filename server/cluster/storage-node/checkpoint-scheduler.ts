@@ -9,16 +9,14 @@ import type { LogStore } from '../../ports/log/log.ts'
 import type { FileSync } from '../state/process-problems.ts'
 
 const INTERVAL_MS = 1000
-/** WALs are synced this often, because one large sync would delay the syncs of the log. */
+/** Changes are committed this often, which bounds what the log tail loses when the process ends. */
 const FLUSH_MS = 250
 /** Above this log size, every partition that holds the log back is checkpointed. This bounds the replay at start. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024
 /** A changed partition is checkpointed at least this often. */
 const MAX_AGE_MS = 60_000
-/** A partition is also checkpointed when its WAL exceeds this size, because a long WAL slows down reads. */
-const MAX_UNSAVED_BYTES = 64 * 1024 * 1024
 
-/** While space is tight, a WAL is checkpointed at this size, and any change at this age. */
+/** While space is tight, changes are checkpointed at this size or age. */
 const TIGHT = { bytes: 1024 * 1024, ageMs: 5000 }
 
 export type DiskState = {
@@ -70,26 +68,22 @@ export class CheckpointScheduler extends Periodic {
       long ??= this.#logs.size() > MAX_LOG_BYTES
       await this.#maintain(replica, isFullRound, long)
       this.waitsFor = undefined
-      // A commit takes milliseconds, so requests are served between commits.
+      // Requests are served between the replicas.
       await new Promise<void>(resolve => this.#clock.soon(resolve))
     }
   }
 
   async #maintain(replica: Replica, isFullRound: boolean, long: boolean): Promise<void> {
     try {
-      await replica.writable()
-      if (replica.closed) return
-      replica.commit()
-      replica.checkpoints.savesSpace = this.#disk?.isTight() ?? false
-      if (isFullRound && isDue(replica, long)) return await this.#checkpoint(replica)
-      if (isFullRound) await replica.trim()
+      if (isFullRound && isDue(replica, long, this.#disk?.isTight() ?? false)) return await this.#checkpoint(replica)
+      if (isFullRound) replica.trim()
       this.waitsFor = { kind: 'sync' }
-      await replica.flush()
+      await replica.checkpoints.flush()
     } catch (error) {
       if (this.#isExplained(replica, error)) return
       this.#logger.warn(
         { err: error, partition: replica.partition },
-        'writing a partition file failed; the entries will be replayed from the log',
+        'writing a partition file failed; it will be tried again',
       )
     }
   }
@@ -113,12 +107,8 @@ export class CheckpointScheduler extends Periodic {
   }
 }
 
-function isDue(replica: Replica, long: boolean): boolean {
-  const { checkpoints } = replica
-  // Background encryption fills the WAL without applying entries.
-  if (replica.encryption.state?.phase === 'rows' && checkpoints.unsavedBytes > MAX_UNSAVED_BYTES) return true
-  if (checkpoints.savesSpace && (checkpoints.unsaved > 0 || checkpoints.hasSpareSpace))
-    return checkpoints.age > TIGHT.ageMs || checkpoints.unsavedBytes > TIGHT.bytes
-  if (checkpoints.unsaved === 0) return checkpoints.age > MAX_AGE_MS && checkpoints.hasSpareSpace
-  return (long && replica.holdsLog) || checkpoints.age > MAX_AGE_MS || checkpoints.unsavedBytes > MAX_UNSAVED_BYTES
+function isDue({ checkpoints, holdsLog }: Replica, long: boolean, isTight: boolean): boolean {
+  if (checkpoints.isSaved) return false
+  if (isTight) return checkpoints.age > TIGHT.ageMs || checkpoints.unsavedBytes > TIGHT.bytes || (long && holdsLog)
+  return (long && holdsLog && checkpoints.unsaved > 0) || checkpoints.age > MAX_AGE_MS
 }

@@ -10,10 +10,8 @@ import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
-import { type Converter, ThreadConverter } from '../../engine/store/conversion/converter.ts'
-import { isUnreadablePage } from '../../engine/store/failure.ts'
-import { FIRST_FORMAT, FORMAT } from '../../engine/store/format.ts'
-import { type OpenStore, Store } from '../../engine/store/store.ts'
+import { isUnreadable } from '../../engine/store/failure.ts'
+import { FIRST_FORMAT, FORMAT, ROCKSDB_FORMAT } from '../../engine/store/format.ts'
 import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import { LogLost, type Position } from '../../ports/log/log.ts'
 import type { LogSpaceReader } from '../../ports/log/log-space.ts'
@@ -24,8 +22,7 @@ import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import { Assignments } from './assignments.ts'
-import { Compactor } from './compactor.ts'
-import { Conversion } from './conversion/conversion.ts'
+import { Conversion, NotConverted } from './conversion.ts'
 import { COPY_RATE, CopyQueue } from './copy-queue.ts'
 import type { FailedPartition, HostedDeps } from './deps.ts'
 import { DiskHealth } from './disk-health.ts'
@@ -60,6 +57,7 @@ type OwnDeps =
   | 'followers'
   | 'disk'
   | 'copies'
+  | 'conversion'
   | 'turns'
   | 'idleFiles'
   | 'newFormat'
@@ -70,11 +68,10 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
   fileSystem?: FileSystem
-  converter?: Converter
   logSpace?: LogSpaceReader
   grace?: Grace
   idleLimits?: IdleLimits
-  /** The limit for copying replicas to this node, and for converting files, in bytes per second. */
+  /** The limit for copying replicas to this node, in bytes per second. */
   copyRate?: number
   /** Without these settings, replicas are not compared. */
   scrubbing?: ScrubSettings
@@ -98,7 +95,7 @@ export class PartitionHost {
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
   readonly reencryption: Reencryption | undefined
-  readonly conversion: Conversion | undefined
+  readonly conversion: Conversion
   /** Measures files and free space in the background, so that `report` needs no disk access. */
   readonly diskUsage: Periodic
   readonly #deps: HostedDeps
@@ -114,7 +111,6 @@ export class PartitionHost {
   constructor({
     folder,
     fileSystem,
-    converter = new ThreadConverter(),
     logSpace,
     grace = GRACE,
     idleLimits,
@@ -129,7 +125,7 @@ export class PartitionHost {
     this.#publishLag = publishLag
     this.#watchPartitions = watchPartitions
     const { node, metadata, nodeClient, clock, logs } = deps
-    const files = new PartitionFiles(folder, metadata, node, fileSystem, maxFormat, deps.checkpointer)
+    const files = new PartitionFiles(folder, metadata, node, deps.engine, fileSystem, maxFormat)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
     const disk = new DiskHealth(folder, files.fileSystem, clock, deps.logger, {
       failed: () => void handOverAll([...this.#hosted]),
@@ -139,7 +135,7 @@ export class PartitionHost {
     })
     const copies = new CopyQueue(nodeClient, clock, copyRate)
     const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
-    const openOwn: OpenStore = (path, id, tailBytes, creates) => new Store(path, id, tailBytes, maxFormat, creates)
+    this.conversion = new Conversion({ ...deps, files })
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
       formats && folder !== undefined
@@ -151,7 +147,7 @@ export class PartitionHost {
     this.#ends = new EndJournal(clock)
     const own = {
       maxFormat,
-      openStore: deps.openStore ?? openOwn,
+      conversion: this.conversion,
       newFormat,
       files,
       followers,
@@ -168,15 +164,10 @@ export class PartitionHost {
     this.followerProgress = followers
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
-    const compactor = new Compactor(files, clock)
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
-    this.shrinker = new Shrinker({ ...this.#deps, compactor, hosted, isNeeded: () => this.space.isDiskTight })
+    this.shrinker = new Shrinker({ ...this.#deps, hosted, level: () => this.space.diskLevel })
     if (deps.encryption?.isEnabled)
-      this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, compactor, hosted })
-    if (formats && folder !== undefined) {
-      const bytesPerSecond = copyRate
-      this.conversion = new Conversion({ ...this.#deps, compactor, converter, hosted, formats, bytesPerSecond })
-    }
+      this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, files, hosted })
     const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
     this.scrubber = new Scrubber({ ...deps, digest, hosted }, scrubbing)
   }
@@ -277,14 +268,18 @@ export class PartitionHost {
       const doubt = this.scrubber.disagreement(hosted.id)
       const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
-      const conversion = this.conversion?.report(hosted)
+      const conversion = this.conversion.report(hosted.id)
       const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log.name) })
       return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }) }
     })
   }
 
-  /** Answers `NodeClient.snapshot`. */
-  snapshot(partition: string): AsyncIterable<Uint8Array> {
+  /** Answers `NodeClient.snapshot` for a node that reads up to `format`. */
+  snapshot(partition: string, format: number): AsyncIterable<Uint8Array> {
+    if (format < ROCKSDB_FORMAT)
+      throw new Error(
+        `${this.#deps.node} has converted its files, so a node must run version 0.4 or later to copy them`,
+      )
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
     return this.#send(this.#hosted.get(partition)!, replica)
@@ -418,10 +413,11 @@ export class PartitionHost {
   }
 }
 
-/** An unreadable page or an unavailable key concerns one table, so the process serves the others. Recovery needs it too. */
+/** Unreadable rows, a failed conversion or an unavailable key concern one table, so the process serves the others. Recovery needs it too. */
 function preventsStart(failure: Error, { logs }: HostedDeps): boolean {
-  if (failure instanceof LogLost || (logs.isShared && isDivergence(failure))) return false
-  return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadablePage(failure)
+  if (failure instanceof LogLost || failure instanceof NotConverted || (logs.isShared && isDivergence(failure)))
+    return false
+  return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadable(failure)
 }
 
 function isLedBy({ value }: MetadataEntry, node: string): boolean {

@@ -13,10 +13,11 @@ import type { Leader } from '../../engine/replica/leader.ts'
 import { Behind } from '../../engine/replica/log-recovery.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { TransferState } from '../../engine/replica/replica-progress.ts'
-import { isUnreadablePage, SyncFailed } from '../../engine/store/failure.ts'
+import { isUnreadable, SyncFailed } from '../../engine/store/failure.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../ports/log/log.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import { NotConverted } from './conversion.ts'
 import type { HostedDeps } from './deps.ts'
 import { type Candidate, Election, RACE_RETRY_MS, RETRY_MS } from './election.ts'
 import { allowDeletion, isBeingDeleted } from './leaderless-deletion.ts'
@@ -38,7 +39,7 @@ export class HostedPartition {
   readonly id: string
   readonly log: LogState
   readonly arrival = new IncomingTransfer()
-  /** The number of copies of the file that are being sent to other nodes or compacted. */
+  /** The number of copies of the file that are being sent to other nodes. */
   outgoingCopies = 0
   readonly #deps: HostedDeps
   readonly #leadership: Leadership
@@ -230,24 +231,6 @@ export class HostedPartition {
     return this.#replica === replica && this.#condition === 'open' && this.#ownership === 'hosting'
   }
 
-  /** Transfers leadership, closes `replica`, runs `work` and opens the file again. Errors: those of `work`. */
-  async whileClosed(replica: Replica, work: () => Promise<void>): Promise<void> {
-    let result: Promise<void> | undefined
-    await this.#tasks.add(async () => {
-      if (!this.holds(replica)) return
-      await this.#handOver()
-      await replica.leader?.retire()
-      this.#setReplica(undefined)
-      this.trigger()
-      await replica.close('its file is being replaced')
-      result = work()
-      // A failure of `work` says nothing about the replica's own file, and must not stop it.
-      await result.catch(() => {})
-    })
-    await this.settled
-    return result
-  }
-
   /** Stops a replica whose rows are wrong. A leader first transfers leadership, preferably to `to`. */
   distrust(error: Error, to?: string): Promise<void> {
     return this.#tasks.add(async () => {
@@ -386,7 +369,8 @@ export class HostedPartition {
 
   async #open(): Promise<Replica> {
     // These failures stay visible to the controller during the retry, because they are likely to recur.
-    if (![NoRoom, KeyUnavailable, LogLost].some(kind => this.#failure instanceof kind)) this.#failure = undefined
+    if (![NoRoom, NotConverted, KeyUnavailable, LogLost].some(kind => this.#failure instanceof kind))
+      this.#failure = undefined
     const room = this.#deps.idleFiles.makeRoom()
     if (room) await room
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
@@ -446,7 +430,7 @@ export class HostedPartition {
     if (!lease) return
     const mayHalt = isDivergence(this.#failure) && this.#deps.logs.isShared
     if (mayHalt && (await haltUnlessConfirmed(this.#record, this.#replica, this.#deps))) return this.#later(REPAIR_MS)
-    if (this.isAlone && isUnreadablePage(this.#failure)) await this.#allowDeletion()
+    if (this.isAlone && isUnreadable(this.#failure)) await this.#allowDeletion()
     if (this.isAlone) return
     this.#later(REPAIR_MS)
     const holder = await this.#leadership.key.holder(lease)

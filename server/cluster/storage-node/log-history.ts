@@ -57,7 +57,7 @@ export async function haltUnlessConfirmed(
 ): Promise<boolean> {
   const { node, files, metadata, logger } = deps
   const { id } = record
-  const applied = replica?.log.applied ?? (await files.inspect(files.path(id), id))
+  const applied = replica?.log.applied ?? (await files.applied(id))
   if (applied.position === 0 || (await isConfirmed(record, applied, deps))) return false
   const key = partitionKey(id)
   const entry = await metadata.get(key)

@@ -87,7 +87,7 @@ export class LogState {
     )
   }
 
-  /** Whether a failed commit has undone applied entries. */
+  /** Whether a failing disk has undone applied entries. */
   get hasRolledBack(): boolean {
     return this.#hadRolledBack || this.#opened?.replica.hasRolledBack === true
   }

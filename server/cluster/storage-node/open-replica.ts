@@ -10,6 +10,7 @@ import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { LogLost } from '../../ports/log/log.ts'
 import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
+import type { Conversion } from './conversion.ts'
 import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
 import { standingsOf } from './furthest-replica.ts'
@@ -22,6 +23,7 @@ export type OpenReplicaDeps = ReplicaDeps &
     files: PartitionFiles
     followers: FollowerProgress
     copies: CopyQueue
+    conversion: Conversion
     encryption?: TableKeys
     /** Returns the format of a new file of a partition on the nodes `holders`. */
     newFormat(holders: string[]): number
@@ -84,14 +86,17 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     keyring:
       keyring && (async (ofFile?: WrappedKeys) => (ofFile ? encryption!.keyring(record.tableId, ofFile) : keyring)),
   }
-  const open = () => Replica.open(id, path, deps, options)
+  const open = async () => {
+    await deps.conversion.run(id, signal)
+    return Replica.open(id, path, deps, options)
+  }
   const replica = await open().catch(async error => {
     if (!(error instanceof Behind) || isAlone) throw error
     await copy(id, replicas, deps, signal)
     return open()
   })
   await files.mark(id).catch(async error => {
-    // The retry opens the file again and would find it locked by this connection.
+    // The retry opens the file again and would find it in use.
     await replica.close('its file could not be marked as made')
     throw error
   })

@@ -1,11 +1,15 @@
-/** Manages a node's partition files, and the marks in the metadata that distinguish a lost file from a new one. */
+/**
+ * Manages a node's partition files, and the marks in the metadata that distinguish a lost file from a new one. A
+ * partition has a folder that is named after it. Up to version 0.3 it had the SQLite file `<partition>.db`.
+ */
 
 import { join } from 'node:path'
 import { type FileSystem, reserveOf, systemFiles } from '../../base/filesystem.ts'
-import { type Checkpointer, noCheckpointer } from '../../engine/store/checkpointer.ts'
+import { Converter } from '../../engine/store/conversion/converter.ts'
+import type { Engine } from '../../engine/store/engines/engine.ts'
 import { FORMAT } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
-import { Store, setupOf, storeFiles } from '../../engine/store/store.ts'
+import { Store } from '../../engine/store/store.ts'
 import { CREATED_FILES, FILE_POSITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { FILE_BEGUN, FILE_MADE, madeKey, replacedAt } from '../state/records.ts'
@@ -14,8 +18,10 @@ import { FILE_BEGUN, FILE_MADE, madeKey, replacedAt } from '../state/records.ts'
 const INCOMING = '.incoming'
 /** The suffix of a stopped replica's file, which is kept for inspection after a rebuild. */
 const ASIDE = '.stopped'
-/** The suffix of a copy that is being sent or compacted. */
+/** The suffix of a copy that is being sent or converted. */
 const OUTGOING = '.outgoing'
+/** The suffixes of the files that belong to a SQLite file. It comes last, because it is worthless without its WAL. */
+const SQLITE_PARTS = ['-wal', '-shm', '']
 
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
@@ -26,10 +32,11 @@ export class PartitionFiles {
   readonly maxFormat: number
   /** The bytes received so far of each running copy, by partition. */
   readonly received = new Map<string, number>()
+  readonly converter = new Converter()
   readonly #folder: string | undefined
   readonly #metadata: Metadata
   readonly #node: string
-  readonly #checkpointer: Checkpointer
+  readonly #engine: Engine
   readonly #bytes = new Map<string, number>()
   #room: number | undefined
   #copies = 0
@@ -39,11 +46,11 @@ export class PartitionFiles {
     folder: string | undefined,
     metadata: Metadata,
     node: string,
+    engine: Engine,
     fileSystem: FileSystem = systemFiles,
     maxFormat = FORMAT,
-    checkpointer = noCheckpointer,
   ) {
-    this.#checkpointer = checkpointer
+    this.#engine = engine
     this.maxFormat = maxFormat
     this.fileSystem = fileSystem
     this.#folder = folder
@@ -52,17 +59,25 @@ export class PartitionFiles {
   }
 
   path(partition: string): string {
-    return this.#folder === undefined ? ':memory:' : join(this.#folder, `${partition}.db`)
+    return this.#folder === undefined ? ':memory:' : join(this.#folder, partition)
+  }
+
+  sqlitePath(partition: string): string {
+    return `${this.path(partition)}.db`
+  }
+
+  async hasSqliteFile(partition: string): Promise<boolean> {
+    return this.#folder !== undefined && this.fileSystem.exists(this.sqlitePath(partition))
+  }
+
+  /** Returns the paths at which a partition may have its rows. */
+  #paths(partition: string): string[] {
+    return [this.path(partition), this.sqlitePath(partition)]
   }
 
   /** Returns the path for receiving a copy, or undefined for in-memory partitions. */
   incoming(partition: string): string | undefined {
     return this.#folder === undefined ? undefined : this.path(partition) + INCOMING
-  }
-
-  /** Returns the path at which a replaced file is kept. */
-  aside(partition: string): string {
-    return this.path(partition) + ASIDE
   }
 
   /** Returns a new path for a copy to send. */
@@ -81,6 +96,12 @@ export class PartitionFiles {
     if (this.#room === 0) throw new NoRoom('the disk has too little room for the file of another replica')
   }
 
+  /** Whether a compaction may write this much. It may use half of the reserve, because it frees space. */
+  async hasRoomFor(bytes: number): Promise<boolean> {
+    const space = await this.space()
+    return !space?.size || space.free - reserveOf(space.size) / 2 >= bytes
+  }
+
   /** Returns the last measured sizes of the partition's file and of a copy that is being received. */
   sizes(partition: string): { bytes: number; received: number } {
     return { bytes: this.#bytes.get(partition) ?? 0, received: this.received.get(partition) ?? 0 }
@@ -91,7 +112,8 @@ export class PartitionFiles {
     if (this.#folder === undefined) return
     await this.#measureRoom().catch(() => {})
     for (const partition of partitions) {
-      const bytes = await this.fileSystem.size(this.path(partition)).catch(() => undefined)
+      const sizeOf = (path: string) => this.fileSystem.size(path).catch(() => undefined)
+      const bytes = (await sizeOf(this.path(partition))) ?? (await sizeOf(this.sqlitePath(partition)))
       if (bytes !== undefined) this.#bytes.set(partition, bytes)
     }
   }
@@ -106,47 +128,69 @@ export class PartitionFiles {
     return this.#folder === undefined ? undefined : this.fileSystem.space(this.#folder)
   }
 
-  /** Checks the format and owner of a closed file, and returns what it has applied. Errors: those of `Store`. */
-  inspect(path: string, partition: string): Promise<AppliedState> {
-    const read = () => {
-      const store = new Store(path, partition, 0, this.maxFormat)
-      try {
-        return store.reader.state()
-      } finally {
-        store.close()
-      }
-    }
-    return this.#checkpointer.whileOpen(path, read, setupOf(partition, this.maxFormat))
+  /** Checks the format and owner of a closed store, and returns what it has applied. Errors: those of `Store.open`. */
+  async inspect(path: string, partition: string): Promise<AppliedState> {
+    const store = await Store.open(this.#engine, path, partition, { maxFormat: this.maxFormat })
+    const state = store.reader.state()
+    await store.abandon()
+    return state
   }
 
-  /** Deletes a closed file together with its WAL. */
+  /** Works like `inspect` for the partition's own files, which must exist. */
+  async applied(partition: string): Promise<AppliedState> {
+    if (await this.fileSystem.exists(this.path(partition))) return this.inspect(this.path(partition), partition)
+    return this.converter.inspect(this.sqlitePath(partition), partition).finally(() => this.converter.close())
+  }
+
+  /** Deletes a closed store or SQLite file. It is renamed first, so that a crash leaves no part of it under its name. */
   async deleteStore(path: string): Promise<void> {
-    for (const file of storeFiles(path)) await this.fileSystem.remove(file)
+    const deleted = `${path}.${++this.#copies}${OUTGOING}`
+    // A full disk may refuse the new name.
+    if (await this.fileSystem.exists(path)) await this.fileSystem.rename(path, deleted).catch(() => {})
+    for (const file of [deleted, path, `${path}-wal`, `${path}-shm`]) await this.fileSystem.remove(file)
   }
 
-  /**
-   * Replaces the partition's closed file with the one at `path`, and deletes a file that was kept for inspection.
-   * SQLite syncs the folder when it creates the next WAL.
-   */
-  async replace(partition: string, path: string): Promise<void> {
-    for (const file of [path, this.path(partition)]) await this.checkComplete(file)
-    await this.deleteStore(this.aside(partition))
-    await this.fileSystem.rename(path, this.path(partition))
+  async deleteStores(partition: string, suffix = ''): Promise<void> {
+    for (const path of this.#paths(partition)) await this.deleteStore(path + suffix)
   }
 
-  /** SQLite does not report a failed checkpoint at closing. It keeps the WAL, without which the file may be damaged. */
-  async checkComplete(path: string): Promise<void> {
-    if (await this.fileSystem.exists(`${path}-wal`))
-      throw new Error(`${path} could not be written completely, or is still open in another program`)
+  /** Gives a complete and synced store or file its final name, durably. */
+  async install(from: string, to: string): Promise<void> {
+    await this.fileSystem.rename(from, to)
+    await this.syncFolder()
   }
 
-  /** Renames the partition's closed file so that nothing opens or deletes it, and returns the new path. */
-  async setAside(partition: string, time: number): Promise<string> {
-    const path = this.path(partition)
-    const kept = `${path}.replaced-${time}`
-    for (const suffix of ['-wal', '-shm', ''])
-      if (await this.fileSystem.exists(path + suffix)) await this.fileSystem.rename(path + suffix, kept + suffix)
+  syncFolder(): Promise<void> {
+    return this.fileSystem.syncFolder(this.#folder!)
+  }
+
+  /** Appends `suffix` to the name of a closed store or SQLite file, and returns the new path. */
+  async rename(path: string, suffix: string): Promise<string> {
+    for (const part of SQLITE_PARTS)
+      if (await this.fileSystem.exists(path + part)) await this.fileSystem.rename(path + part, path + suffix + part)
+    return path + suffix
+  }
+
+  async #renameAll(partition: string, suffix: string): Promise<string> {
+    let kept = this.path(partition) + suffix
+    for (const path of this.#paths(partition).reverse())
+      if (await this.fileSystem.exists(path)) kept = await this.rename(path, suffix)
     return kept
+  }
+
+  /** Renames the partition's closed files so that nothing opens or deletes them, and returns the new path. */
+  setAside(partition: string, time: number): Promise<string> {
+    return this.#renameAll(partition, `.replaced-${time}`)
+  }
+
+  /** Keeps the closed files of a stopped replica for inspection, in place of earlier ones, and returns the new path. */
+  async keepStopped(partition: string): Promise<string> {
+    if (!(await this.isAbsent(partition))) await this.deleteStopped(partition)
+    return this.#renameAll(partition, ASIDE)
+  }
+
+  deleteStopped(partition: string): Promise<void> {
+    return this.deleteStores(partition, ASIDE)
   }
 
   /** Deletes the partition's closed files, except for one that a recovery has replaced. */
@@ -154,13 +198,15 @@ export class PartitionFiles {
     if (this.#folder === undefined) return
     const time = replacedAt(await this.#markOf(partition))
     if (time !== undefined) await this.setAside(partition, time)
-    for (const path of [this.path(partition), this.aside(partition)]) await this.deleteStore(path)
+    await this.deleteStores(partition)
+    await this.deleteStopped(partition)
     this.#bytes.delete(partition)
   }
 
   /** Whether the partition's file does not exist. This is false for in-memory partitions. */
   async isAbsent(partition: string): Promise<boolean> {
-    return this.#folder !== undefined && !(await this.fileSystem.exists(this.path(partition)))
+    if (this.#folder === undefined || (await this.fileSystem.exists(this.path(partition)))) return false
+    return !(await this.hasSqliteFile(partition))
   }
 
   /** Whether the file was created on this node and has been lost. */
@@ -225,7 +271,7 @@ export class PartitionFiles {
     const orphans = new Set<string>()
     for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder)) {
       if (isCopy(file)) await this.fileSystem.remove(join(this.#folder!, file))
-      const partition = /^([0-9a-f-]{36})\.db(?:\.stopped)?$/.exec(file)?.[1]
+      const partition = /^([0-9a-f-]{36})(?:\.db)?(?:\.stopped)?$/.exec(file)?.[1]
       if (partition && !known.has(partition)) orphans.add(partition)
     }
     const forgotten: string[] = []

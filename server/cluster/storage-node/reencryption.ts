@@ -8,11 +8,10 @@ import type { Logger } from '../../base/logger.ts'
 import { Pacer } from '../../base/pacer.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
-import type { Checkpointer } from '../../engine/store/checkpointer.ts'
 import type { EncryptionState } from '../../engine/store/encryption.ts'
 import type { LogStore } from '../../ports/log/log.ts'
-import { Abandoned, type Compactor } from './compactor.ts'
 import type { HostedPartition } from './hosted-partition.ts'
+import { NoRoom, type PartitionFiles } from './partition-files.ts'
 
 const INTERVAL_MS = 500
 /** A round looks at every replica, so a node with many waits longer. */
@@ -24,8 +23,7 @@ export type ReencryptionDeps = {
   clock: Clock
   logger: Logger
   logs: LogStore
-  checkpointer: Checkpointer
-  compactor: Compactor
+  files: PartitionFiles
   hosted(): Iterable<HostedPartition>
   bytesPerSecond: number
 }
@@ -41,17 +39,16 @@ export class Reencryption extends Periodic {
     this.#deps = deps
   }
 
-  override stop(): Promise<void> {
-    super.stop()
-    return this.#deps.compactor.stop()
-  }
-
   async #round(): Promise<void> {
-    await this.#forEach(hasRowsOrFileToEncrypt, async (replica, hosted) => {
+    await this.#forEach(hasRowsOrFileToEncrypt, async replica => {
       await this.#rewriteRows(replica)
       if (!this.#mayWorkOn(replica) || replica.encryption.state?.phase !== 'file') return
-      const { compactor, checkpointer } = this.#deps
-      await compactor.run(hosted, replica, { space: 1, write: (from, to) => checkpointer.compact(from, to) })
+      const { files } = this.#deps
+      if (!(await files.hasRoomFor(replica.space.bytes)))
+        throw new NoRoom('the disk has too little room for a new copy of a partition file')
+      // The files that were kept for inspection have the old rows too.
+      await files.deleteStopped(replica.partition)
+      await replica.encryption.rewriteFiles()
     })
     let erasure: Promise<() => boolean> | undefined
     // The controller waits for the leader of the latest epoch (INV-E7).
@@ -63,15 +60,12 @@ export class Reencryption extends Periodic {
     )
   }
 
-  async #forEach(
-    isDue: (replica: Replica) => boolean,
-    work: (replica: Replica, hosted: HostedPartition) => Promise<void>,
-  ): Promise<void> {
+  async #forEach(isDue: (replica: Replica) => boolean, work: (replica: Replica) => Promise<void>): Promise<void> {
     for (const hosted of filtered(this.#deps.hosted(), isDue)) {
       const { id: partition, replica, isStopped } = hosted
       if (!replica || isStopped || !this.#mayWorkOn(replica) || !isDue(replica)) continue
-      await work(replica, hosted).catch(error => {
-        if (error instanceof Abandoned) return
+      await work(replica).catch(error => {
+        if (!this.#mayWorkOn(replica) || !hosted.holds(replica)) return
         this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
         this.runAfter(RETRY_MS)
       })

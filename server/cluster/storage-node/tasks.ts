@@ -23,7 +23,6 @@ export function storageNodeTasks(host: PartitionHost, others?: ProcessTasks): Ba
     host.space,
     host.shrinker,
     host.reencryption,
-    host.conversion,
     others?.checkpoints,
     others?.streamRetention,
     others?.ttlSweeper,

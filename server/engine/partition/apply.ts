@@ -156,8 +156,8 @@ function saveBackfill(writer: StoreWriter, document: string, cursor: Uint8Array 
 
 function applyEffect(writer: StoreWriter, state: AppliedState, effect: Effect): void {
   const { key, image, before, local } = effect
-  if (image) writer.put(key, image)
-  else writer.delete(key)
+  if (image) writer.put(key, image, before)
+  else writer.delete(key, before)
   state.items += (image ? 1 : 0) - (before === undefined ? 0 : 1)
   state.bytes += (image?.size ?? 0) - (before ?? 0)
   if (effect.expires !== undefined) writer.expiries.set(key, effect.expires)
@@ -168,12 +168,12 @@ function applyEffect(writer: StoreWriter, state: AppliedState, effect: Effect): 
 function applyLocal(writer: StoreWriter, { index, remove, put }: IndexChange, item: Image | undefined): void {
   const number = index as number
   if (remove) {
-    writer.deleteLocal(number, remove.key)
+    writer.deleteLocal(number, remove.key, remove.size)
     writer.countLocal(number, -1, -remove.size)
   }
   if (put) {
     const image = put.image ?? item!
-    writer.putLocal(number, put.key, image)
+    writer.putLocal(number, put.key, image, put.before)
     writer.countLocal(number, put.before === undefined ? 1 : 0, image.size - (put.before ?? 0))
   }
 }

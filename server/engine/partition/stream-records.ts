@@ -1,7 +1,7 @@
 /** Derives stream changes from stored change rows and retained log entries. */
 
 import type { Cipher } from '../../ports/encryption/data-key.ts'
-import { type ChangeReader, positionOf, sequenceOf } from '../store/changes.ts'
+import { type ChangeRecords, positionOf, sequenceOf } from '../store/changes.ts'
 import { FORMAT } from '../store/format.ts'
 import type { ChangedEntry, ChangeRow } from '../store/rows.ts'
 import { imagesOf, oldText, type ShownImages } from './changes.ts'
@@ -11,14 +11,9 @@ import { numbered, type PartitionSchema } from './schema.ts'
 type Write = Extract<Entry, { kind: 'write' }>
 type Shown = ShownImages & { time: number }
 
-/** Yields the changes in [from, until) in order. */
-export function* changesFrom(
-  changes: ChangeReader,
-  from: bigint,
-  until: bigint,
-  cipher?: Cipher,
-): Generator<ChangeRow> {
-  for (const kept of changes.rows(from, until))
+/** Yields the changes of stored records from `from` on, in order. */
+export function* changesFrom(records: ChangeRecords, from: bigint, cipher?: Cipher): Generator<ChangeRow> {
+  for (const kept of records)
     for (const row of 'bytes' in kept ? changesOf(kept, cipher) : [kept]) if (row.sequence >= from) yield row
 }
 

@@ -1,63 +1,43 @@
-/** Lists what applying an entry is going to touch (apply.ts), so that the store can read those pages in advance. */
-import type { TableSchema } from '../../data/model/schema.ts'
-import type { RowTable } from '../store/layout/keyed-rows.ts'
-import type { Touched } from '../store/loading/write-pages.ts'
-import type { Image } from '../store/rows.ts'
+/** Lists the rows that applying an entry reads (apply.ts), so that the store can load them in advance. */
+import type { Touched } from '../store/touched-rows.ts'
+import { imagesOf } from './changes.ts'
 import type { Effect, Entry } from './entry.ts'
 import type { PartitionSchema } from './schema.ts'
+import { hasAllImages } from './stream-records.ts'
 import type { TransactionStep } from './transaction-steps.ts'
 
 /** `schema` is the applied schema. */
 export function touchedBy(entry: Entry, schema: PartitionSchema | undefined): Touched[] {
   switch (entry.kind) {
     case 'write':
-      return entry.effects.flatMap(ofEffect).concat(entry.steps?.flatMap(ofStep) ?? [])
+      return [...ofEffects(entry.effects), ...oldImages(entry.effects, schema), ...(entry.steps ?? []).flatMap(ofStep)]
     case 'feed':
-      return entry.effects.flatMap(ofEffect)
+      return ofEffects(entry.effects)
     case 'expiries':
-      return entry.rows.map(({ key, expires }) => ({ kind: 'expiry', key, time: expires }))
+      return entry.rows.map(({ key }) => ({ kind: 'expiry', key }))
     case 'trim':
       return [{ kind: 'changes', upTo: entry.upTo }]
     case 'collect':
-      return [{ ...entry, kind: 'obsoleteStamps' }]
-    case 'schema':
-      return ofSchema(entry.schema.table, schema?.table)
+      return [{ kind: 'obsoleteStamps' }]
     default:
       return []
   }
 }
 
-/** Whether an entry may change many rows that no request has used lately. */
-export function isBulk(entry: Entry): boolean {
-  if (entry.kind === 'write') return entry.steps?.some(({ kind }) => kind === 'forget') === true
-  return entry.kind === 'trim' || entry.kind === 'expiries' || entry.kind === 'schema' || entry.kind === 'collect'
-}
-
-function ofSchema(now: TableSchema, before: TableSchema | undefined): Touched[] {
-  const touched: Touched[] = now.timeToLive === before?.timeToLive ? [] : [{ kind: 'allExpiries' }]
-  if (before?.replica && before.replica.id !== now.replica?.id) touched.push({ kind: 'allStamps' })
-  return touched
-}
-
-function ofEffect({ key, image, before, expires, stamp, local }: Effect): Touched[] {
-  const touched = [row(undefined, key, image, before)]
-  if (expires !== undefined) touched.push({ kind: 'expiry', key, time: expires })
-  if (stamp) touched.push({ kind: 'stamp', key })
-  for (const { index, remove, put } of local) {
-    if (remove) touched.push(row(index as number, remove.key, undefined, remove.size))
-    if (put) touched.push(row(index as number, put.key, put.image ?? image, put.before))
+function ofEffects(effects: Effect[]): Touched[] {
+  const touched: Touched[] = []
+  for (const { key, expires, stamp } of effects) {
+    if (expires !== undefined) touched.push({ kind: 'expiry', key })
+    if (stamp) touched.push({ kind: 'stamp', key })
   }
   return touched
 }
 
-function row(table: RowTable, key: Uint8Array, image: Image | undefined, before: number | undefined): Touched {
-  return {
-    kind: 'row',
-    table,
-    key,
-    length: image?.json.length,
-    isResized: !image || before === undefined || image.size > before,
-  }
+/** A stream record takes its old image from the row if the entry lacks it. */
+function oldImages(effects: Effect[], schema: PartitionSchema | undefined): Touched[] {
+  const images = schema?.table.stream && imagesOf(schema.table.stream.viewType)
+  if (!images?.oldImages || hasAllImages(effects, images)) return []
+  return effects.flatMap(({ key, recorded, before }) => (recorded && before !== undefined ? { kind: 'item', key } : []))
 }
 
 function ofStep(step: TransactionStep): Touched[] {

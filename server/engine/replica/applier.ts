@@ -15,16 +15,18 @@ import type { LoggedEntry, Position } from '../../ports/log/log.ts'
 import { applyEntry, SCHEMA } from '../partition/apply.ts'
 import { decodeEntry, type Entry, entryKeyId } from '../partition/entry.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
-import { type Checkpointer, noCheckpointer } from '../store/checkpointer.ts'
-import { isLocked, lockedError } from '../store/failure.ts'
+import { touchedBy } from '../partition/touched.ts'
+import { stalledError } from '../store/failure.ts'
 import type { AppliedState } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
-import { type ApplicableEntry, CommitGuard } from './commit-guard.ts'
+import { loadTouched } from '../store/touched-rows.ts'
 import { NotLeading } from './errors.ts'
+
+export type ApplicableEntry = { position: number; bytes: Uint8Array; entry: Entry }
 
 export type WaitOptions = {
   signal?: Signal
-  /** A failure can roll back applied rows. This receives it instead of the promise, before anything can read them. */
+  /** This receives a failure instead of the promise, and in the same turn. */
   onError?(error: Error): void
   /** Waits for a slow disk without a limit, because no request or leadership depends on the entries yet. */
   waitsForDisk?: boolean
@@ -33,9 +35,9 @@ export type WaitOptions = {
 /** A callback for one position. The `chain` of its state still belongs to an earlier entry. */
 type Observer = { position: Position; take(state: Readonly<AppliedState>): void }
 
-const LOCK_RETRY_MS = 10
+const RETRY_MS = 10
 /** This is below the RPC deadline of ten seconds, so that logged writes are answered before their callers give up. */
-const LOCK_TIMEOUT_MS = 5000
+const TIMEOUT_MS = 5000
 /** A retry that comes this late shows that the process did not run. That time is not blamed on the disk. */
 const STARVED_MS = 250
 
@@ -43,13 +45,9 @@ const STARVED_MS = 250
 export class BrokenChain extends InvariantViolation {}
 
 export class Applier {
-  readonly guard: CommitGuard
-  /** Is called when the open transaction should be committed. Otherwise entries soon have to wait for a commit. */
-  onFull: () => void = () => {}
   /** Is called with the entries that a partition of a vector index has applied. */
   onVectors: (entries: ApplicableEntry[]) => void = () => {}
   readonly #clock: Clock
-  #pause: Promise<void> | undefined
   #isStalled = false
   /** The last entry that a leader may have acknowledged from the log alone, after its file had failed. */
   #owed: Position = 0
@@ -57,10 +55,11 @@ export class Applier {
   #state: AppliedState
   #schema: PartitionSchema | undefined
   readonly #observers = new Set<Observer>()
+  /** The entries whose rows are being loaded, and with null those whose rows have been loaded. */
+  readonly #loads = new WeakMap<Entry, Promise<unknown> | null>()
 
-  constructor(store: Store, clock: Clock = systemClock, threads: Checkpointer = noCheckpointer) {
-    store.loader.attach({ disk: threads.disk, clock, refusal: message => new NotLeading(message) })
-    this.guard = new CommitGuard(store, threads)
+  constructor(store: Store, clock: Clock = systemClock) {
+    store.loader.access = { clock, refusal: message => new NotLeading(message) }
     this.#clock = clock
     this.#store = store
     this.#state = store.reader.state()
@@ -76,7 +75,7 @@ export class Applier {
     return this.#store.encryption.cipher
   }
 
-  /** Whether the last wait for the write lock timed out. */
+  /** Whether the last wait for the disk timed out. */
   get isStalled(): boolean {
     return this.#isStalled
   }
@@ -91,52 +90,30 @@ export class Applier {
     this.#owed = Math.max(this.#owed, position)
   }
 
-  /** Makes `tryLock` fail until the returned function is called. Reads continue. */
-  pause(): () => void {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.#pause = promise
-    return () => {
-      if (this.#pause === promise) this.#pause = undefined
-      resolve()
-    }
-  }
-
-  /** Takes the file's write lock without waiting, and returns whether entries may be applied now. Errors: as `apply`. */
-  tryLock(): boolean {
-    if (this.#pause || this.guard.isOverfull) return false
-    try {
-      this.#changing(() => this.#store.writer.begin())
-    } catch (error) {
-      if (isLocked(error)) return false
-      throw error
-    }
-    this.#isStalled = false
-    return true
+  /** Whether the store takes changes now. It does not while too many are waiting for a commit. */
+  get #isReady(): boolean {
+    const { keyspace } = this.#store
+    return !keyspace.isOverfull && !keyspace.database.isBusy
   }
 
   /**
-   * Runs `work`, which applies `entries`, as soon as their pages are in memory and `tryLock` succeeds.
-   * Errors: as `apply`; a wait that lasts too long.
+   * Runs `work`, which applies `entries`, as soon as the rows that they read are in memory and the store takes changes.
+   * Errors: as `apply`; those of a commit; a wait that lasts too long.
    */
   async whenReady(entries: ApplicableEntry[], work: () => void, options: WaitOptions = {}): Promise<void> {
     const { signal, onError, waitsForDisk } = options
-    const { guard } = this
     let deadline: number | undefined
     try {
-      let loading = guard.load(entries, this.#schema)?.then(() => void (loading = undefined)) as
-        | Promise<void>
-        | undefined
+      let awaited: Promise<unknown> | undefined = this.#loadAll(entries)
       while (!signal?.aborted) {
-        if (!loading && this.tryLock()) return work()
-        deadline ??= this.#clock.monotonic() + LOCK_TIMEOUT_MS
-        if (this.#clock.monotonic() >= deadline) throw this.#stalled()
-        const probe = !loading && guard.isOverfull ? guard.writable() : undefined
-        if (waitsForDisk && (loading ?? probe)) deadline = undefined
+        if (!awaited && this.#isReady) return work()
+        awaited ??= this.#store.keyspace.isOverfull ? this.#store.commit() : undefined
+        deadline ??= this.#clock.monotonic() + TIMEOUT_MS
         const waitedFrom = this.#clock.monotonic()
-        const hasHappened = await this.#waitBriefly(loading ?? probe ?? this.#pause)
-        const waitedMs = this.#clock.monotonic() - waitedFrom
-        if (deadline !== undefined && waitedMs > STARVED_MS) deadline += waitedMs - LOCK_RETRY_MS
-        if (probe && hasHappened && !signal?.aborted) this.commit()
+        if (await this.#waitBriefly(awaited)) awaited = undefined
+        const now = this.#clock.monotonic()
+        if (now - waitedFrom > STARVED_MS) deadline += now - waitedFrom - RETRY_MS
+        if (now >= deadline && !waitsForDisk && (awaited || !this.#isReady)) throw this.#stalled()
       }
     } catch (error) {
       if (!onError) throw error
@@ -144,29 +121,36 @@ export class Applier {
     }
   }
 
-  /** Starts to load the pages of an entry that is being logged. It never throws, as the entry may take effect. */
+  /** Starts to load the rows of an entry that is being logged. */
   expect(entry: ApplicableEntry): void {
-    try {
-      void this.guard.load([entry], this.#schema)
-    } catch {
-      // Applying the entry meets the same error and handles it.
-    }
+    void this.#load(entry)
   }
 
-  /** Waits for `event` or the next retry, and returns whether the event came first. */
-  #waitBriefly(event: Promise<void> | undefined): Promise<boolean> {
-    return new Promise(resolve => {
-      const cancel = this.#clock.after(LOCK_RETRY_MS, () => resolve(false))
-      void event?.then(() => {
-        cancel()
-        resolve(true)
-      })
+  #loadAll(entries: ApplicableEntry[]): Promise<unknown> | undefined {
+    const loads = entries.flatMap(entry => this.#load(entry) ?? [])
+    return loads.length > 0 ? Promise.all(loads) : undefined
+  }
+
+  #load({ entry }: ApplicableEntry): Promise<unknown> | null | undefined {
+    if (this.#loads.has(entry)) return this.#loads.get(entry)
+    const touched = touchedBy(entry, this.#schema)
+    if (touched.length === 0) return undefined
+    const loading = loadTouched(this.#store, touched)?.then(() => this.#loads.set(entry, null)) ?? null
+    this.#loads.set(entry, loading)
+    return loading
+  }
+
+  /** Waits for `event` or the next retry, and returns whether the event came first. Errors: those of `event`. */
+  #waitBriefly(event: Promise<unknown> | undefined): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#clock.after(RETRY_MS, () => resolve(false))
+      void event?.then(() => resolve(true), reject).finally(cancel)
     })
   }
 
   #stalled(): Error {
     this.#isStalled = true
-    return lockedError(`${this.#store.path} cannot be written: another program has locked it, or its disk is stalled`)
+    return stalledError(`${this.#store.path} cannot be written: its disk is stalled`)
   }
 
   /** The applied schema, which is undefined before the first schema entry. */
@@ -175,36 +159,41 @@ export class Applier {
   }
 
   /**
-   * Applies entries atomically. Call it after `tryLock`. Errors: InvariantViolation if they do not continue the state,
-   * which is then unchanged; those of the disk, after which the state is that of the last commit.
+   * Applies entries atomically. Call it within `whenReady`. After an error the state is unchanged.
+   * Errors: InvariantViolation if they do not continue the state; those of reading the store.
    */
   apply(entries: ApplicableEntry[]): void {
-    const size = entries.reduce((sum, { bytes }) => sum + bytes.length, 0)
-    this.#store.connection.slowReads.observeApply(size, () => this.#apply(entries))
-    if (this.guard.isFull) this.onFull()
-  }
-
-  #apply(entries: ApplicableEntry[]): void {
+    const { writer, encryption, tail } = this.#store
     const chain = this.#check(entries)
     const state = { ...this.#state }
     let schema = this.#schema
-    this.#changing(() => {
-      this.#store.writer.transaction(() => {
-        for (const { position, bytes, entry } of entries) {
-          applyEntry(this.#store.writer, state, entry, bytes, schema)
-          this.#store.tail?.add(position, bytes)
-          if (this.#store.encryption.state) this.#store.encryption.noteEntry(position, entryKeyId(bytes))
-          state.position = position
-          if (entry.kind === 'schema') schema = entry.schema
-          if (this.#observers.size > 0) this.#notifyObservers(state)
-        }
-        state.chain = chain
-        this.#store.writer.saveState(state)
-      })
+    writer.transaction(() => {
+      for (const { position, bytes, entry } of entries) {
+        applyEntry(writer, state, entry, bytes, schema)
+        if (encryption.state) encryption.noteEntry(position, entryKeyId(bytes))
+        state.position = position
+        if (entry.kind === 'schema') schema = entry.schema
+        if (this.#observers.size > 0) this.#notifyObservers(state)
+      }
+      state.chain = chain
+      writer.saveState(state)
     })
+    if (tail) for (const { position, bytes } of entries) tail.add(position, bytes)
     this.#state = state
     this.#schema = schema
+    this.#isStalled = false
     if (schema?.index?.vector) this.onVectors(entries)
+    this.#commitIfFull()
+  }
+
+  /** After a failure, the node's checkpoint task repeats the commit and reports its error. */
+  #commitIfFull(): void {
+    const { keyspace, loader } = this.#store
+    if (!keyspace.isFull || keyspace.isCommitting || keyspace.failure || loader.isClosed) return
+    this.#store.commit().then(
+      () => this.#commitIfFull(),
+      () => {},
+    )
   }
 
   /** Calls `take`, which must not throw, right after the entry at `position` is applied. Returns a cancel function. */
@@ -216,25 +205,6 @@ export class Applier {
 
   #notifyObservers(state: Readonly<AppliedState>): void {
     for (const { position, take } of this.#observers) if (position === state.position) take(state)
-  }
-
-  /** Commits the applied entries without syncing. Errors: as `apply`. */
-  commit(): void {
-    this.#changing(() => this.#store.writer.commit())
-  }
-
-  /** Trims the log tail up to `upTo`, unless the file is locked. Errors: those of the disk. */
-  forget(upTo: Position): void {
-    const { tail, writer } = this.#store
-    if (tail?.needsTrim(upTo) && this.tryLock()) this.#changing(() => writer.transaction(() => tail.trim(upTo)))
-  }
-
-  /** Runs `work`, which must change no row's value. Returns undefined if the file is locked. */
-  maintain<T>(work: (store: Store) => T): T | undefined {
-    if (!this.tryLock()) return undefined
-    let result: T | undefined
-    this.#changing(() => this.#store.writer.transaction(() => (result = work(this.#store))))
-    return result
   }
 
   /** Checks INV-R1 before anything is changed, and returns the hash of the last entry. */
@@ -251,24 +221,15 @@ export class Applier {
     return chain
   }
 
-  #changing(work: () => void): void {
-    try {
-      work()
-    } catch (error) {
-      if (isLocked(error)) throw error
-      this.#state = this.#store.reader.state()
-      this.#schema = this.#store.reader.document<PartitionSchema>(SCHEMA)
-      this.#store.tail?.reload()
-      throw error
-    }
+  /** Applies entries that were read from the log. Returns false if they would have to wait. Errors: as `apply`. */
+  tryReplay(logged: LoggedEntry[]): boolean {
+    const entries = this.#decodeAll(logged)
+    if (this.#loadAll(entries) || !this.#isReady) return false
+    this.apply(entries)
+    return true
   }
 
-  /** Decodes and applies entries that were read from the log. */
-  replay(logged: LoggedEntry[]): void {
-    this.apply(this.#decodeAll(logged))
-  }
-
-  /** Replays the entries when the file is ready, unless a failed commit has moved the state back in the meantime. */
+  /** Replays the entries when the store is ready, unless they have been applied in the meantime. */
   async replayNext(logged: LoggedEntry[], options?: WaitOptions): Promise<void> {
     const entries = this.#decodeAll(logged)
     const apply = () => {

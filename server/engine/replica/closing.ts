@@ -39,7 +39,7 @@ export async function closeInLog(
     decisions.push(...page)
     page = await store.transactions.decisions(page.at(-1)!.number, PAGE)
   }
-  // The rows belong to `position` only if nothing was applied or rolled back meanwhile.
+  // The rows belong to `position` only if nothing was applied meanwhile.
   if (applier.state !== state) return undefined
   await log.refresh()
   while (position < log.end()) {

@@ -7,8 +7,8 @@ import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore, Position } from '../../ports/log/log.ts'
-import type { Checkpointer } from '../store/checkpointer.ts'
-import type { OpenStore } from '../store/store.ts'
+import type { Engine } from '../store/engines/engine.ts'
+import type { Store } from '../store/store.ts'
 import type { VectorThreads } from '../vectors/vector-threads.ts'
 import type { IndexPartitions } from './indexes/rows.ts'
 import type { RecentRequests } from './recent-requests.ts'
@@ -17,9 +17,7 @@ import type { Peers } from './transactions/peers.ts'
 export type ReplicaDeps = {
   node: string
   logs: LogStore
-  checkpointer: Checkpointer
-  /** Replaces `new Store`, for example in the simulation. */
-  openStore?: OpenStore
+  engine: Engine
   /** The newest file format that this node reads. */
   maxFormat?: number
   indexes: IndexPartitions
@@ -33,6 +31,9 @@ export type ReplicaDeps = {
   appends?: AppendMeter
   logger: Logger
 }
+
+/** See `Replica.maintain`. */
+export type Maintain = <T>(load: (store: Store) => Promise<() => T>) => Promise<T | undefined>
 
 export type ReplicaOptions = {
   /** The name of the log, if it is not the partition's ID. */

@@ -24,7 +24,7 @@ export type DigestAnswer =
 
 /** Describes how a replica differs from others. */
 export type Finding = {
-  /** The SQLite table whose rows differ. */
+  /** The table of the store whose rows differ. */
   table: string
   position: Position
   /** The nodes of the replicas that it was compared with. */

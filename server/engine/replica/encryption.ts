@@ -2,12 +2,10 @@
 
 import type { EncryptionProgress } from '../../ports/encryption/records.ts'
 import type { EncryptionState } from '../store/encryption.ts'
-import { loadPageToReencrypt, reencryptPage } from '../store/reencrypt.ts'
+import { loadPageToReencrypt } from '../store/reencrypt.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
-
-/** See `Replica.maintain`. */
-type Maintain = <T>(work: (store: Store) => T, load?: (store: Store) => Promise<void>) => Promise<T | undefined>
+import type { Maintain } from './deps.ts'
 
 export class ReplicaEncryption {
   readonly #store: Store
@@ -39,11 +37,26 @@ export class ReplicaEncryption {
 
   /** Encrypts the next rows with the current key. Returns their bytes, or undefined if the replica is closed. */
   rewritePage(): Promise<number | undefined> {
-    return this.#maintain(reencryptPage, loadPageToReencrypt)
+    return this.#maintain(loadPageToReencrypt)
+  }
+
+  /** Ends the phase `file` with a compaction, which leaves no byte of the rows that were rewritten. */
+  async rewriteFiles(): Promise<void> {
+    const state = this.state!
+    await this.#store.compact(true)
+    await this.#maintain(
+      async ({ encryption }) =>
+        () =>
+          encryption.advance(state, 'log', this.#applier.state.position),
+    )
   }
 
   /** Ends the phase `log` of `state`, unless a newer key or a late entry has added work. */
   async finish(state: EncryptionState): Promise<void> {
-    await this.#maintain(({ encryption }) => encryption.advance(state, 'done'))
+    await this.#maintain(
+      async ({ encryption }) =>
+        () =>
+          encryption.advance(state, 'done'),
+    )
   }
 }

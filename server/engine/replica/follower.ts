@@ -30,7 +30,6 @@ export class Follower {
   readonly #deps: FollowerDeps
   readonly #abort = new AbortController()
   readonly #done: Promise<void>
-  #waiting: AbortController | undefined
   #leaveRead = () => {}
   #lacksKey = false
 
@@ -48,14 +47,8 @@ export class Follower {
   /** Resolves when the follower has stopped applying entries. */
   stop(): Promise<void> {
     this.#abort.abort()
-    this.#waiting?.abort()
     this.#leaveRead()
     return this.#done
-  }
-
-  /** Wakes the follower after a rollback, so that it applies the lost entries again. */
-  rewind(error: Error): void {
-    this.#waiting?.abort(error)
   }
 
   async #run(onFailure: (error: Error) => void): Promise<void> {
@@ -83,11 +76,7 @@ export class Follower {
 
   async #step(signal: AbortSignal): Promise<void> {
     const { store, log, applier, clock } = this.#deps
-    const waiting = new AbortController()
-    this.#waiting = waiting
-    await log.wait(applier.state.position, waiting.signal)
-    this.#waiting = undefined
-    // A failed commit can move the state back during the read. That does not mean that the log lacks entries.
+    await log.wait(applier.state.position, signal)
     const { position } = applier.state
     const entries = await this.#read()
     if (signal.aborted) return

@@ -13,7 +13,6 @@ import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts
 import type { Items } from '../store/items.ts'
 import type { Image } from '../store/rows.ts'
 import type { Applier } from './applier.ts'
-import { NotLeading } from './errors.ts'
 
 /** The archive's holder name. The log of an archived table is not trimmed until the archive has called `retain`. */
 export const ARCHIVE = 'archive'
@@ -56,9 +55,7 @@ export class History {
   async rows(after: Buffer | undefined): Promise<HistoryPage> {
     const { items, applier } = this.#deps
     const range = { ...ALL, after, maxBytes: PAGE_BYTES }
-    const { position } = applier.state
     const read = await items.scan(range)
-    if (applier.state.position < position) throw new NotLeading('a failed commit rolled back applied entries')
     const page = read()
     const last = page.rows.at(-1)
     const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined

@@ -91,7 +91,6 @@ export async function repairLog(
 export async function replay(store: Store, log: PartitionLog, applier: Applier, options?: WaitOptions): Promise<void> {
   try {
     while (applier.state.position < log.end()) {
-      // A failed commit can move the state back during the read. That does not mean that the log lacks entries.
       const { position } = applier.state
       const entries = await log.read(position, REPLAY_BYTES)
       checkStart(store, entries[0]?.position ?? log.start(), position)
@@ -123,12 +122,12 @@ const TRANSFER_BYTES = 1024 * 1024
 
 /** Returns the state and the recent entries that a former leader sends to its successor. */
 export function transferEntriesOf(
-  { tail, connection }: Store,
+  { tail, isSuspended }: Store,
   { state }: Applier,
 ): Pick<TransferState, 'applied' | 'entries'> {
   const { position, chain } = state
   // The other replicas have had time to apply the entries of an idle partition.
-  const last = tail && !connection.isSuspended ? tail.read(position - TRANSFER_ENTRIES, TRANSFER_BYTES) : []
+  const last = tail && !isSuspended ? tail.read(position - TRANSFER_ENTRIES, TRANSFER_BYTES) : []
   const bytes = last.reduce((sum, entry) => sum + entry.bytes.length, 0)
   // The successor reads larger entries from the log.
   const transferred = bytes > TRANSFER_BYTES ? [] : last
@@ -147,10 +146,9 @@ export function applyTransfer(
   applier: Applier,
 ): boolean {
   const lacking = transferred.filter(entry => entry.position > applier.state.position)
-  if (lacking.length > 0 && (applier.guard.mayWait || !applier.tryLock())) return false
+  const logged = lacking.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes, 'base64') }))
   try {
-    if (lacking.length > 0)
-      applier.replay(lacking.map(({ position, bytes }) => ({ position, bytes: Buffer.from(bytes, 'base64') })))
+    if (logged.length > 0 && !applier.tryReplay(logged)) return false
   } catch (error) {
     if (error instanceof InvariantViolation) return false
     throw error

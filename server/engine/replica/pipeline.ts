@@ -9,7 +9,7 @@ import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { type PartitionLog, type Position, PositionConflict } from '../../ports/log/log.ts'
 import { type Entry, type EntryBody, encodeEntry } from '../partition/entry.ts'
-import { isDamage, isDiskFailure, isLocked } from '../store/failure.ts'
+import { isDamage, isDiskFailure, isStalled } from '../store/failure.ts'
 import type { Applier, WaitOptions } from './applier.ts'
 import { Interrupted, LoggedNotApplied, NotLeading } from './errors.ts'
 import type { BatchTrace } from './trace.ts'
@@ -139,7 +139,7 @@ export class AppendPipeline {
   /** Stops the pipeline and makes the leader step down. */
   break(error: Error): void {
     if (this.#broken) return
-    if (isDiskFailure(error) || isDamage(error) || isLocked(error)) {
+    if (isDiskFailure(error) || isDamage(error) || isStalled(error)) {
       // If the log is lost before the file has caught up, recovery must not count this replica as complete.
       this.#applier.owe(this.#tail)
       void settleByLog(this.#inFlight.splice(0), error)

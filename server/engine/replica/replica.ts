@@ -17,18 +17,16 @@ import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
-import { SyncFailed } from '../store/failure.ts'
+import { SyncFailed, unreadableFile } from '../store/failure.ts'
 import type { Image, Page } from '../store/rows.ts'
-import { type Store, unreadableFile } from '../store/store.ts'
-import type { Suspension } from '../store/suspension.ts'
+import type { Store } from '../store/store.ts'
 import { Applier } from './applier.ts'
 import { ReplicaCheckpoint } from './checkpoint.ts'
-import { ReplicaCopies } from './copies.ts'
 import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
 import { type DigestAnswer, type DigestQuestion, digestAt } from './digest.ts'
 import { ReplicaEncryption } from './encryption.ts'
 import { NotLeading } from './errors.ts'
-import { closeStore, openFile } from './file.ts'
+import { openFile } from './file.ts'
 import { Follower } from './follower.ts'
 import { Leader, type LeaderDeps, rowTableOf } from './leader.ts'
 import { applyTransfer, checkLogMatches, hashAt, replay, replaysTo, transferEntriesOf } from './log-recovery.ts'
@@ -37,9 +35,8 @@ import { checkServing } from './read-guard.ts'
 import { ReplicaLog } from './replica-log.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
 import { Salvager } from './salvager.ts'
+import { ReplicaSpace } from './space.ts'
 import { ReplicaVectors } from './vectors/replica-vectors.ts'
-
-const ROLLED_BACK = 'a failed commit rolled back applied entries'
 
 type Role = 'idle' | 'following' | 'prepared' | 'leading'
 
@@ -47,7 +44,7 @@ export class Replica {
   readonly partition: string
   readonly checkpoints: ReplicaCheckpoint
   readonly log: ReplicaLog
-  readonly copies: ReplicaCopies
+  readonly space: ReplicaSpace
   readonly encryption: ReplicaEncryption
   readonly salvager: Salvager
   /** Is called once if the file turns out to be damaged. The replica serves nothing from then on. */
@@ -65,10 +62,6 @@ export class Replica {
   #checkpointing: Promise<void> | undefined
   #closing: Promise<void> | undefined
   #damage: Error | undefined
-  /** The number of failed commits, each of which rolled back applied entries. */
-  #losses = 0
-  /** The furthest entry that a reader may have seen. */
-  #seen: Position = 0
 
   /** Opens the file and replays the log. Errors: Behind; FatalError if either is damaged; LogLost if the file is empty; LogUnavailable. */
   static async open(
@@ -79,13 +72,14 @@ export class Replica {
   ): Promise<Replica> {
     const store = await openFile(partition, path, deps, options)
     try {
-      const applier = new Applier(store, deps.clock, deps.checkpointer)
+      const applier = new Applier(store, deps.clock)
       const log = await openLog(partition, applier.state.position, deps, options)
       await checkLogMatches(store, log, applier)
       await replay(store, log, applier, { waitsForDisk: true })
       return new Replica(partition, store, log, applier, deps, options)
     } catch (error) {
-      await closeStore(store, deps)
+      // The log has the entries that were replayed.
+      await store.abandon()
       throw error
     }
   }
@@ -99,21 +93,10 @@ export class Replica {
     options: ReplicaOptions,
   ) {
     this.partition = partition
-    this.checkpoints = new ReplicaCheckpoint(store, applier, deps.checkpointer, deps.clock, log.start() - 1)
+    this.checkpoints = new ReplicaCheckpoint(store, applier, deps.clock, log.start() - 1)
     this.log = new ReplicaLog(partition, store, log, applier, deps.logger)
-    this.copies = new ReplicaCopies({
-      clock: deps.clock,
-      checkpointer: deps.checkpointer,
-      store,
-      log,
-      applier,
-      checkpoints: this.checkpoints,
-      isClosed: () => this.closed,
-      commit: () => this.commit(),
-      commitWhenWritable: () => this.#commitWhenWritable(),
-      open: path => openFile(partition, path, deps, options),
-    })
-    this.encryption = new ReplicaEncryption(store, applier, (work, load) => this.maintain(work, load))
+    this.space = new ReplicaSpace(store, load => this.maintain(load))
+    this.encryption = new ReplicaEncryption(store, applier, load => this.maintain(load))
     this.salvager = new Salvager(partition, store, applier, deps.clock)
     this.#store = store
     this.#log = log
@@ -121,9 +104,7 @@ export class Replica {
     this.#deps = deps
     this.#options = options
     store.loader.onStall = error => this.#leader?.break(error)
-    // A failed commit is reported through the leader or the follower.
-    applier.onFull = () => void this.#commitWhenWritable().catch(() => {})
-    store.connection.onDamage = error => this.#damaged(error)
+    store.keyspace.onDamage = error => this.#damaged(error)
     this.#vectors = new ReplicaVectors({
       ...deps,
       partition,
@@ -142,7 +123,7 @@ export class Replica {
   #damaged(cause: Error): Error {
     const damage = unreadableFile(this.#store.path, cause)
     this.#damage = damage
-    // The failing statement's caller unwinds first. The connection refuses all reads in the meantime.
+    // The caller of the failing read unwinds first. The store refuses all reads in the meantime.
     queueMicrotask(() => {
       this.onDamage(damage)
       this.#leader?.break(damage)
@@ -166,7 +147,7 @@ export class Replica {
   }
 
   get progress(): ReplicaProgress {
-    return { applied: this.#applier.state.position, durable: this.copies.heldAt ?? this.checkpoints.durable }
+    return { applied: this.#applier.state.position, durable: this.checkpoints.durable }
   }
 
   /** Returns the state for the next leader. Call it after stepping down. */
@@ -188,14 +169,14 @@ export class Replica {
     return Math.max(0, this.#log.end() - this.#applier.state.position)
   }
 
-  /** Whether this follower may be far behind, because its log is silent, its file is locked or it lacks a key. */
+  /** Whether this follower may be far behind, because its log is silent, its disk is stalled or it lacks a key. */
   get isStale(): boolean {
     return !this.#leader && (this.#log.isSilent || this.#applier.isStalled || this.#follower?.lacksKey === true)
   }
 
-  /** Whether a failed commit or sync has undone entries, or has kept acknowledged ones from the file. */
+  /** Whether a failed sync has undone entries, or a failing disk has kept acknowledged ones from the store. */
   get hasRolledBack(): boolean {
-    return this.#losses > 0 || this.#applier.owesEntries || this.#damage instanceof SyncFailed
+    return this.#applier.owesEntries || this.#damage instanceof SyncFailed
   }
 
   /** Whether a checkpoint would let the log be trimmed. Otherwise a follower, index or archive is holding it. */
@@ -242,8 +223,8 @@ export class Replica {
     transferred: TransferredEntry[] = [],
     approve?: () => Promise<void>,
   ): Promise<void> {
-    // This only opens the file and loads pages early. A read that needs them reports the error.
-    await this.#store.items.beforeLeading().catch(() => {})
+    // The statistics of a leader need these.
+    this.#store.ends.get()
     await this.#follower?.stop()
     this.#follower = undefined
     const isTransferEnough = known && applyTransfer(known, transferred, this.#log, this.#applier)
@@ -267,8 +248,6 @@ export class Replica {
     if (!this.#isPrepared) await this.prepare()
     this.#isPrepared = false
     // Until the last line there is no `#leader` that a failure could stop, so failures are collected here.
-    const losses = this.#losses
-    const hasLostEntries = () => this.#losses > losses
     let broken: Error | undefined
     const beginning = Leader.begin(this.partition, this.#deps.node, this.#leaderDeps(lease), error => {
       broken = error
@@ -278,13 +257,12 @@ export class Replica {
     })
     // This appends the entry of the new epoch, which fences all earlier leaders (INV-L1).
     const leader = await beginning.catch(error => {
-      throw hasLostEntries() ? new NotLeading(ROLLED_BACK) : (broken ?? error)
+      throw broken ?? error
     })
     await held.catch(error => {
       leader.stop('the partition is not held')
       throw error
     })
-    if (hasLostEntries()) leader.break(new NotLeading(ROLLED_BACK))
     if (broken) throw new NotLeading('the leader failed while starting')
     this.#leader = leader
     return leader
@@ -309,8 +287,7 @@ export class Replica {
   }
 
   /**
-   * Reads an item with eventual consistency. Errors: NotLeading if the answer could be older than an earlier one, or
-   * far behind the leader.
+   * Reads an item with eventual consistency. Errors: NotLeading if the answer could be far behind the leader.
    */
   get(key: Buffer): Image | undefined | Promise<Image | undefined> {
     return this.#store.items.get(key, this.#served)
@@ -332,119 +309,65 @@ export class Replica {
     return rows
   }
 
-  /** Checks that reads may be served. After a rollback they are refused until the lost entries are applied again. */
   #checkReadable(): void {
-    const { position } = this.#applier.state
     if (this.closed) throw new NotLeading('the replica is closed')
     if (this.#options.halted) throw new NotLeading('the partition is halted')
-    if (position < this.#seen) throw new NotLeading('the replica is catching up')
     const role = this.#role
     const standsStill = role === 'idle' || role === 'prepared' || this.isStale
     if (standsStill && this.#options.isLed?.()) throw new NotLeading('the replica is not following its log')
-    this.#seen = position
     checkServing(this.#applier.schema)
   }
 
-  /** Whether the store has an open transaction. */
+  /** Whether changes are waiting for a commit that has not failed yet. */
   get hasUncommitted(): boolean {
-    return this.#store.writer.isOpen
+    const { hasChanges, failure } = this.#store.keyspace
+    return hasChanges && !failure
   }
 
   /** Whether there is nothing to commit, checkpoint or trim. This is cheap, because a node asks every idle replica. */
   get isAtRest(): boolean {
-    if (!this.#isSaved) return false
+    if (!this.checkpoints.isSaved) return false
     const start = this.#log.start()
     const { durable } = this.checkpoints
     const hasLogToTrim = this.#role === 'leading' && start <= durable
     return !hasLogToTrim && !this.#store.tail?.needsTrim(Math.min(start - 1, durable))
   }
 
-  get #isSaved(): boolean {
-    const { unsaved, hasSpareSpace } = this.checkpoints
-    return !this.hasUncommitted && unsaved <= 0 && !hasSpareSpace && this.encryption.state?.phase !== 'rows'
+  get suspension(): Pick<Store, 'isSuspended' | 'unusedMs'> {
+    return this.#store
   }
 
-  get suspension(): Pick<Suspension, 'isSuspended' | 'unusedMs'> {
-    return this.#store.suspension
-  }
-
-  /** Makes the file durable and closes it until its next use, unless it is used meanwhile. Errors: as `commit`. */
+  /** Makes the files durable and closes them until their next use, unless they are used meanwhile. Errors: the disk's. */
   async suspend(): Promise<void> {
-    const isBusy = () => this.#store.loader.isClosed || this.copies.isWriting || this.copies.heldAt !== undefined
-    if (!isBusy() && !this.#isSaved) await this.checkpoint()
-    await this.#store.suspension.begin(
-      this.#deps.checkpointer,
-      () => this.#isSaved && !this.#checkpointing && !isBusy(),
-    )
+    if (!this.closed && !this.checkpoints.isSaved) await this.checkpoint()
+    if (!this.closed) await this.#store.suspend()
   }
 
-  /** Commits the store without syncing. Errors: those of the disk, after which the leader has stepped down. */
-  commit(): void {
-    this.#changing(() => this.#applier.commit())
+  /** Creates a consistent copy of the store at `path`. Errors: NotLeading if it is closed; those of the disk. */
+  async copyTo(path: string): Promise<void> {
+    if (this.closed) throw new NotLeading('the replica is closed')
+    await this.#store.copy(path)
   }
 
-  /** Resolves when a commit is unlikely to wait for the disk. The replica may be closed by then. */
-  writable(): Promise<void> | undefined {
-    return this.#applier.guard.writable()
-  }
-
-  /** Commits when the disk takes writes, unless closing has done so by then. Errors: as `commit`. */
-  async #commitWhenWritable(): Promise<void> {
-    await this.writable()
-    if (!this.closed) this.commit()
-  }
-
-  /** Runs a change of the store. A failure rolls back uncommitted entries, which are then replayed from the log. */
-  #changing<T>(work: () => T): T {
-    try {
-      return work()
-    } catch (error) {
-      // A leader that is still starting checks this counter.
-      this.#losses += 1
-      this.#leader?.break(error as Error)
-      this.#follower?.rewind(error as Error)
-      throw error
-    }
-  }
-
-  /** Makes the file durable and trims the log. Writes pause for the last, short part; reads continue. */
+  /** Makes the store durable and trims the log. Reads and writes continue. Errors: those of the disk. */
   checkpoint(): Promise<void> {
-    this.#checkpointing ??= this.#checkpoint().finally(() => (this.#checkpointing = undefined))
+    this.#checkpointing ??= this.checkpoints
+      .checkpoint(this.#options.savePosition)
+      .then(() => this.trim())
+      .finally(() => (this.#checkpointing = undefined))
     return this.#checkpointing
-  }
-
-  async #checkpoint(): Promise<void> {
-    try {
-      if (await this.checkpoints.checkpoint(() => this.commit(), this.#options.savePosition)) await this.trim()
-    } catch (error) {
-      throw this.#store.connection.failed(error)
-    }
-  }
-
-  /** Commits, and syncs the WAL if it has grown enough. */
-  async flush(): Promise<void> {
-    await this.writable()
-    if (this.closed) return
-    this.commit()
-    await this.checkpoints.flush()
   }
 
   /**
    * INV-R6  An entry is trimmed only when it is durable in the files of all replicas, including joining ones, received
    * by every index partition, and released by backups and the archive.
    */
-  async trim(): Promise<void> {
+  trim(): void {
     const { followers = () => Number.POSITIVE_INFINITY } = this.#options
     if (this.#damage) return
     if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
     const upTo = this.checkpoints.releaseTail(this.#log)
-    if (this.#store.tail?.needsTrim(upTo)) await this.#store.tail.load(0, upTo)
-    if (!this.closed) this.#changing(() => this.#applier.forget(upTo))
-  }
-
-  /** Whether the file has the layout of format 4. */
-  get isOutdated(): boolean {
-    return this.#store.isOutdated
+    if (!this.closed) this.#store.tail?.trim(upTo)
   }
 
   /**
@@ -458,17 +381,24 @@ export class Replica {
       this.#leader?.repeatEpoch(this.#deps.node).catch(() => {})
   }
 
-  /** Awaits `load`, changes how rows are stored, and commits; see `Applier.maintain`. Errors: as `commit`. */
-  async maintain<T>(work: (store: Store) => T, load?: (store: Store) => Promise<void>): Promise<T | undefined> {
-    await load?.(this.#store)
+  /**
+   * Awaits `load`, runs the change that it returns, and commits. The change must alter no row's value. Returns undefined
+   * if the replica is closed. Errors: those of the disk.
+   */
+  async maintain<T>(load: (store: Store) => Promise<() => T>): Promise<T | undefined> {
+    const change = await load(this.#store)
     if (this.closed) return undefined
-    const result = this.#changing(() => this.#applier.maintain(work))
-    await this.#commitWhenWritable()
+    const result = this.#store.writer.transaction(change)
+    await this.#store.commit()
     return result
   }
 
   /** Resolves when the file is closed. Only the first call reports an error, and a checkpoint reports its own. */
-  async close(reason: string): Promise<void> {
+  close(reason: string): Promise<void> {
+    return this.#close(reason, () => this.#store.close())
+  }
+
+  async #close(reason: string, closeStore: () => Promise<void>): Promise<void> {
     this.stepDown(reason)
     this.#vectors.close()
     this.#store.loader.close()
@@ -476,13 +406,13 @@ export class Replica {
     // Whoever began the checkpoint gets its error.
     await this.#checkpointing?.catch(() => {})
     if (this.#closing) return this.#closing.catch(() => {})
-    this.#closing = closeStore(this.#store, this.#deps)
+    this.#closing = closeStore()
     await this.#closing
   }
 
   /** Closes the file before its deletion. With `log`, it also deletes the log. */
   async drop(log: boolean): Promise<void> {
-    await this.close('the partition is gone')
+    await this.#close('the partition is gone', () => this.#store.abandon())
     if (log) await this.#deps.logs.drop(this.partition)
   }
 }

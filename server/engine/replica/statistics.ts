@@ -20,7 +20,7 @@ export type PartitionStatistics = RowStatistics & {
 /** Unless the replica `leads`, its file may be closed. */
 export function statisticsOf(
   { schema, state }: Applier,
-  { reader }: Store,
+  { reader, ends: itemEnds }: Store,
   load: LoadSampler,
   leads: boolean,
 ): PartitionStatistics {
@@ -30,7 +30,7 @@ export function statisticsOf(
     if (index.kind !== 'LOCAL') continue
     setOwn(local, index.name, reader.localStatistics(localIndexNumber(schema!.table, index.id)))
   }
-  const ends = leads ? reader.ends() : undefined
+  const ends = leads ? itemEnds.get() : undefined
   const hashes = ends && { least: hashOfRow(ends.first), greatest: hashOfRow(ends.last) }
   return { items, bytes, local, heat: load.read(), ...(hashes && { hashes }) }
 }

@@ -1,176 +1,171 @@
 /**
  * Computes digests of a partition's rows, table by table and page by page. File bytes cannot be compared, because two
- * files with the same rows are laid out differently.
+ * replicas lay out the same rows differently. Digests and cursors are those of the released versions, so replicas are
+ * also compared during an upgrade.
  */
 
 import { createHash, type Hash } from 'node:crypto'
-import type { Connection } from './connection.ts'
-import { cellOf, ENCRYPTED_TABLES } from './encrypted-columns.ts'
-import type { FileEncryption } from './encryption.ts'
+import { itemCell } from './encryption.ts'
+import type { Row } from './engines/engine.ts'
 import type { FileParts } from './file-parts.ts'
-import type { AnyTable, Layout } from './layout/layout.ts'
-import type { Loader } from './loading/loader.ts'
-import type { Query } from './loading/query-methods.ts'
-import type { ReadTransaction } from './read-transaction.ts'
-import type { Scanned, Scans } from './scans.ts'
+import { following } from './ranges.ts'
+import { hasStamps } from './stamps.ts'
+import { cellOf, DEFINITIONS, type Stored, type TableName, type Value } from './tables/definitions.ts'
+import type { ItemBounds, ItemTable, RowTable } from './tables/item-table.ts'
 
 /** `next` is the cursor of the next page, or undefined after the last one. */
 export type DigestPage = { digest: string; bytes: number; next: string | undefined }
 
-/** No key begins with four bytes of 0xFF. */
-const ALL_KEYS = { from: Buffer.of(0), to: Buffer.alloc(4, 0xff) }
-
-const IMAGE_BYTES = 'CAST(image AS BLOB)'
-
-/** Rows are read in the order of the primary key, `key`. */
-type Rows = { table: AnyTable; key: string[]; values: string[] }
+type Digested = TableName | 'item' | 'local_index'
 
 /**
  * These tables hold everything that apply writes, except for the applied state, which seeds the digest, and the log
- * tail, which differs between replicas.
+ * tail, which differs between replicas. Only global tables have the last two.
  */
-const ROWS: Rows[] = [
-  { table: 'item', key: ['key'], values: ['key', IMAGE_BYTES, 'size'] },
-  { table: 'local_index', key: ['number', 'key'], values: ['number', 'key', IMAGE_BYTES, 'size'] },
-  { table: 'local_statistics', key: ['number'], values: ['number', 'items', 'bytes'] },
-  { table: 'consumed', key: ['source'], values: ['source', 'position'] },
-  { table: 'document', key: ['name'], values: ['name', 'value'] },
-  { table: 'stream', key: ['label'], values: ['label', 'since', 'until', 'ended_at'] },
-  {
-    table: 'change',
-    key: ['sequence'],
-    values: ['sequence', 'time', 'by_service', 'key', 'before', 'after', 'old_image', 'new_image'],
-  },
-  { table: 'changed_entry', key: ['last'], values: ['last', 'time', 'old_images', 'new_images', 'bytes'] },
-  { table: 'expiry', key: ['key'], values: ['key', 'time'] },
-  { table: 'prepared', key: ['tx'], values: ['tx', 'ticket', 'home'] },
-  { table: 'lock', key: ['tx', 'key'], values: ['tx', 'key', 'changes', 'image', 'size'] },
-  // Row numbers only define the order, so they are not hashed.
-  { table: 'decision', key: ['number'], values: ['tx', 'outcome', 'time', 'participants'] },
-  { table: 'token', key: ['number'], values: ['token', 'request', 'expires', 'units'] },
-  { table: 'stamp', key: ['key'], values: ['key', 'time', 'origin', 'deleted_at'] },
-  { table: 'outbox', key: ['last'], values: ['last', 'time', 'keys'] },
+const TABLES: Digested[] = [
+  ...(['item', 'local_index', 'local_statistics', 'consumed', 'document', 'stream', 'change'] as const),
+  ...(['changed_entry', 'expiry', 'prepared', 'lock', 'decision', 'token', 'stamp', 'outbox'] as const),
 ]
 
-type Value = null | bigint | number | string | Uint8Array
 type HashedRow = [primaryKey: Value[], values: Value[]]
 type Place = { table: number; key: Value[] | undefined }
 
-export class DigestReader {
-  readonly #database: Connection
-  readonly #encryption: FileEncryption
-  readonly #readTransaction: ReadTransaction
-  readonly #layout: Layout
-  readonly #loader: Loader
-  readonly #scans: Scans
+/** The rows of one table, or of one local index, from the cursor on. */
+type Source = {
+  table: number
+  rows(): Iterable<HashedRow>
+  /** Resolves with a function that works like `rows`, and does not wait for the disk for about `bytes`. */
+  load(bytes: number): Promise<Source['rows']>
+}
 
-  constructor({ connection, layout, encryption, readTransaction, loader }: FileParts, scans: Scans) {
-    this.#database = connection
-    this.#layout = layout
-    this.#encryption = encryption
-    this.#readTransaction = readTransaction
-    this.#loader = loader
-    this.#scans = scans
+export class DigestReader {
+  readonly #parts: FileParts
+
+  constructor(parts: FileParts) {
+    this.#parts = parts
   }
 
   /** Resolves with a function that works like `page` and does not wait for the disk. Errors: those of `Loader`. */
   async load(from: string | undefined, maxBytes: number): Promise<(seed: string) => DigestPage> {
-    const { table, key } = placeOf(from)
-    let scanned: Scanned | undefined
-    if (this.#loader.mustResume) await this.#loader.resume()
-    if (this.#loader.hasColdRows) {
-      const after = table === 0 && key ? Buffer.from(key[0] as Uint8Array) : undefined
-      // An item's JSON is usually longer than its size, so these are all items of the page.
-      if (table === 0) scanned = await this.#scans.read({ ...ALL_KEYS, after, maxBytes })
-      if (!scanned?.()?.cut) await this.#loadOthers(Math.max(1, table), table === 0 ? undefined : key, maxBytes)
+    const loaded = new Map<string, Source['rows']>()
+    let missing = maxBytes
+    for (const [name, source] of this.#sources(placeOf(from))) {
+      if (missing <= 0) break
+      const rows = await source.load(missing)
+      loaded.set(name, rows)
+      for (const [, values] of rows()) if ((missing -= bytesOf(values)) <= 0) break
     }
-    return seed => this.page(seed, from, maxBytes, scanned)
-  }
-
-  /** Other files than those of global tables lack the last two tables, and keep the digests of earlier versions. */
-  get #tables(): number {
-    return this.#layout.hasStamps ? ROWS.length : ROWS.length - 2
-  }
-
-  /** It reads a margin, because ciphertexts are longer than their values. */
-  #loadOthers(table: number, key: Value[] | undefined, maxBytes: number): Promise<void> {
-    const queries = ROWS.slice(table, this.#tables).map((rows, at): Query => {
-      const after = at === 0 ? key : undefined
-      return [`SELECT * ${this.#rowsAfter(rows, after, '1')}`, ...(after ?? [])]
-    })
-    return this.#loader.background({ queries, maxBytes: 2 * maxBytes })
+    return seed => this.page(seed, from, maxBytes, loaded)
   }
 
   /** Hashes `seed` and about `maxBytes` of rows after the cursor `from`, at least one row. */
-  page(seed: string, from: string | undefined, maxBytes: number, scanned?: Scanned): DigestPage {
-    this.#readTransaction.begin()
+  page(seed: string, from: string | undefined, maxBytes: number, loaded?: Map<string, Source['rows']>): DigestPage {
     const hash = createHash('sha256').update(seed)
+    const place = placeOf(from)
+    const sources = [...this.#sources(place)]
     let bytes = 0
-    for (let { table, key } = placeOf(from); table < this.#tables; table++, key = undefined) {
-      hash.update(`\n${ROWS[table]!.table}\n`)
-      for (const [primaryKey, values] of table === 0 ? this.#items(key, scanned) : this.#rows(table, key)) {
-        bytes += add(hash, values)
-        if (bytes >= maxBytes) return { digest: digestOf(hash), bytes, next: textOf(table, primaryKey) }
-      }
+    for (let { table } = place; table < this.#tables; table++) {
+      hash.update(`\n${TABLES[table]}\n`)
+      for (const [name, source] of sources.filter(([, source]) => source.table === table))
+        for (const [primaryKey, values] of (loaded?.get(name) ?? source.rows)()) {
+          bytes += hashRow(hash, values)
+          if (bytes >= maxBytes) return { digest: digestOf(hash), bytes, next: textOf(table, primaryKey) }
+        }
     }
     return { digest: digestOf(hash), bytes, next: undefined }
   }
 
-  /** Yields the items that a thread has read, if they are still current, and then the remaining ones. */
-  *#items(after: Value[] | undefined, scanned: Scanned | undefined): Generator<HashedRow> {
-    const { keys = [], rows = [], cut = true } = scanned?.() ?? {}
-    for (const [at, { json, size }] of rows.entries()) yield [[keys[at]!], [keys[at]!, Buffer.from(json), BigInt(size)]]
-    if (cut) yield* this.#rows(0, keys.length > 0 ? [keys.at(-1)!] : after)
+  get #tables(): number {
+    return hasStamps(this.#parts.tables) ? TABLES.length : TABLES.length - 2
   }
 
-  /** Returns a row's values as a file without encryption yields them, so that all replicas agree. */
-  #decrypted({ table, values }: Rows, row: Value[]): Value[] {
-    const layout = this.#encryption.state && ENCRYPTED_TABLES.find(layout => layout.table === table)
-    if (!layout) return row
+  *#sources({ table, key }: Place): Generator<[name: string, source: Source]> {
+    for (; table < this.#tables; table++, key = undefined) {
+      const name = TABLES[table]!
+      if (name === 'item') yield [name, this.#items(table, undefined, key?.[0])]
+      else if (name !== 'local_index') yield [name, this.#others(table, name, key)]
+      else {
+        const [first = 0, after] = (key ?? []) as [number?, Uint8Array?]
+        for (const [number] of this.#parts.tables.get('local_statistics').rows({ from: [first] }))
+          yield [`${name} ${number}`, this.#items(table, number, number === first ? after : undefined)]
+      }
+    }
+  }
+
+  #items(table: number, number: RowTable, after: Value | undefined): Source {
+    const { keyspace, loader, tables } = this.#parts
+    const items = tables.items(number)
+    const bounds: ItemBounds = { from: after === undefined ? undefined : following(after as Uint8Array) }
+    return {
+      table,
+      rows: () => this.#itemRows(items, keyspace.range(items.spanOf(bounds))),
+      // An item's JSON is usually longer than its size, so these are all items of the page.
+      load: async bytes =>
+        loader.span(
+          items.extentOf(bounds, Number.POSITIVE_INFINITY, bytes),
+          'background',
+          rows => () => this.#itemRows(items, rows()),
+        ),
+    }
+  }
+
+  *#itemRows(items: ItemTable, rows: Iterable<Row>): Generator<HashedRow> {
+    for (const { at, size, stored } of items.items(rows)) {
+      const key = items.itemKey(at)
+      const json = Buffer.from(this.#parts.encryption.decrypt(stored, itemCell(items.number, key, size)))
+      const primaryKey = items.number === undefined ? [key] : [items.number, key]
+      yield [primaryKey, [...primaryKey, json, size]]
+    }
+  }
+
+  #others(table: number, name: TableName, after: Value[] | undefined): Source {
+    const rows = this.#parts.tables.any(name)
+    const hashed = (row: Value[]): HashedRow => {
+      const values = this.#decrypted(name, row)
+      // These numbers only define the order.
+      return [
+        row.slice(0, DEFINITIONS[name].keyColumns),
+        name === 'decision' || name === 'token' ? values.slice(1) : values,
+      ]
+    }
+    return {
+      table,
+      rows: () => rows.rows({ after }).map(hashed),
+      // It reads a margin, because ciphertexts are longer than their values.
+      load: async bytes => rows.load({ after }, { bytes: 2 * bytes }, loaded => () => loaded().map(hashed)),
+    }
+  }
+
+  /** Returns a row's values as a store without encryption has them, so that all replicas agree. */
+  #decrypted(name: TableName, row: Value[]): Value[] {
+    const { columns, encrypted } = DEFINITIONS[name]
     return row.map((value, at) => {
-      const column = columnOf(values[at]!)
-      if (value === null || !layout.columns.includes(column)) return value
-      const cell = cellOf(layout, column, name => row[values.indexOf(name)]!)
-      const plaintext = this.#encryption.decrypt(value as string | Uint8Array, cell)
-      return column === 'bytes' || values[at] === IMAGE_BYTES ? Buffer.from(plaintext) : plaintext.toString()
+      const column = columns[at]!
+      if (value === null || !encrypted?.columns.includes(column)) return value
+      const plaintext = this.#parts.encryption.decrypt(value as Stored, cellOf(name, column, row))
+      return column === 'bytes' ? plaintext : plaintext.toString()
     })
   }
-
-  *#rows(number: number, after: Value[] | undefined): Generator<HashedRow> {
-    const rows = ROWS[number]!
-    const { table, key, values } = rows
-    const selected = this.#encryption.state ? values.map(columnOf) : values
-    const sql = `SELECT ${[...key, ...selected].join(', ')} ${this.#rowsAfter(rows, after, this.#layout.intact(table))}`
-    const statement = this.#database.cached(sql, made => {
-      made.setReadBigInts(true)
-      made.setReturnArrays(true)
-    })
-    for (const row of statement.iterate(...(after ?? [])) as unknown as Iterable<Value[]>)
-      yield [row.slice(0, key.length), this.#decrypted(rows, row.slice(key.length))]
-  }
-
-  #rowsAfter({ table, key }: Rows, after: Value[] | undefined, intact: string): string {
-    const cursor = after ? `AND (${key}) > (${key.map(() => '?')})` : ''
-    return `FROM ${this.#layout.source(table)} WHERE ${intact} ${cursor} ORDER BY ${key}`
-  }
-}
-
-function columnOf(value: string): string {
-  return value === IMAGE_BYTES ? 'image' : value
 }
 
 /** Returns the name of the table that a cursor points into. */
 export function tableAt(from: string | undefined): string {
-  return ROWS[placeOf(from).table]!.table
+  return TABLES[placeOf(from).table]!
 }
 
 /** Hashes a row and returns its approximate size. Types and lengths come first, so the encoding is unambiguous. */
-function add(hash: Hash, row: Value[]): number {
-  const long = row.filter(value => typeof value === 'string' || value instanceof Uint8Array)
-  const bytes = long.reduce((sum, { length }) => sum + length, 0)
+export function hashRow(hash: Hash, row: Value[]): number {
   hash.update(`${row.map(kindOf).join(',')};`)
-  for (const value of long) hash.update(value)
-  return bytes + 8 * (row.length - long.length)
+  for (const value of row) if (isLong(value)) hash.update(value)
+  return bytesOf(row)
+}
+
+function bytesOf(row: Value[]): number {
+  return row.reduce<number>((sum, value) => sum + (isLong(value) ? value.length : 8), 0)
+}
+
+function isLong(value: Value): value is string | Uint8Array {
+  return typeof value === 'string' || value instanceof Uint8Array
 }
 
 function kindOf(value: Value): string {
@@ -188,7 +183,7 @@ function textOf(table: number, key: Value[]): string {
     if (typeof part === 'string') return { text: part }
     return part instanceof Uint8Array ? { bytes: Buffer.from(part).toString('base64') } : { number: String(part) }
   })
-  return JSON.stringify([ROWS[table]!.table, ...parts])
+  return JSON.stringify([TABLES[table], ...parts])
 }
 
 type Part = { text?: string; bytes?: string; number?: string }
@@ -196,10 +191,11 @@ type Part = { text?: string; bytes?: string; number?: string }
 function placeOf(text: string | undefined): Place {
   if (text === undefined) return { table: 0, key: undefined }
   const [name, ...parts] = JSON.parse(text) as [string, ...Part[]]
-  const table = ROWS.findIndex(rows => rows.table === name)
+  const table = TABLES.indexOf(name as Digested)
   if (table < 0) throw new Error(`this version of Tavola knows no table ${name}`)
+  const numberOf = name === 'change' || name === 'changed_entry' ? BigInt : Number
   const key = parts.map(
-    ({ text, bytes, number }) => text ?? (bytes === undefined ? BigInt(number!) : Buffer.from(bytes, 'base64')),
+    ({ text, bytes, number }) => text ?? (bytes === undefined ? numberOf(number!) : Buffer.from(bytes, 'base64')),
   )
   return { table, key }
 }

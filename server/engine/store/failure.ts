@@ -1,19 +1,14 @@
-/** Classifies the errors of SQLite and the file system. */
+/** The kinds of failures that callers tell apart. Each is an error's `code`, which also survives a thread's channel. */
+import { FatalError } from '../../base/fatal-error.ts'
 
-const BUSY = 5
-const CORRUPT = 11
-const NOTADB = 26
-/** The primary result codes READONLY, IOERR, FULL and CANTOPEN. */
-const DISK = new Set([8, 10, 13, 14])
-/** The extended result codes IOERR_READ, IOERR_SHORT_READ and IOERR_CORRUPTFS. */
-const FAILED_READ = new Set([266, 522, 8458])
-/** The extended result codes IOERR_FSYNC and IOERR_DIR_FSYNC. */
-const FAILED_SYNC = new Set([1034, 1290])
-const SYSTEM = new Set(['ENOSPC', 'EDQUOT', 'EIO', 'EROFS'])
+const DISK = ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS']
+/** Some rows cannot be read. */
+const DAMAGED = 'DAMAGED'
+/** The files are not those of a partition at all. */
+const UNRECOGNIZED = 'UNRECOGNIZED'
+const STALLED = 'STALLED'
 
-type Coded = { code?: string; errcode?: number; cause?: unknown }
-
-/** The file may have lost what was written since its last sync. It must be closed and opened again (INV-F2). */
+/** The files have lost what was written since their last sync. They must be closed and opened again (INV-F2). */
 export class SyncFailed extends Error {
   override name = 'SyncFailed'
   readonly code = 'EIO'
@@ -23,42 +18,45 @@ export class SyncFailed extends Error {
   }
 }
 
-export function isFailedSync(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).syscall === 'fdatasync' || FAILED_SYNC.has(codesOf(error).errcode ?? 0)
-}
-
 /** Whether the disk is full or refuses writes, which concerns all of its files. */
 export function isDiskFailure(error: unknown): boolean {
-  const { code = '', errcode = 0 } = codesOf(error)
-  return SYSTEM.has(code) || (DISK.has(errcode & 0xff) && !FAILED_READ.has(errcode))
+  return DISK.includes(codeOf(error))
 }
 
-/** Whether a page of one file is missing, malformed or cannot be read. */
-export function isUnreadablePage(error: unknown): boolean {
-  const { errcode = 0 } = codesOf(error)
-  return (errcode & 0xff) === CORRUPT || FAILED_READ.has(errcode)
+/** Whether a part of one partition's files is missing, malformed or cannot be read. */
+export function isUnreadable(error: unknown): boolean {
+  return codeOf(error) === DAMAGED
 }
 
-/** Whether one file has an unreadable page or is not a database at all. */
+/** Whether one partition's files are unreadable, or are not those of a partition at all. */
 export function isDamage(error: unknown): boolean {
-  return isUnreadablePage(error) || codesOf(error).errcode === NOTADB
+  return isUnreadable(error) || codeOf(error) === UNRECOGNIZED
 }
 
-/** Whether another connection holds a lock on the file. */
-export function isLocked(error: unknown): boolean {
-  return ((codesOf(error).errcode ?? 0) & 0xff) === BUSY
+/** Whether the files are intact, but cannot be used at the moment. */
+export function isStalled(error: unknown): boolean {
+  return codeOf(error) === STALLED
 }
 
-export function lockedError(message: string): Error {
-  return Object.assign(new Error(message), { errcode: BUSY })
+export function stalledError(message: string): Error {
+  return Object.assign(new Error(message), { code: STALLED })
 }
 
 export function damageError(message: string): Error {
-  return Object.assign(new Error(message), { errcode: CORRUPT })
+  return Object.assign(new Error(message), { code: DAMAGED })
 }
 
-function codesOf(error: unknown): Coded {
-  if (!(error instanceof Error)) return {}
-  const { code, errcode, cause } = error as Coded
-  return code === undefined && cause !== undefined ? codesOf(cause) : { code, errcode }
+export function unrecognizedError(message: string): Error {
+  return Object.assign(new Error(message), { code: UNRECOGNIZED })
+}
+
+/** Returns the error that stops a replica. Only a failed sync is cured by opening the files again. */
+export function unreadableFile(path: string, cause: Error): FatalError | SyncFailed {
+  if (cause instanceof SyncFailed) return cause
+  return new FatalError(`The partition file ${path} cannot be read: ${cause.message}.`, { cause })
+}
+
+function codeOf(error: unknown): string {
+  if (!(error instanceof Error)) return ''
+  return (error as NodeJS.ErrnoException).code ?? codeOf(error.cause)
 }

@@ -1,16 +1,16 @@
-/** What the readers and writers of one file share. */
-import type { Connection } from './connection.ts'
+/** What the readers and writers of one store share. */
 import type { FileEncryption } from './encryption.ts'
-import type { Layout } from './layout/layout.ts'
-import type { Loader } from './loading/loader.ts'
-import type { ReadTransaction } from './read-transaction.ts'
+import type { Garbage } from './garbage.ts'
+import type { Keyspace } from './keyspace/keyspace.ts'
+import type { Loader } from './keyspace/loader.ts'
+import type { Tables } from './tables/tables.ts'
 import type { WrittenKeys } from './written-keys.ts'
 
 export type FileParts = {
-  connection: Connection
-  layout: Layout
-  encryption: FileEncryption
-  readTransaction: ReadTransaction
+  keyspace: Keyspace
   loader: Loader
+  tables: Tables
+  encryption: FileEncryption
   written: WrittenKeys
+  garbage: Garbage
 }

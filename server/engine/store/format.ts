@@ -1,18 +1,14 @@
 /**
- * Partition files and log entries share one format number, so a file is never older than an entry it has applied. A log
- * entry raises the format once every live node can read it (cluster/storage-node/format-upgrade.ts). Until then, nodes of
- * different versions can exchange files.
+ * A store records the newest format that its partition's entries may have. A log entry raises it once every live node
+ * can read that format (cluster/storage-node/format-upgrade.ts). Until then, nodes of different versions share a log.
  */
 import { NewerFormatError } from '../../base/fatal-error.ts'
 
-/**
- * The newest format that this version reads. Format 5 added clustered rows, checksums (layout/), vector indexes and
- * global tables.
- */
-export const FORMAT = 5
+/** The newest format that this version reads. Format 5 added vector indexes and global tables. */
+export const FORMAT = 6
 
-/** New files of this format or a later one have the clustered layout. */
-export const CLUSTERED_FORMAT = 5
+/** From this format on, a node keeps its partitions in RocksDB. Earlier ones have SQLite files (conversion/). */
+export const ROCKSDB_FORMAT = 6
 
 /** A schema with a vector index needs this format. Earlier versions would take it for a secondary index. */
 export const VECTOR_FORMAT = 5
@@ -24,7 +20,7 @@ export const STAMP_FORMAT = 5
 export const FIRST_FORMAT = 4
 
 /**
- * Encrypted files and entries add this to their format number. Versions without encryption therefore refuse them as
+ * Encrypted entries and SQLite files add this to their format number. Versions without encryption therefore refuse them as
  * too new, and can still read everything else.
  */
 export const ENCRYPTED = 1000

@@ -1,10 +1,10 @@
 /**
  * Keeps repeatedly read items and Query pages until one of their partition keys is written. They are then neither
- * looked up nor verified again, and they stay in memory whatever the system's cache evicts.
+ * looked up nor decoded again, and they stay in memory whatever the engine's cache evicts.
  */
 import { crc32 } from 'node:zlib'
-import type { RowTable } from './layout/keyed-rows.ts'
 import type { Image, Page, RowRange, Spliced } from './rows.ts'
+import type { RowTable } from './tables/item-table.ts'
 import { RepeatedReads, textCache } from './text-cache.ts'
 import type { WrittenKeys } from './written-keys.ts'
 

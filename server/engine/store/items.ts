@@ -2,104 +2,75 @@
  * Gives callers the rows that they ask for: at once if they are in memory, and otherwise when they have been loaded from
  * the disk. `use` runs in the same turn as the read, so a caller checks its lease and state there.
  *
- * All methods may throw or reject with the refusal of `DiskAccess`.
+ * All methods may fail with the errors of `Loader`.
  */
+import type { Extent, Key } from './engines/engine.ts'
 import type { FileParts } from './file-parts.ts'
-import type { RowTable } from './layout/keyed-rows.ts'
-import type { Layout } from './layout/layout.ts'
-import { inGroups, inlineRange, inlineRows } from './loading/inline-queries.ts'
-import type { Load, Loader } from './loading/loader.ts'
-import type { Query } from './loading/query-methods.ts'
-import { hashOf } from './ranges.ts'
-import { endsSql, type StoreReader } from './reader.ts'
+import type { Loader } from './keyspace/loader.ts'
+import { boundsOf, hashOf } from './ranges.ts'
+import type { StoreReader } from './reader.ts'
 import type { Image, Page, RowRange, TransactionRows } from './rows.ts'
-import type { Scans } from './scans.ts'
+import { hasStamps } from './stamps.ts'
+import { piecesAfter, type RowTable } from './tables/item-table.ts'
+import type { Tables } from './tables/tables.ts'
+import { transactionKeys } from './transactions.ts'
 
 type Later<T> = T | Promise<Awaited<T>>
 
 export class Items {
   readonly #reader: StoreReader
-  readonly #scans: Scans
   readonly #loader: Loader
-  readonly #layout: Layout
+  readonly #tables: Tables
 
-  constructor({ loader, layout }: FileParts, reader: StoreReader, scans: Scans) {
+  constructor({ loader, tables }: FileParts, reader: StoreReader) {
     this.#reader = reader
-    this.#scans = scans
     this.#loader = loader
-    this.#layout = layout
+    this.#tables = tables
   }
 
   get<T>(key: Buffer, use: (image: Image | undefined) => T): Later<T> {
     const reader = this.#reader
-    const { isCold, mustResume } = this.#loader
-    const hot = reader.hotItem(key)
+    const hot = this.#loader.isClosed ? undefined : reader.hotItem(key)
     if (hot) return use(hot)
-    if (isCold || mustResume) return this.with([key], () => use(reader.getRequested(key)))
-    return use(reader.getRequested(key))
+    const read = () => use(reader.getRequested(key))
+    return this.#loader.with([this.#tables.items().keyOf(key)], read, 'requests', piecesAfter) as Later<T>
   }
 
-  /** Runs `work` when the readers can get these items, and the transaction's own rows, without waiting. */
+  /** Runs `work` when the readers can get these items, their stamps and the transaction's own rows without waiting. */
   with<T>(keys: Uint8Array[], work: () => T, transaction?: TransactionRows): Later<T> {
-    const loader = this.#loader
-    if (loader.mustResume) return after(loader.resume(), () => this.with(keys, work, transaction) as T)
-    if (!loader.isCold) return work()
-    const missing = keys.filter(key => !loader.isRecent(key))
-    const load = this.#loadOf(missing)
-    if (transaction) load.tasks.push(...loader.rowPages.transaction(transaction))
-    return after(loader.forRequest(load), () => {
-      for (const key of missing) loader.noteLoaded(key)
-      return work()
-    })
+    const wanted = this.#keysOf(keys)
+    if (transaction) wanted.push(...transactionKeys(this.#tables, transaction))
+    return this.#loader.with(wanted, work, 'requests', piecesAfter) as Later<T>
   }
 
   range<T>(table: RowTable, range: RowRange, use: (page: Page) => T): Later<T> {
-    const loader = this.#loader
-    const { isCold } = loader
-    const hot = this.#reader.hotRange(table, range)
+    const reader = this.#reader
+    const hot = this.#loader.isClosed ? undefined : reader.hotRange(table, range)
     if (hot) return use(hot)
-    if (loader.mustResume) return after(loader.resume(), () => this.range(table, range, use) as T)
-    const read = () => use(this.#reader.range(table, range))
-    if (!isCold) return read()
-    const load = this.#layout.isClustered
-      ? { tasks: [loader.rowPages.range(table, range)], queries: [] }
-      : { tasks: [], queries: [inlineRange(this.#layout.rows(table), range)] }
-    const isScan = hashOf(range.to) > hashOf(range.from) + 1
-    return after(loader.forRequest(load, isScan ? 'scans' : 'requests'), read)
+    const priority = hashOf(range.to) > hashOf(range.from) + 1 ? 'scans' : 'requests'
+    const extent = this.#extentOf(table, range)
+    return this.#loader.span(extent, priority, rows => use(reader.page(table, range, rows()))) as Later<T>
   }
 
-  /** Reads an ascending range of items for a background task. The result returns the page as it is when it is called. */
+  /** Reads a range of items for a background task. The result returns the page as it is when it is called. */
   async scan(range: RowRange): Promise<() => Page> {
-    if (this.#loader.mustResume) await this.#loader.resume()
-    const scanned = this.#loader.hasColdRows ? await this.#scans.read(range) : undefined
-    return () => scanned?.() ?? this.#reader.range(undefined, range)
+    const rows = await this.#loader.span(this.#extentOf(undefined, range), 'background', rows => rows)
+    return () => this.#reader.page(undefined, range, rows(), true)
   }
 
-  /** Resolves when a background task can read and change these items without waiting. */
+  /** Resolves when these items are in the engine's cache, for a background task that reads and changes them. */
   async beforeChanging(keys: Uint8Array[]): Promise<void> {
-    if (this.#loader.mustResume) await this.#loader.resume()
-    if (this.#loader.hasColdRows) await this.#loader.forBackgroundWrites(this.#loadOf(keys))
+    await this.#loader.with(this.#keysOf(keys), () => {}, 'background', piecesAfter)
   }
 
-  /** Resolves when a new leader can read the prepared transactions, their items and the ends of the tables. */
-  async beforeLeading(): Promise<void> {
-    if (this.#loader.mustResume) await this.#loader.resume()
-    if (!this.#loader.isCold) return
-    const items = this.#layout.rows(undefined)
-    const locked = `SELECT *, (SELECT size + unicode(image) ${items.from} key = lock.key) FROM lock`
-    const others = ['prepared', 'decision LIMIT 1', 'token LIMIT 1'].map(rows => `SELECT * FROM ${rows}`)
-    const queries = [locked, ...others, ...endsSql(items)].map((sql): Query => [sql])
-    await this.#loader.forRequest({ tasks: [], queries: [{ queries }] })
+  #keysOf(keys: Uint8Array[]): Key[] {
+    const tables = this.#tables
+    const items = keys.map(key => tables.items().keyOf(key))
+    return hasStamps(tables) ? items.concat(keys.map(key => tables.get('stamp').keyOf(key))) : items
   }
 
-  #loadOf(keys: Uint8Array[]): Load {
-    const stamps = this.#layout.hasStamps ? keys.map(key => this.#loader.rowPages.stamp(key)) : []
-    if (this.#layout.isClustered || keys.length === 0)
-      return { tasks: keys.map(key => this.#loader.rowPages.row(undefined, key)).concat(stamps), queries: [] }
-    return { tasks: stamps, queries: inGroups(inlineRows(this.#layout.rows(undefined), keys)) }
+  #extentOf(table: RowTable, range: RowRange): Extent {
+    const { reverse, limit = Number.POSITIVE_INFINITY, maxBytes } = range
+    return this.#tables.items(table).extentOf({ ...boundsOf(range), reverse }, limit, maxBytes)
   }
-}
-
-function after<T>(loading: Promise<void> | undefined, work: () => T): Later<T> {
-  return loading ? (loading.then(work) as Later<T>) : work()
 }

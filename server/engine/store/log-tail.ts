@@ -1,140 +1,147 @@
 /**
- * Keeps a replica's most recent entries in its file, so that they can be restored if the log loses them. An entry is
- * written in the same transaction as its effects.
+ * Keeps a replica's most recent entries, so that they can be restored if the log loses them. An entry is committed
+ * together with its effects. Consecutive entries share a row, which is encrypted once and removed as a whole.
  */
 
-import type { Statement } from './connection.ts'
-import type { FileEncryption } from './encryption.ts'
+import { asBuffer } from '../../ports/encryption/data-key.ts'
+import { damageError } from './failure.ts'
 import type { FileParts } from './file-parts.ts'
-import type { Loader } from './loading/loader.ts'
-import type { Queries } from './loading/query-methods.ts'
+import type { Rows } from './tables/definitions.ts'
 
 /** This many entries survive trimming, so that the end of a shortened log can still be verified and repaired. */
 const LEAST_KEPT = 16
+/** A row ends at this size, or at this share of the limit. */
+const ROW_BYTES = 256 * 1024
+const ROW_SHARE = 1 / 16
+/** A converted tail has a row for each entry, and those are removed in steps. */
+const REMOVED_ROWS = 1024
 
 type KeptEntry = { position: number; bytes: Uint8Array }
 
 export class LogTail {
+  readonly #parts: FileParts
   readonly #maxBytes: number
-  readonly #encryption: FileEncryption
-  readonly #loader: Loader
-  readonly #add: Statement
-  readonly #remove: Statement
-  readonly #read: Statement
-  readonly #list: Statement
-  /** The entry sizes by position, oldest first. */
-  readonly #sizes = new Map<number, number>()
+  /** The entries that are in no row yet. */
+  #pending: KeptEntry[] = []
+  #pendingBytes = 0
+  /** The bytes of all rows. */
   #bytes = 0
   #last = 0
 
-  constructor({ connection: database, layout, encryption, loader }: FileParts, maxBytes: number) {
-    layout.create('tail')
-    this.#loader = loader
+  constructor(parts: FileParts, maxBytes: number) {
+    this.#parts = parts
     this.#maxBytes = maxBytes
-    this.#encryption = encryption
-    this.#add = database.prepare('INSERT INTO tail VALUES (?, ?)')
-    this.#remove = database.prepare('DELETE FROM tail WHERE position <= ?')
-    this.#read = database.prepare(
-      `SELECT position, bytes FROM tail WHERE position > ? AND ${layout.intact('tail')} ORDER BY position LIMIT 1`,
-    )
-    this.#list = database.prepare('SELECT position, length(bytes) AS size FROM tail ORDER BY position')
-    this.reload()
+    for (const [position, , bytes] of this.#sizes.rows()) {
+      this.#bytes += bytes
+      this.#last = position
+    }
+  }
+
+  get #sizes() {
+    return this.#parts.tables.get('tail_size')
   }
 
   /** The position of the oldest entry, if there is one. */
   get first(): number | undefined {
-    return this.#sizes.keys().next().value
+    const [oldest] = this.#sizes.rows()
+    return oldest?.[1] ?? this.#pending[0]?.position
   }
 
-  /** Whether entries may have been removed to make room. That leaves about three quarters of the limit. */
+  /** Whether entries may have been removed to make room. */
   get isFull(): boolean {
-    return this.#bytes > this.#maxBytes / 2
+    return this.#bytes + this.#pendingBytes > this.#maxBytes / 2
   }
 
-  /** Call this within the transaction that applies the entry. */
+  get hasPending(): boolean {
+    return this.#pending.length > 0
+  }
+
+  /** Call this right after the entry has been applied. */
   add(position: number, bytes: Uint8Array): void {
-    this.#add.run(position, this.#encryption.encrypt(bytes, ['tail', 'bytes', position]))
-    this.#sizes.set(position, bytes.length)
-    this.#bytes += bytes.length
+    this.#pending.push({ position, bytes })
+    this.#pendingBytes += bytes.length
     this.#last = position
-    if (this.#bytes > this.#maxBytes) this.#removeUpTo(this.#oldestQuarter(this.#bytes))
+    if (this.#pendingBytes >= Math.min(ROW_BYTES, this.#maxBytes * ROW_SHARE)) this.save()
   }
 
-  /** Returns the pages of the entries that are removed to make room for `bytes` more. */
-  pagesToAdd(bytes: number): Queries[] {
-    const total = this.#bytes + bytes
-    return total > this.#maxBytes ? [pagesOf(0, this.#oldestQuarter(total))] : []
+  /** Writes the pending entries as a row, and removes the oldest rows beyond the limit. Call it before each commit. */
+  save(): void {
+    const pending = this.#pending
+    if (pending.length === 0) return
+    const { tables, encryption } = this.#parts
+    const lengths = Buffer.allocUnsafe(4 * (pending.length - 1))
+    for (let at = 0; at < pending.length - 1; at++) lengths.writeUInt32BE(pending[at]!.bytes.length, 4 * at)
+    const joined = Buffer.concat(pending.map(({ bytes }) => bytes))
+    tables.get('tail').put([this.#last, encryption.encrypt(joined, ['tail', 'bytes', this.#last]), lengths])
+    this.#sizes.put([this.#last, pending[0]!.position, joined.length])
+    this.#bytes += joined.length
+    this.#pending = []
+    this.#pendingBytes = 0
+    this.#removeWhile(position => this.#bytes > this.#maxBytes && position < this.#last)
   }
 
-  /** Resolves when the entries after `after` up to `upTo` can be read or trimmed. Errors: those of `Loader`. */
-  load(after: number, upTo: number): Promise<void> {
-    return this.#loader.background(pagesOf(after, upTo))
+  /** Resolves when the entries after `after` up to `upTo` are in the system's cache. Errors: those of `Loader`. */
+  async load(after: number, upTo: number): Promise<void> {
+    const tail = this.#parts.tables.get('tail')
+    for (const [position, first] of this.#sizes.rows({ after: [after] })) {
+      if (first > upTo) return
+      await this.#parts.loader.with([tail.keyOf(position)], () => {}, 'background')
+    }
   }
 
   /** Whether `trim` would remove anything. */
   needsTrim(upTo: number): boolean {
-    return this.#holds(Math.min(upTo, this.#last - LEAST_KEPT))
+    const [oldest] = this.#sizes.rows()
+    return oldest !== undefined && oldest[0] <= Math.min(upTo, this.#last - LEAST_KEPT)
   }
 
-  /** Removes the entries up to `upTo`, except for the last few. Call it within a transaction. */
+  /** Removes the rows whose entries all lie at or before `upTo`, except for the last few entries. */
   trim(upTo: number): void {
-    this.#removeUpTo(Math.min(upTo, this.#last - LEAST_KEPT))
+    this.#removeWhile(position => position <= Math.min(upTo, this.#last - LEAST_KEPT))
   }
 
-  #holds(upTo: number): boolean {
-    const [oldest] = this.#sizes.keys()
-    return oldest !== undefined && oldest <= upTo
-  }
-
-  #removeUpTo(upTo: number): void {
-    if (!this.#holds(upTo)) return
-    for (const [position, size] of this.#sizes) {
-      if (position > upTo) break
-      this.#sizes.delete(position)
-      this.#bytes -= size
+  #removeWhile(isRemoved: (position: number) => boolean): void {
+    const { tables, garbage } = this.#parts
+    for (const [position, , bytes] of this.#sizes.rows().take(REMOVED_ROWS)) {
+      if (!isRemoved(position)) return
+      tables.get('tail').delete([position])
+      this.#sizes.delete([position])
+      this.#bytes -= bytes
+      garbage.addTail(bytes)
     }
-    this.#remove.run(upTo)
   }
 
   /** Returns about `maxBytes` of the entries after `after`, and at least one if any exists. */
   read(after: number, maxBytes: number): KeptEntry[] {
     const found: KeptEntry[] = []
-    for (let bytes = 0, last = after; bytes < maxBytes; ) {
-      const entry = this.#read.get(last) as KeptEntry | undefined
-      if (!entry) break
-      found.push({ ...entry, bytes: this.#encryption.decrypt(entry.bytes, ['tail', 'bytes', entry.position]) })
+    let bytes = 0
+    for (const entry of this.#from(after)) {
+      if (entry.position <= after) continue
+      found.push(entry)
       bytes += entry.bytes.length
-      last = entry.position
+      if (bytes >= maxBytes) break
     }
     return found
   }
 
-  /** Reloads the sizes from the file after a rollback. */
-  reload(): void {
-    this.#sizes.clear()
-    this.#bytes = 0
-    this.#last = 0
-    for (const row of this.#list.all()) {
-      const { position, size } = row as { position: number; size: number }
-      this.#sizes.set(position, size)
-      this.#bytes += size
-      this.#last = position
+  *#from(after: number): Generator<KeptEntry> {
+    const { keyspace, tables } = this.#parts
+    for (const [position] of this.#sizes.rows({ after: [after] })) {
+      const row = tables.get('tail').get(position)
+      if (!row) throw keyspace.failed(damageError('a row of the log tail is missing'))
+      yield* this.#entriesOf(row)
     }
+    yield* this.#pending
   }
 
-  /** Returns the last entry to remove from a full tail. Freeing a quarter makes that rare. The last entry stays. */
-  #oldestQuarter(total: number): number {
-    let bytes = total
-    let upTo = 0
-    for (const [position, size] of this.#sizes) {
-      if (bytes <= this.#maxBytes * 0.75 || position === this.#last) break
-      bytes -= size
-      upTo = position
+  *#entriesOf([last, stored, lengths]: Rows['tail']): Generator<KeptEntry> {
+    const joined = this.#parts.encryption.decrypt(stored, ['tail', 'bytes', last])
+    const earlier = lengths.length / 4
+    let start = 0
+    for (let at = 0; at <= earlier; at++) {
+      const end = at < earlier ? start + asBuffer(lengths).readUInt32BE(4 * at) : joined.length
+      yield { position: last - earlier + at, bytes: joined.subarray(start, end) }
+      start = end
     }
-    return upTo
   }
-}
-
-function pagesOf(after: number, upTo: number): Queries {
-  return { queries: [['SELECT unicode(bytes) FROM tail WHERE position > ? AND position <= ?', after, upTo]] }
 }

@@ -1,18 +1,5 @@
-/** The arithmetic of reading a range of keys in batches. */
+/** The arithmetic of ranges of item keys. */
 import type { RowRange } from './rows.ts'
-
-/** Rows are fetched in batches, which is faster than one by one and limits the rows read in vain. */
-export const FIRST_ROWS = 32
-const MAX_ROWS = 1024
-
-/** Estimates how many more rows fit in a page from the number and size of those so far. */
-export function nextRows(
-  rows: number,
-  bytes: number,
-  { maxBytes, limit = Number.POSITIVE_INFINITY }: RowRange,
-): number {
-  return Math.max(1, Math.min(MAX_ROWS, limit - rows, Math.ceil(((maxBytes - bytes) * rows) / bytes)))
-}
 
 /** Returns the lowest key above `key`. */
 export function following(key: Uint8Array): Buffer {

@@ -1,89 +1,100 @@
-/** Rewrites the cells of a partition file with the current data key, a page of rows at a time. */
+/** Rewrites the cells of a store with the current data key, a page of rows at a time. */
 
 import { pack } from 'msgpackr/pack'
 import { unpack } from 'msgpackr/unpack'
 import { keyIdOf } from '../../ports/encryption/data-key.ts'
-import { type ColumnValue, cellOf, ENCRYPTED_TABLES, type EncryptedTable } from './encrypted-columns.ts'
-import type { Query } from './loading/query-methods.ts'
-import type { Store } from './store.ts'
-
-type Row = Record<string, ColumnValue>
-type Stored = string | Uint8Array | null
+import { itemCell } from './encryption.ts'
+import type { FileParts } from './file-parts.ts'
+import { following } from './ranges.ts'
+import { cellOf, DEFINITIONS, type Stored, type TableName, type Value } from './tables/definitions.ts'
+import type { ItemTable } from './tables/item-table.ts'
 
 /** Requests wait while a page is rewritten, so pages are small. */
 const PAGE_ROWS = 128
 const PAGE_BYTES = 256 * 1024
 
-/** Rewrites the next page and returns the number of bytes written. Call it within a transaction. */
-export function reencryptPage(store: Store): number {
-  const { cursor = { table: 0, rows: 0 }, ...state } = store.encryption.state!
-  if (state.phase !== 'rows') return 0
-  for (let { table, key } = cursor; table < ENCRYPTED_TABLES.length; table++, key = undefined) {
-    const cells = ENCRYPTED_TABLES[table]!
-    const rows = readPage(store, cells, key)
-    if (rows.length === 0) continue
-    const last = pack(cells.key.map(name => rows.at(-1)![name])).toString('base64')
-    store.encryption.save({ ...state, cursor: { table, key: last, rows: cursor.rows + rows.length } })
-    return cells.columns.reduce((bytes, column) => bytes + rewrite(store, cells, column, rows), 0)
+/** The cursor's `table` counts these, then the items, and then the local indexes. */
+const TABLES: TableName[] = ['lock', 'change', 'changed_entry', 'tail']
+
+/** `rewrite` returns the number of bytes that it has written. */
+type Cells = { key: Value[]; bytes: number; rewrite(): number }
+
+/**
+ * Loads the next page, and returns a function that rewrites it and returns the number of bytes written. Call that within
+ * a transaction. Errors: those of `Loader`.
+ */
+export async function loadPageToReencrypt(parts: FileParts): Promise<() => number> {
+  const { encryption, tables } = parts
+  const { state } = encryption
+  // The transaction itself adopts a new key.
+  if (encryption.hasNewKey || state?.phase !== 'rows') return () => 0
+  const { cursor = { table: 0, rows: 0 }, ...rest } = state
+  const end =
+    TABLES.length +
+    1 +
+    tables
+      .get('local_statistics')
+      .rows()
+      .reduce((most, [at]) => Math.max(most, at + 1), 0)
+  const after: Value[] | undefined = cursor.key === undefined ? undefined : unpack(Buffer.from(cursor.key, 'base64'))
+  const rows = await load(parts, cursor.table, after)
+  return () => {
+    if (encryption.state !== state) return 0
+    const page = firstPage(rows())
+    const key = page.length > 0 ? pack(page.at(-1)!.key).toString('base64') : undefined
+    const table = key === undefined ? cursor.table + 1 : cursor.table
+    if (table >= end) encryption.save({ ...rest, phase: 'file', hasPlaintext: false })
+    else encryption.save({ ...rest, cursor: { table, key, rows: cursor.rows + page.length } })
+    return page.reduce((bytes, { rewrite }) => bytes + rewrite(), 0)
   }
-  store.encryption.save({ ...state, phase: store.path === ':memory:' ? 'done' : 'file', hasPlaintext: false })
-  return 0
 }
 
-/** Reads the next rows and those after them, into whose pages the growing rows are moved. Errors: those of `Loader`. */
-export function loadPageToReencrypt(store: Store): Promise<void> {
-  const { hasNewKey, state } = store.encryption
-  const cursor = hasNewKey ? undefined : state?.cursor
-  const queries = ENCRYPTED_TABLES.slice(cursor?.table)
-    .filter(({ table }) => store.layout.has(table))
-    .map((cells, at) => rowsAfter(store, cells, at === 0 ? cursor?.key : undefined, 4 * PAGE_ROWS, '1'))
-  return store.loader.background({ queries, maxBytes: 2 * PAGE_BYTES })
-}
-
-function rowsAfter(
-  { layout }: Store,
-  { table, key }: EncryptedTable,
-  cursor: string | undefined,
-  limit: number,
-  intact: string,
-): Query {
-  const after: ColumnValue[] = cursor === undefined ? [] : unpack(Buffer.from(cursor, 'base64'))
-  const where = after.length > 0 ? `AND (${key}) > (${key.map(() => '?')})` : ''
-  return [`SELECT * FROM ${layout.source(table)} WHERE ${intact} ${where} ORDER BY ${key} LIMIT ${limit}`, ...after]
-}
-
-function readPage(store: Store, cells: EncryptedTable, cursor: string | undefined): Row[] {
-  if (!store.layout.has(cells.table)) return []
-  const [sql, ...after] = rowsAfter(store, cells, cursor, PAGE_ROWS, store.layout.intact(cells.table))
-  const statement = store.connection.prepare(sql)
-  statement.setReadBigInts(true)
-  const rows: Row[] = []
-  let bytes = 0
-  for (const row of statement.iterate(...after)) {
-    rows.push(row)
-    for (const column of cells.columns) bytes += (row[column] as Stored)?.length ?? 0
-    if (bytes >= PAGE_BYTES) break
-  }
-  return rows
-}
-
-function rewrite(store: Store, cells: EncryptedTable, column: string, rows: Row[]): number {
-  const { connection, encryption, writer } = store
-  const { table, key } = cells
+function firstPage(rows: Iterable<Cells>): Cells[] {
+  const page: Cells[] = []
   let bytes = 0
   for (const row of rows) {
-    const stored = row[column] as Stored
-    if (stored === null || keyIdOf(stored) === encryption.state!.keys.keyId) continue
-    const cell = cellOf(cells, column, name => row[name]!)
-    const value = encryption.decrypt(stored, cell)
-    const image = () => ({ json: value.toString(), size: Number(row.size) })
-    if (table === 'item') writer.put(row.key as Uint8Array, image())
-    else if (table === 'local_index') writer.putLocal(Number(row.number), row.key as Uint8Array, image())
-    else {
-      const update = connection.cached(`UPDATE ${table} SET ${column} = ? WHERE (${key}) = (${key.map(() => '?')})`)
-      update.run(encryption.encrypt(value, cell), ...key.map(name => row[name]!))
-    }
-    bytes += stored.length
+    bytes += row.bytes
+    if (page.push(row) >= PAGE_ROWS || bytes >= PAGE_BYTES) break
   }
-  return bytes
+  return page
+}
+
+async function load(parts: FileParts, table: number, after: Value[] | undefined): Promise<() => Iterable<Cells>> {
+  const { tables, loader } = parts
+  const name = TABLES[table]
+  if (name) {
+    const amount = { rows: PAGE_ROWS, bytes: 2 * PAGE_BYTES }
+    return tables.any(name).load({ after }, amount, rows => () => rows().map(row => cellsOf(parts, name, row)))
+  }
+  const items = tables.items(table === TABLES.length ? undefined : table - TABLES.length - 1)
+  const extent = items.extentOf({ from: after && following(after[0] as Uint8Array) }, PAGE_ROWS, PAGE_BYTES)
+  const cells = ({ at, size, stored }: { at: string; size: number; stored: Stored }) =>
+    imageOf(parts, items, items.itemKey(at), stored, size)
+  return loader.span(extent, 'background', rows => () => items.items(rows()).map(cells))
+}
+
+function imageOf({ encryption }: FileParts, items: ItemTable, key: Buffer, stored: Stored, size: number): Cells {
+  const rewrite = () => {
+    if (keyIdOf(stored) === encryption.state!.keys.keyId) return 0
+    const cell = itemCell(items.number, key, size)
+    items.put(key, encryption.encrypt(encryption.decrypt(stored, cell), cell), size, size)
+    return stored.length
+  }
+  return { key: [key], bytes: size, rewrite }
+}
+
+function cellsOf({ encryption, tables }: FileParts, name: TableName, row: Value[]): Cells {
+  const { columns, keyColumns, encrypted } = DEFINITIONS[name]
+  const places = encrypted!.columns.map(column => columns.indexOf(column)).filter(at => row[at] !== null)
+  const bytes = places.reduce((sum, at) => sum + (row[at] as Stored).length, 0)
+  const rewrite = () => {
+    if (places.every(at => keyIdOf(row[at] as Stored) === encryption.state!.keys.keyId)) return 0
+    for (const at of places) {
+      const cell = cellOf(name, columns[at]!, row)
+      row[at] = encryption.encrypt(encryption.decrypt(row[at] as Stored, cell), cell)
+    }
+    tables.any(name).put(row)
+    return bytes
+  }
+  return { key: row.slice(0, keyColumns), bytes, rewrite }
 }

@@ -45,8 +45,8 @@ export type AppliedState = RowStatistics & {
 }
 
 /**
- * Orders the versions of an item in a global table. `time` is in epoch microseconds, and `origin` is the ID of the
- * replica that wrote the version. A tombstone has `deletedAt`, in epoch milliseconds, which differs between regions.
+ * Orders the versions of an item in a global table. `time` is in epoch microseconds, and `origin` is the member ID of the
+ * region that wrote the version. A tombstone has `deletedAt`, in epoch milliseconds, which differs between regions.
  */
 export type Stamp = { time: number; origin: string; deletedAt?: number }
 
@@ -144,6 +144,3 @@ export type TokenRow = {
 
 /** Names the decision and the client token that some work reads or changes. */
 export type TransactionRows = { transaction?: string; token?: string }
-
-/** The unique column by which each table of transactions is searched. */
-export const TRANSACTION_KEYS = { decision: 'tx', token: 'token' } as const

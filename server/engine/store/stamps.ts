@@ -1,15 +1,14 @@
 /**
  * The rows that only a global table has: the stamp of each item and deletion, and the outbox, which lists the keys that
- * this region has written. Both tables are created with the first stamp.
+ * this region has written.
  */
-import type { Connection, Remembered } from './connection.ts'
+import type { Later, Priority } from './engines/engine.ts'
 import type { FileParts } from './file-parts.ts'
-import type { Layout } from './layout/layout.ts'
-import type { Loader } from './loading/loader.ts'
-import type { Query } from './loading/query-methods.ts'
 import { following } from './ranges.ts'
-import type { ReadTransaction } from './read-transaction.ts'
 import type { Stamp } from './rows.ts'
+import type { Rows } from './tables/definitions.ts'
+import type { Bounds } from './tables/ordering.ts'
+import type { Remembered, Tables } from './tables/tables.ts'
 
 /** An item that was written before its table became global has no stamp. */
 export type StampedKey = { key: Buffer; stamp: Stamp | undefined }
@@ -23,82 +22,73 @@ export type Obsolete = { tombstonesBefore: number; outboxBefore: number }
 /** One entry removes at most this many rows from each table, so that requests are not delayed. */
 const COLLECT_ROWS = 200
 
-type StampColumns = [time: number, origin: string, deletedAt: number | null]
-
-const OLD_TOMBSTONES = `SELECT key FROM stamp WHERE deleted_at < ? ORDER BY deleted_at, key LIMIT ${COLLECT_ROWS}`
-/** The newest row always stays, because the next one continues its numbers. */
-const OLD_OUTBOX = `SELECT max(last) FROM (SELECT last, time FROM outbox ORDER BY last LIMIT ${COLLECT_ROWS})
-  WHERE time < ? AND last < (SELECT max(last) FROM outbox)`
-
-const OLDEST_TIMES = `SELECT (SELECT min(deleted_at) FROM stamp WHERE deleted_at IS NOT NULL),
-  (SELECT min(time) FROM (SELECT last, time FROM outbox ORDER BY last LIMIT ${COLLECT_ROWS})
-    WHERE last < (SELECT max(last) FROM outbox))`
+/** The name of the setting that is true from the first stamp on. */
+export const STAMPS_SETTING = 'stamps'
 
 /** The times of the oldest rows that may be removed. */
-type OldestTimes = [tombstone: number | null, outbox: number | null]
+type OldestTimes = { tombstone: number; outbox: number }
 
-/** Returns the queries that read the pages which `StampWriter.collect` changes. */
-export function obsoleteRows({ tombstonesBefore, outboxBefore }: Obsolete): Query[] {
-  return [
-    [`SELECT time FROM stamp WHERE key IN (${OLD_TOMBSTONES})`, tombstonesBefore],
-    [OLD_OUTBOX, outboxBefore],
-  ]
+export function hasStamps(tables: Tables): boolean {
+  return tables.settings.get(STAMPS_SETTING) === true
+}
+
+/** The newest row of the outbox always stays, because the next one continues its numbers. */
+function removableOutbox(tables: Tables): Bounds {
+  return { to: [tables.get('outbox').count.last], isQueue: true }
+}
+
+/** Runs `use` when the rows that `StampWriter.collect` examines are in memory. Errors: those of `Loader`. */
+export function withOldest<T>(
+  tables: Tables,
+  priority: Priority,
+  use: (tombstones: () => Generator<Rows['stamp']>, outbox: () => Generator<Rows['outbox']>) => T,
+): Later<T> {
+  const amount = { rows: COLLECT_ROWS }
+  const withOutbox = (tombstones: () => Generator<Rows['stamp']>) =>
+    tables.get('outbox').load({ isQueue: true }, amount, outbox => use(tombstones, outbox), priority)
+  return tables.get('stamp').index.load({ isQueue: true }, amount, withOutbox, priority) as Later<T>
 }
 
 export class StampReader {
-  readonly #database: Connection
-  readonly #layout: Layout
-  readonly #loader: Loader
-  readonly #readTransaction: ReadTransaction
-  readonly #get: string
-  readonly #head: Remembered<number>
+  readonly #parts: FileParts
   readonly #oldest: Remembered<OldestTimes>
 
-  constructor({ connection, layout, loader, readTransaction }: FileParts) {
-    this.#database = connection
-    this.#layout = layout
-    this.#loader = loader
-    this.#readTransaction = readTransaction
-    this.#get = `SELECT time, origin, deleted_at FROM stamp WHERE key = ? AND ${layout.intact('stamp')}`
-    this.#head = connection.remember(() =>
-      layout.hasStamps ? this.#all<[number]>('SELECT ifnull(max(last), 0) FROM outbox')[0]![0] : 0,
-    )
-    this.#oldest = connection.remember(() =>
-      layout.hasStamps ? this.#all<OldestTimes>(OLDEST_TIMES)[0]! : [null, null],
+  constructor(parts: FileParts) {
+    const { tables } = parts
+    this.#parts = parts
+    this.#oldest = tables.remember(['stamp', 'outbox'], () =>
+      hasStamps(tables)
+        ? this.#timesOf(tables.get('stamp').index.rows({ isQueue: true }), tables.get('outbox').rows({ isQueue: true }))
+        : this.#timesOf([], []),
     )
   }
 
   /** Call this within `Items.with`. */
   get(key: Uint8Array): Stamp | undefined {
-    if (!this.#layout.hasStamps) return undefined
-    this.#readTransaction.begin()
-    const row = this.#database.arrays(this.#get).get(key) as StampColumns | undefined
+    const { tables } = this.#parts
+    const row = hasStamps(tables) ? tables.get('stamp').get(key) : undefined
     return row && stampOf(row)
   }
 
   /** Lists the items and tombstones from `from` up to `until`, which is `to` unless there are more than `limit`. */
   async list(from: Buffer, to: Buffer, limit: number): Promise<{ keys: StampedKey[]; until: Buffer }> {
-    const items = this.#layout.rows(undefined)
-    const range = `key >= ? AND key < ? ORDER BY key LIMIT ${limit}`
-    const itemSql = `SELECT key, ${items.keyChecksum} ${items.fromKeys} ${range}`
-    const stampSql = (intact: string) => `SELECT key, time, origin, deleted_at FROM stamp WHERE ${intact} AND ${range}`
-    const loaded = this.#layout.hasStamps ? [itemSql, stampSql('1')] : [itemSql]
-    await this.#loader.background({ queries: loaded.map(sql => [sql, from, to]) })
-
-    this.#readTransaction.begin()
-    const itemRows = this.#all<[Uint8Array, number]>(itemSql, from, to)
-    const stampRows = this.#layout.hasStamps
-      ? this.#all<[Uint8Array, ...StampColumns]>(stampSql(this.#layout.intact('stamp')), from, to)
-      : []
-    const ends = [itemRows, stampRows].flatMap(rows => (rows.length === limit ? following(rows.at(-1)![0]) : []))
+    const { tables, loader } = this.#parts
+    const items = tables.items()
+    const extent = items.extentOf({ from, to }, limit, Number.POSITIVE_INFINITY)
+    const loaded = await loader.span(extent, 'background', rows => rows)
+    const [itemKeys, stampRows] = await tables
+      .get('stamp')
+      .load({ from: [from], to: [to] }, { rows: limit }, stamps => {
+        const keys = items.items(loaded()).map(({ at }) => items.itemKey(at))
+        return [keys.take(limit).toArray(), stamps().take(limit).toArray()] as const
+      })
+    const ends = [itemKeys, stampRows.map(([key]) => key)].flatMap(keys =>
+      keys.length === limit ? following(keys.at(-1)!) : [],
+    )
     const until = [to, ...ends].sort(Buffer.compare)[0]!
-    const stamps = new Map<string, Stamp | undefined>()
-    for (const [key, checksum] of itemRows) {
-      items.checkKey(key, checksum)
-      stamps.set(nameOf(key), undefined)
-    }
-    for (const [key, ...columns] of stampRows)
-      if (columns[2] !== null || stamps.has(nameOf(key))) stamps.set(nameOf(key), stampOf(columns))
+    const stamps = new Map<string, Stamp | undefined>(itemKeys.map(key => [nameOf(key), undefined]))
+    for (const row of stampRows)
+      if (row[3] !== null || stamps.has(nameOf(row[0]))) stamps.set(nameOf(row[0]), stampOf(row))
     const end = nameOf(until)
     const names = [...stamps.keys()].filter(name => name < end).sort()
     return { keys: names.map(name => ({ key: Buffer.from(name, 'latin1'), stamp: stamps.get(name) })), until }
@@ -106,71 +96,79 @@ export class StampReader {
 
   /** Returns the number of the last key in the outbox, or 0. */
   head(): number {
-    return this.#head.get()
+    return this.#parts.tables.get('outbox').count.last
   }
 
   /** Returns the rows with about `limit` keys after the number `after`. Errors: those of `Loader`. */
   async outbox(after: number, limit: number): Promise<OutboxRow[]> {
-    const sql = (intact: string) => `SELECT last, time, keys FROM outbox WHERE ${intact} AND last > ?1
-      AND last <= ifnull((SELECT min(last) FROM outbox WHERE last >= ?1 + ${limit}), ?1 + ${limit}) ORDER BY last`
-    await this.#loader.background({ queries: [[sql('1'), after]] })
-    if (!this.#layout.hasStamps) return []
-    this.#readTransaction.begin()
-    return this.#all<[number, number, Uint8Array]>(sql(this.#layout.intact('outbox')), after).map(
-      ([last, time, packed]) => {
+    if (after >= this.head()) return []
+    return this.#parts.tables.get('outbox').load({ after: [after] }, { rows: limit }, rows => {
+      const found: OutboxRow[] = []
+      for (const [last, time, packed] of rows()) {
         const keys = unpackKeys(Buffer.from(packed))
-        return { first: last - keys.length + 1, time, keys }
-      },
-    )
+        found.push({ first: last - keys.length + 1, time, keys })
+        if (last >= after + limit) break
+      }
+      return found
+    })
   }
 
   /** Whether `StampWriter.collect` would remove anything. Errors: those of `Loader`. */
   async has({ tombstonesBefore, outboxBefore }: Obsolete): Promise<boolean> {
-    if (!this.#layout.hasStamps) return false
-    if (!this.#oldest.isKnown()) await this.#loader.background({ queries: [[OLDEST_TIMES]] })
-    const [tombstone, outbox] = this.#oldest.get()
-    return (tombstone !== null && tombstone < tombstonesBefore) || (outbox !== null && outbox < outboxBefore)
+    const { tables } = this.#parts
+    if (!hasStamps(tables)) return false
+    const isDue = ({ tombstone, outbox }: OldestTimes) => tombstone < tombstonesBefore || outbox < outboxBefore
+    if (this.#oldest.isKnown()) return isDue(this.#oldest.get())
+    return withOldest(tables, 'background', (tombstones, outbox) => {
+      this.#oldest.set(this.#timesOf(tombstones(), outbox()))
+      return isDue(this.#oldest.get())
+    })
   }
 
-  #all<Row>(sql: string, ...parameters: (number | Uint8Array)[]): Row[] {
-    return this.#database.arrays(sql).all(...parameters) as unknown as Row[]
+  #timesOf([tombstone]: Iterable<Rows['stamp']>, outbox: Iterable<Rows['outbox']>): OldestTimes {
+    const rows = Iterator.from(outbox).take(COLLECT_ROWS)
+    const times = rows.filter(([last]) => last < this.head()).map(([, time]) => time)
+    return { tombstone: tombstone?.[3] ?? Number.POSITIVE_INFINITY, outbox: Math.min(...times) }
   }
 }
 
 /** Only apply uses it. */
 export class StampWriter {
-  readonly #database: Connection
-  readonly #layout: Layout
+  readonly #tables: Tables
 
-  constructor({ connection, layout }: FileParts) {
-    this.#database = connection
-    this.#layout = layout
+  constructor({ tables }: FileParts) {
+    this.#tables = tables
   }
 
+  /** This reads the old stamp, which may be a tombstone. */
   set(key: Uint8Array, { time, origin, deletedAt }: Stamp): void {
-    this.#layout.createStamps()
-    this.#database.cached('INSERT OR REPLACE INTO stamp VALUES (?, ?, ?, ?)').run(key, time, origin, deletedAt ?? null)
+    const stamps = this.#tables.get('stamp')
+    if (!hasStamps(this.#tables)) this.#tables.settings.set(STAMPS_SETTING, true)
+    stamps.remove(key)
+    stamps.put([key, time, origin, deletedAt ?? null])
   }
 
   /** Appends the keys that this region has written at `time`. */
   offer(keys: Uint8Array[], time: number): void {
-    this.#database
-      .cached('INSERT INTO outbox VALUES ((SELECT ifnull(max(last), 0) FROM outbox) + ?, ?, ?)')
-      .run(keys.length, time, packKeys(keys))
+    const outbox = this.#tables.get('outbox')
+    outbox.put([outbox.count.last + keys.length, time, packKeys(keys)])
   }
 
   collect({ tombstonesBefore, outboxBefore }: Obsolete): void {
-    if (!this.#layout.hasStamps) return
-    this.#database.cached(`DELETE FROM stamp WHERE key IN (${OLD_TOMBSTONES})`).run(tombstonesBefore)
-    this.#database.cached(`DELETE FROM outbox WHERE last <= (${OLD_OUTBOX})`).run(outboxBefore)
+    if (!hasStamps(this.#tables)) return
+    const [stamps, outbox] = [this.#tables.get('stamp'), this.#tables.get('outbox')]
+    const tombstones = stamps.index.rows({ to: [tombstonesBefore], isQueue: true })
+    for (const row of tombstones.take(COLLECT_ROWS).toArray()) stamps.delete(row)
+    const oldest = outbox.rows(removableOutbox(this.#tables)).take(COLLECT_ROWS).toArray()
+    for (const row of oldest.slice(0, oldest.findLastIndex(([, time]) => time < outboxBefore) + 1)) outbox.delete(row)
   }
 
   clear(): void {
-    if (this.#layout.hasStamps) for (const table of ['stamp', 'outbox']) this.#database.exec(`DELETE FROM ${table}`)
+    if (hasStamps(this.#tables)) for (const name of ['stamp', 'outbox'] as const) this.#tables.get(name).clear()
   }
 }
 
-function stampOf([time, origin, deletedAt]: StampColumns): Stamp {
+function stampOf([, time, origin, deletedAt]: Rows['stamp']): Stamp {
   return deletedAt === null ? { time, origin } : { time, origin, deletedAt }
 }
 

@@ -1,196 +1,113 @@
 /**
- * The only way to change a partition's state. Only apply uses it.
- *
- * A commit writes every changed page to the WAL, which is nearly one page per row, so many entries share a commit.
- * Readers use the same connection and see uncommitted rows. After a crash those are replayed from the log.
+ * The only way to change a partition's state. Only apply uses it. Readers see a change at once, and a later commit
+ * writes it to the database. After a crash, the changes that were not committed are replayed from the log.
  */
 
 import { ChangeWriter } from './changes.ts'
-import type { Connection, Statement } from './connection.ts'
-import type { FileEncryption } from './encryption.ts'
+import { itemCell } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
 import type { FileParts } from './file-parts.ts'
-import { ENCRYPTED } from './format.ts'
-import type { Layout } from './layout/layout.ts'
-import type { ReadTransaction } from './read-transaction.ts'
+import type { ItemEnds } from './item-ends.ts'
+import { FORMAT_SETTING } from './reader.ts'
 import type { AppliedState, Image } from './rows.ts'
 import { StampWriter } from './stamps.ts'
+import type { RowTable } from './tables/item-table.ts'
 import { TransactionWriter } from './transactions.ts'
-import type { WrittenKeys } from './written-keys.ts'
-
-/** The open transaction is committed when it exceeds this many rows or bytes. */
-const COMMIT_ROWS = 256
-const COMMIT_BYTES = 2 * 1024 * 1024
 
 export class StoreWriter {
-  /** Whether `begin` commits a full transaction. Otherwise the owner of the store must watch `fullness`. */
-  commitsWhenFull = true
   readonly transactions: TransactionWriter
   readonly changes: ChangeWriter
   readonly expiries: ExpiryWriter
   readonly stamps: StampWriter
-  readonly #database: Connection
-  readonly #layout: Layout
-  readonly #written: WrittenKeys
-  readonly #encryption: FileEncryption
-  readonly #readTransaction: ReadTransaction
-  /** The size of the open transaction. `#rows` is 0 only if none is open. */
-  #rows = 0
-  #bytes = 0
-  readonly #begin: Statement
-  readonly #commit: Statement
-  readonly #setReadMark: Statement
-  readonly #countLocal: Statement
-  readonly #state: Statement
-  readonly #consumed: Statement
-  readonly #document: Statement
-  readonly #deleteDocument: Statement
+  readonly #parts: FileParts
+  readonly #ends: ItemEnds
 
-  constructor(parts: FileParts) {
-    const { connection: database, layout } = parts
-    this.#database = database
-    this.#layout = layout
-    this.#encryption = parts.encryption
-    this.#readTransaction = parts.readTransaction
-    this.#written = parts.written
+  constructor(parts: FileParts, ends: ItemEnds) {
+    this.#parts = parts
+    this.#ends = ends
     this.transactions = new TransactionWriter(parts)
-    this.changes = new ChangeWriter(parts, bytes => {
-      this.#bytes += bytes
-    })
-    this.expiries = new ExpiryWriter(database)
+    this.changes = new ChangeWriter(parts)
+    this.expiries = new ExpiryWriter(parts)
     this.stamps = new StampWriter(parts)
-    this.#begin = database.prepare('BEGIN IMMEDIATE')
-    this.#commit = database.prepare('COMMIT')
-    this.#setReadMark = database.prepare('PRAGMA data_version')
-    this.#countLocal = database.prepare(
-      `INSERT INTO local_statistics VALUES (?, ?, ?) ON CONFLICT DO UPDATE
-        SET items = items + excluded.items, bytes = bytes + excluded.bytes WHERE ${layout.intact('local_statistics')}`,
-    )
-    this.#state = database.prepare('UPDATE state SET position = ?, chain = ?, epoch = ?, items = ?, bytes = ?')
-    this.#consumed = database.prepare('INSERT OR REPLACE INTO consumed (source, position) VALUES (?, ?)')
-    this.#document = database.prepare('INSERT OR REPLACE INTO document (name, value) VALUES (?, ?)')
-    this.#deleteDocument = database.prepare('DELETE FROM document WHERE name = ?')
   }
 
-  /**
-   * Runs `work` atomically. If it throws, all uncommitted changes are rolled back, including those of earlier calls.
-   */
-  transaction(work: () => void): void {
-    this.begin()
+  /** Runs `work` atomically. If it throws, its changes are undone. */
+  transaction<T>(work: () => T): T {
+    const { keyspace, encryption } = this.#parts
     try {
-      this.#encryption.adoptKey()
-      work()
+      return keyspace.atomically(() => {
+        encryption.adoptKey()
+        return work()
+      })
     } catch (error) {
-      this.#rollBack()
+      this.#ends.forget()
       throw error
     }
   }
 
-  /** Takes the write lock until the next commit. It throws at once if another connection holds the lock. */
-  begin(): void {
-    if (this.commitsWhenFull && this.fullness > 1) this.commit()
-    if (this.#rows > 0) return
-    this.#readTransaction.end()
-    this.#begin.run()
-    this.#readTransaction.writing(true)
-    this.#rows = 1
+  /** In this and the next three methods, `before` is the size of the row that is replaced, if there is one. */
+  put(key: Uint8Array, image: Image, before: number | undefined): void {
+    if (before === undefined) this.#ends.added(key)
+    this.#put(undefined, key, image, before)
   }
 
-  /** The size of the open transaction, relative to the size at which it should be committed. */
-  get fullness(): number {
-    return Math.max(this.#rows / COMMIT_ROWS, this.#bytes / COMMIT_BYTES)
+  delete(key: Uint8Array, before: number | undefined): void {
+    this.#ends.deleted(key)
+    this.#delete(undefined, key, before)
   }
 
-  /** Whether there is anything to commit. */
-  get isOpen(): boolean {
-    return this.#rows > 0
+  putLocal(index: number, key: Uint8Array, image: Image, before: number | undefined): void {
+    this.#put(index, key, image, before)
   }
 
-  /** Writes the open transaction to the WAL without syncing. If it throws, the transaction is rolled back. */
-  commit(): void {
-    if (this.#rows === 0) return
-    try {
-      this.#commit.run()
-    } catch (error) {
-      this.#rollBack()
-      throw error
-    }
-    this.#encryption.committed()
-    this.#written.noteCommit()
-    this.#over()
-    // The first read after a commit writes a mark to the mapped -shm file. Later, the file system may be frozen.
-    this.#setReadMark.get()
+  deleteLocal(index: number, key: Uint8Array, before: number | undefined): void {
+    this.#delete(index, key, before)
   }
 
-  #rollBack(): void {
-    this.#encryption.rolledBack()
-    this.#layout.rolledBack()
-    this.#written.noteRollback()
-    // Some failures, such as a full disk, have rolled back already.
-    if (this.#database.isTransaction) this.#database.exec('ROLLBACK')
-    this.#over()
+  #put(table: RowTable, key: Uint8Array, image: Image, before: number | undefined): void {
+    const { tables, encryption, written, garbage } = this.#parts
+    const { json, size } = image
+    written.add(key)
+    tables.items(table).put(key, encryption.encrypt(json, itemCell(table, key, size)), size, before)
+    if (before !== undefined && before > 2 * size) garbage.add(before - size)
   }
 
-  #over(): void {
-    this.#rows = 0
-    this.#bytes = 0
-    this.#readTransaction.writing(false)
-  }
-
-  put(key: Uint8Array, image: Image): void {
-    this.#rows += 1
-    this.#bytes += image.json.length
-    this.#written.add(key)
-    const stored = this.#encryption.encrypt(image.json, ['item', 'image', key, image.size])
-    this.#layout.rows(undefined).put(key, stored, image.size)
-  }
-
-  delete(key: Uint8Array): void {
-    this.#rows += 1
-    this.#written.add(key)
-    this.#layout.rows(undefined).delete(key)
-  }
-
-  putLocal(index: number, key: Uint8Array, image: Image): void {
-    this.#rows += 1
-    this.#bytes += image.json.length
-    const stored = this.#encryption.encrypt(image.json, ['local_index', 'image', index, key, image.size])
-    this.#written.add(key)
-    this.#layout.rows(index).put(key, stored, image.size)
-  }
-
-  deleteLocal(index: number, key: Uint8Array): void {
-    this.#written.add(key)
-    this.#layout.rows(index).delete(key)
+  #delete(table: RowTable, key: Uint8Array, before: number | undefined): void {
+    const { tables, written, garbage } = this.#parts
+    written.add(key)
+    tables.items(table).delete(key, before)
+    garbage.add(before ?? 0)
   }
 
   countLocal(index: number, items: number, bytes: number): void {
-    this.#countLocal.run(index, items, bytes)
+    const table = this.#parts.tables.get('local_statistics')
+    const [, oldItems, oldBytes] = table.get(index) ?? [index, 0, 0]
+    table.put([index, oldItems + items, oldBytes + bytes])
   }
 
-  saveState(state: AppliedState): void {
-    this.#state.run(state.position, state.chain, state.epoch, state.items, state.bytes)
+  saveState({ position, chain, epoch, items, bytes }: AppliedState): void {
+    this.#parts.tables.get('state').put([position, chain, epoch, items, bytes])
   }
 
-  /** Sets the format unless the file has a later one. */
+  /** Sets the format unless the store has a later one. */
   raiseFormat(format: number): void {
-    if ((this.#database.prepare('PRAGMA user_version').get()!.user_version as number) % ENCRYPTED > format) return
-    this.#database.exec(`PRAGMA user_version = ${Math.floor(format) + (this.#encryption.state ? ENCRYPTED : 0)}`)
+    const { settings } = this.#parts.tables
+    if (format > (settings.get<number>(FORMAT_SETTING) ?? 0)) settings.set(FORMAT_SETTING, format)
   }
 
   saveConsumed(source: string, position: number): void {
-    this.#consumed.run(source, position)
+    this.#parts.tables.get('consumed').put([source, position])
   }
 
   /** Sets the received position unless the stored one is higher. */
   raiseConsumed(source: string, position: number): void {
-    const further = `ON CONFLICT DO UPDATE SET position = max(position, excluded.position) WHERE ${this.#layout.intact('consumed')}`
-    this.#database.prepare(`INSERT INTO consumed (source, position) VALUES (?, ?) ${further}`).run(source, position)
+    this.saveConsumed(source, Math.max(position, this.#parts.tables.get('consumed').get(source)?.[1] ?? position))
   }
 
   /** An undefined value deletes the document. */
   saveDocument(name: string, value: unknown): void {
-    if (value === undefined) this.#deleteDocument.run(name)
-    else this.#document.run(name, JSON.stringify(value))
+    const documents = this.#parts.tables.get('document')
+    if (value === undefined) documents.delete([name])
+    else documents.put([name, JSON.stringify(value)])
   }
 }

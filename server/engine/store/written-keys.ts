@@ -4,32 +4,18 @@ import { hashOf } from './ranges.ts'
 const CAPACITY = 2048
 
 export class WrittenKeys {
-  readonly #hashes = new Uint32Array(CAPACITY)
+  /** Most partitions of a large node are never written. */
+  #hashes: Uint32Array | undefined
   #count = 0
-  #committed = 0
 
   /** The number of writes so far. */
   get count(): number {
     return this.#count
   }
 
-  /** The number of writes up to the last commit, which are those that another connection sees. */
-  get committed(): number {
-    return this.#committed
-  }
-
   add(key: Uint8Array): void {
+    this.#hashes ??= new Uint32Array(CAPACITY)
     this.#hashes[this.#count++ % CAPACITY] = hashOf(key)
-  }
-
-  noteRollback(): void {
-    // Nothing that was read earlier counts as current.
-    this.#count += CAPACITY + 1
-    this.noteCommit()
-  }
-
-  noteCommit(): void {
-    this.#committed = this.#count
   }
 
   /** Whether a key from `first` to `last` may have been written since the count was `mark`. */
@@ -37,7 +23,7 @@ export class WrittenKeys {
     if (this.#count - mark > CAPACITY) return true
     const [from, to] = [hashOf(first), hashOf(last)]
     for (let at = mark; at < this.#count; at++) {
-      const hash = this.#hashes[at % CAPACITY]!
+      const hash = this.#hashes![at % CAPACITY]!
       if (hash >= from && hash <= to) return true
     }
     return false

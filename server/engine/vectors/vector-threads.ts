@@ -1,8 +1,9 @@
 /** What the vector partitions of a process share: threads, a memory budget, and turns on the request thread. */
-import { availableParallelism, totalmem } from 'node:os'
+import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
 import { Channel, type Functions } from '../../base/channel.ts'
 import type { Clock } from '../../base/clock.ts'
+import { memoryLimit } from '../../base/memory-limit.ts'
 import type { CacheMethods } from './cache-methods.ts'
 
 /** Calls run in the order in which they are made. After a thread has failed, its calls fail too. */
@@ -50,7 +51,7 @@ export class VectorThreads {
   }
 
   get limit(): number {
-    return (this.#limit ??= Math.floor(MEMORY_SHARE * Math.min(process.constrainedMemory() || Infinity, totalmem())))
+    return (this.#limit ??= Math.floor(MEMORY_SHARE * memoryLimit()))
   }
 
   /** Chooses the thread for a new cache. Threads start when they are needed, and leave one core to the requests. */

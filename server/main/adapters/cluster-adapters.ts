@@ -16,7 +16,7 @@ import { madeLogs } from '../../cluster/state/made-logs.ts'
 import { zoneForLog } from '../../cluster/state/placement.ts'
 import { isKnownToHolders } from '../../cluster/state/protocol.ts'
 import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
-import { ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
+import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { EtcdClient } from '../../ports/etcd/client.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
@@ -134,7 +134,7 @@ export async function openStorageBackend(
     logs,
     logService,
     logSpace,
-    checkpointer: new ThreadCheckpointer(),
+    engine: new RocksEngine(),
     folder,
     diskMetrics: { folder: options.dataDir },
   }

@@ -7,7 +7,8 @@ import { FatalError } from '../../base/fatal-error.ts'
 import { systemFiles } from '../../base/filesystem.ts'
 import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
-import { noCheckpointer, ThreadCheckpointer } from '../../engine/store/checkpointer.ts'
+import { memoryEngine } from '../../engine/store/engines/memory.ts'
+import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { LocalLogStore } from '../../ports/log/local/local.ts'
 import { MemoryLogStore } from '../../ports/log/memory.ts'
 import { LocalMetadata } from '../../ports/metadata/local/local.ts'
@@ -20,7 +21,7 @@ export function inMemoryData(): DataFolder {
   return {
     metadata: new LocalMetadata(':memory:', systemRandom),
     logs: new MemoryLogStore(),
-    checkpointer: noCheckpointer,
+    engine: memoryEngine,
     folder: undefined,
     diskMetrics: undefined,
   }
@@ -39,7 +40,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
     const logFolder = join(dataDir, 'log')
     const logs = await LocalLogStore.open(logFolder, logger)
     const diskMetrics = { folder: dataDir, log: { folder: logFolder } }
-    return { metadata, logs, checkpointer: new ThreadCheckpointer(), folder, diskMetrics }
+    return { metadata, logs, engine: new RocksEngine(), folder, diskMetrics }
   } catch (error) {
     await metadata.close()
     throw isOfSystem(error) ? unusable(dataDir, error) : error

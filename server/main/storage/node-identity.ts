@@ -37,7 +37,7 @@ export async function storageMember(metadata: Metadata, options: NodeOptions): P
 /** Returns the IDs of the partitions that have a file. Errors: FatalError. */
 export async function partitionFilesIn(dataDir: string): Promise<string[]> {
   const files = await readdir(await partitionsFolder(dataDir))
-  return files.flatMap(file => /^([0-9a-f-]{36})\.db$/.exec(file)?.[1] ?? [])
+  return files.flatMap(file => /^([0-9a-f-]{36})(?:\.db)?$/.exec(file)?.[1] ?? [])
 }
 
 /** A full disk does not stop the node, because its files also identify the installation. */

@@ -18,9 +18,7 @@ import { TtlSweeper } from '../../cluster/storage-node/ttl-sweeper.ts'
 import type { IndexPartitions } from '../../engine/replica/indexes/rows.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import { RecentRequests } from '../../engine/replica/recent-requests.ts'
-import type { Checkpointer } from '../../engine/store/checkpointer.ts'
-import type { Converter } from '../../engine/store/conversion/converter.ts'
-import type { OpenStore } from '../../engine/store/store.ts'
+import type { Engine } from '../../engine/store/engines/engine.ts'
 import { type VectorSettings, VectorThreads } from '../../engine/vectors/vector-threads.ts'
 import type { Common } from '../../gateway/service.ts'
 import { AppendMeter } from '../../ports/log/append-meter.ts'
@@ -38,13 +36,11 @@ export type StorageBackend = {
   logSpace?: HostDeps['logSpace']
   /** The NATS or the separate etcd that stores the logs. */
   logService?: { quorum(): Promise<Quorum>; close(): unknown }
-  checkpointer: Checkpointer
+  engine: Engine
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
-  /** The simulation replaces `fileSystem`, `openStore`, `converter` and `vectorThreads`. */
+  /** The simulation replaces `fileSystem` and `vectorThreads`. */
   fileSystem?: FileSystem
-  openStore?: OpenStore
-  converter?: Converter
   vectorThreads?: VectorThreads
   /** The sources of disk metrics. */
   diskMetrics: PartitionSources['disk']
@@ -110,7 +106,7 @@ export function createStorageHost(
     publish,
   } = options
   const { clock, logger } = base
-  const { logs, logService, checkpointer, diskMetrics, ...files } = backend
+  const { logs, logService, engine, diskMetrics, ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const { vectorThreads = new VectorThreads(clock, options) } = backend
@@ -123,7 +119,7 @@ export function createStorageHost(
     logs,
     appends,
     requests: new RecentRequests(clock),
-    checkpointer,
+    engine,
     vectorThreads,
     grace,
     childNumber,
@@ -168,7 +164,7 @@ export function createStorageHost(
   shutdown.add(() => logs.close())
   shutdown.add(() => backend.logSpace?.close?.())
   shutdown.add(() => logService?.close())
-  shutdown.add(() => checkpointer.close())
+  shutdown.add(() => engine.close())
   const sources = {
     replicas: () => host.replicas(),
     unled: () => host.unled(),

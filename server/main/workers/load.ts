@@ -1,6 +1,7 @@
 /** Measures how busy a process is, and how much room the machine has for more processes. */
 import { readFileSync } from 'node:fs'
-import { availableParallelism, cpus, totalmem } from 'node:os'
+import { availableParallelism, cpus } from 'node:os'
+import { memoryLimit } from '../../base/memory-limit.ts'
 import { cpuSeconds } from '../../telemetry/node-metrics.ts'
 import { cpuQuota } from './cpu-quota.ts'
 
@@ -38,7 +39,7 @@ export function loadMeter(served: () => number, connections: () => number | Prom
 /** For `auto`, the limit follows the CPU affinity, the cgroup's CPU quota and the memory. */
 export function processLimit(count: ProcessCount): number {
   if (count !== 'auto') return count
-  const memory = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem())
+  const memory = memoryLimit()
   return Math.max(1, Math.floor(Math.min(availableParallelism(), cpuQuota(), memory / BYTES_PER_PROCESS)))
 }
 

@@ -19,7 +19,8 @@ function mixedFormats({ nodes }: ClusterView): Problem | undefined {
     reason: 'MixedFormats',
     level: 'note',
     what: `${older.join(', ')} read${older.length === 1 ? 's' : ''} only older formats than other nodes do`,
-    doing: 'logs and files keep the older format until all nodes are upgraded',
+    doing:
+      'logs keep the older format until all nodes are upgraded, and older nodes cannot copy the files of newer ones',
   }
 }
 
@@ -37,10 +38,7 @@ function conversionProblems(node: string, { partitions }: ClusterView, reports: 
     reason: 'ConversionInProgress',
     level: 'note',
     what: `${node} has ${countFiles(files.length)} of ${megabytes} MB left to convert to the new format`,
-    doing:
-      running.length > 0
-        ? `it is converting ${running.join(', ')}`
-        : 'a file is converted when all other replicas of its partition are healthy, and none is converting',
+    doing: running.length > 0 ? `it is converting ${running.join(', ')}` : 'the other replicas serve meanwhile',
   }
   const failed = files.filter(({ failure }) => failure !== undefined)
   if (failed.length === 0) return [progress]
@@ -48,7 +46,7 @@ function conversionProblems(node: string, { partitions }: ClusterView, reports: 
     reason: 'ConversionFailed',
     level: 'risk',
     what: `${node} could not convert ${countFiles(failed.length)}; for ${failed[0]!.name}, ${failed[0]!.failure}`,
-    doing: 'the old file keeps serving, and the node tries again; free some space, or restore a damaged table',
+    doing: 'the replica stays closed, and the node tries again; free some space, or restore a damaged table',
   }
   return [failure, progress]
 }

@@ -81,9 +81,18 @@ export const active = nodeMethod('active', nothing, json<string[]>(), ({ node })
   node.ends(0).ends.flatMap(([id, , isInUse]) => (isInUse ? [id] : [])),
 )
 
-/** Begins a transfer of the partition's file and returns its number for `snapshotNext`. */
-export const snapshotOpen = nodeMethod('snapshot.open', nothing, json<number>(), ({ node, sendings }, partition) =>
-  sendings.open(node.snapshot(partition)),
+/** The newest format that the caller reads. Versions up to 0.3 send none, and ignore it. */
+const readableFormat: Codec<number> = {
+  write: (out, format) => out.json(format),
+  read: fields => (fields.isAtEnd ? 0 : fields.json<number>()),
+}
+
+/** Begins a transfer of the partition's files and returns its number for `snapshotNext`. */
+export const snapshotOpen = nodeMethod(
+  'snapshot.open',
+  readableFormat,
+  json<number>(),
+  ({ node, sendings }, partition, format) => sendings.open(node.snapshot(partition, format)),
 )
 
 const ENDED = 0

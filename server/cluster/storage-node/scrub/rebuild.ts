@@ -21,10 +21,9 @@ type FileState = { kind: 'known'; applied: AppliedEnd } | { kind: 'damaged' } | 
 
 /** Examines the closed file of a replica that stopped with `failure`. */
 async function fileStateOf(partition: string, files: PartitionFiles, failure: Error): Promise<FileState> {
-  const path = files.path(partition)
-  if (!(await files.fileSystem.exists(path))) return { kind: isDamage(failure) ? 'damaged' : 'unknown' }
+  if (await files.isAbsent(partition)) return { kind: isDamage(failure) ? 'damaged' : 'unknown' }
   try {
-    return { kind: 'known', applied: await files.inspect(path, partition) }
+    return { kind: 'known', applied: await files.applied(partition) }
   } catch (error) {
     return { kind: isDamage(error) || isDamage(failure) ? 'damaged' : 'unknown' }
   }
@@ -71,12 +70,9 @@ export function isUndecided(failure: Error): boolean {
 
 /** Replaces the file with the received one, and returns the path at which the old one is kept. */
 async function rebuild(partition: string, chunks: AsyncIterable<Uint8Array>, files: PartitionFiles): Promise<string> {
-  const aside = files.aside(partition)
-  const { fileSystem } = files
-  await receiveSnapshot(partition, chunks, files, async path => {
-    await files.deleteStore(aside)
-    for (const suffix of ['-wal', '-shm', ''])
-      if (await fileSystem.exists(path + suffix)) await fileSystem.rename(path + suffix, aside + suffix)
+  let aside = ''
+  await receiveSnapshot(partition, chunks, files, async () => {
+    aside = await files.keepStopped(partition)
   })
   return aside
 }

@@ -1,23 +1,31 @@
 /**
- * Returns the space of deleted items to a tight disk, so that other tables can use it. Until then a file keeps that
- * space for its own new items, because shrinking copies the file and closes the replica for a moment.
+ * Returns the space of deleted rows to the disk. The engine frees it only in a compaction, and compacts by itself only
+ * as far as new writes push it. A compaction rewrites the partition's files while the replica serves, so it must be
+ * worth that. The less room the disk has, the less is enough.
  */
+import { sleep } from '../../../base/clock.ts'
 import { Periodic } from '../../../base/periodic.ts'
-import { Abandoned, type Compactor } from '../compactor.ts'
+import type { Replica } from '../../../engine/replica/replica.ts'
 import type { HostedDeps } from '../deps.ts'
 import type { HostedPartition } from '../hosted-partition.ts'
-import { NoRoom } from '../partition-files.ts'
 
+const MIB = 1024 * 1024
 const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
-/** A file is shrunk if that frees this many bytes, and this share of it. */
-const LEAST_BYTES = 1024 * 1024
-const LEAST_SHARE = 0.25
+const SWEEP_PAUSE_MS = 10
 
-type ShrinkerDeps = Pick<HostedDeps, 'files' | 'checkpointer' | 'clock' | 'logger'> & {
-  compactor: Compactor
+export type DiskLevel = 'roomy' | 'tight' | 'full'
+
+/** A compaction must free this many bytes, and this share of the files. */
+const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
+  roomy: { bytes: 8 * MIB, share: 0.25 },
+  tight: { bytes: MIB, share: 0.25 },
+  full: { bytes: MIB, share: 0.02 },
+}
+
+type ShrinkerDeps = Pick<HostedDeps, 'files' | 'clock' | 'logger'> & {
   hosted(): Iterable<HostedPartition>
-  isNeeded(): boolean
+  level(): DiskLevel
 }
 
 export class Shrinker extends Periodic {
@@ -28,32 +36,44 @@ export class Shrinker extends Periodic {
     this.#deps = deps
   }
 
-  override stop(): Promise<void> {
-    super.stop()
-    return this.#deps.compactor.stop()
-  }
-
   async #round(): Promise<void> {
-    const { hosted, isNeeded, logger } = this.#deps
-    for (const partition of isNeeded() ? [...hosted()] : []) {
-      if (!this.isStarted) return
-      await this.#shrink(partition).catch(err => {
-        // The status reports a full disk, and a later round may find room.
-        if (err instanceof NoRoom || err instanceof Abandoned) return
+    const { hosted, logger } = this.#deps
+    for (const partition of [...hosted()]) {
+      const { replica } = partition
+      if (!replica || !this.#mayWorkOn(partition, replica)) continue
+      if (!replica.space.hasClearedRows && this.#freedBytes(replica) === 0) continue
+      await this.#shrink(partition, replica).catch(err => {
+        if (!this.#mayWorkOn(partition, replica)) return
         logger.warn({ err, partition: partition.id }, 'a partition file could not be shrunk; it will be tried again')
         this.runAfter(RETRY_MS)
       })
     }
   }
 
-  async #shrink(hosted: HostedPartition): Promise<void> {
-    const { files, compactor, checkpointer, logger } = this.#deps
-    const { id: partition, replica, isMovable } = hosted
-    if (!replica || !isMovable || replica.closed || replica.damage) return
-    const [{ bytes }, { reusableBytes }] = [files.sizes(partition), replica.checkpoints]
-    if (reusableBytes < Math.max(LEAST_BYTES, bytes * LEAST_SHARE) || reusableBytes > bytes) return
-    const write = (from: string, to: string) => checkpointer.compact(from, to)
-    await compactor.run(hosted, replica, { space: 1 - reusableBytes / bytes, freesSpace: true, write })
-    logger.info({ partition, bytes: reusableBytes }, 'a partition file has returned the space of its deleted items')
+  #mayWorkOn(hosted: HostedPartition, replica: Replica): boolean {
+    return this.isStarted && hosted.holds(replica) && !replica.closed && !replica.damage
+  }
+
+  /** Returns what a compaction would free, or 0 if that is not worthwhile. */
+  #freedBytes({ space }: Replica): number {
+    const level = this.#deps.level()
+    const freed = level === 'roomy' ? space.deletedBytes : space.reusableBytes
+    return freed >= Math.max(WORTHWHILE[level].bytes, space.bytes * WORTHWHILE[level].share) ? freed : 0
+  }
+
+  async #shrink(hosted: HostedPartition, replica: Replica): Promise<void> {
+    const { files, clock, logger } = this.#deps
+    const { space, partition } = replica
+    while (this.#mayWorkOn(hosted, replica) && space.hasClearedRows) {
+      await space.sweep()
+      await sleep(clock, SWEEP_PAUSE_MS)
+    }
+    const freed = this.#freedBytes(replica)
+    if (freed === 0 || !this.#mayWorkOn(hosted, replica)) return
+    const before = space.bytes
+    await space.compact(await files.hasRoomFor(before - freed))
+    await files.measure([partition])
+    const bytes = Math.max(0, before - space.bytes)
+    logger.info({ partition, bytes }, 'a partition file has returned the space of its deleted items')
   }
 }

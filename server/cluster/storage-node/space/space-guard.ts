@@ -14,17 +14,17 @@ import type { HostedDeps } from '../deps.ts'
 import type { HostedPartition } from '../hosted-partition.ts'
 import { type LedLog, LogHolds } from './log-holds.ts'
 import { ShortageExchange } from './shortage-exchange.ts'
+import type { DiskLevel } from './shrinker.ts'
 
 const MIB = 1024 * 1024
 const INTERVAL_MS = 1000
 const TIGHT_INTERVAL_MS = 100
-/** A disk is tight below this many reserves, and at least below TIGHT_BYTES. */
-const TIGHT_RESERVES = 2
+/** A disk is tight below twice its reserve, and at least below this size. */
 const TIGHT_BYTES = 256 * MIB
 /** A full disk takes growth again at this many reserves, so that it does not change its state with every checkpoint. */
 const RESUME_RESERVES = 1.1
-/** A partition on a full disk may grow while its file has this much free space within it. */
-const LEAST_REUSABLE = 2 * MIB
+/** A compaction writes new files before it deletes the old ones: those of one partition, and at most about this much. */
+const COMPACTION_BYTES = 2048 * MIB
 /** The limit of a table's logs if the size of their service is unknown. */
 const DEFAULT_LOG_LIMIT = 4096 * MIB
 /** A table may always keep this share of the logs' space, so that it does not pay for what others have filled. */
@@ -35,7 +35,7 @@ export type SpaceGuardDeps = HostedDeps & { hosted(): Iterable<HostedPartition>;
 
 export class SpaceGuard {
   readonly holds: LogHolds
-  /** The last measurements. `free` leaves out what the next checkpoints will need. */
+  /** The last measurements. `reserve` includes the room for a compaction. */
   disk: { size: number; free: number; reserve: number } | undefined
   log: LogSpace | undefined
   readonly #deps: SpaceGuardDeps
@@ -77,18 +77,20 @@ export class SpaceGuard {
     this.#exchange.stop()
   }
 
-  /** Whether checkpoints should be made early, to free the WALs and the logs. */
+  /** Whether checkpoints should be made early, to free the logs. */
   isTight(): boolean {
     return this.#isTight
   }
 
-  get isDiskTight(): boolean {
-    return this.disk !== undefined && this.disk.free < Math.max(TIGHT_BYTES, TIGHT_RESERVES * this.disk.reserve)
+  get diskLevel(): DiskLevel {
+    if (this.#own.disk) return 'full'
+    const { disk } = this
+    return disk && disk.free < Math.max(TIGHT_BYTES, disk.reserve + reserveOf(disk.size)) ? 'tight' : 'roomy'
   }
 
-  /** The free space within the files of this process. */
+  /** The space that compacting the files of this process would free. */
   get reusableBytes(): number {
-    return this.#replicas().reduce((sum, { checkpoints }) => sum + checkpoints.reusableBytes, 0)
+    return this.#replicas().reduce((sum, { space }) => sum + space.reusableBytes, 0)
   }
 
   /**
@@ -102,7 +104,7 @@ export class SpaceGuard {
       return Math.floor(Math.max(log.limitBytes * LEAST_LOG_SHARE, room / 2) / LOG_OVERHEAD)
     }
     if (!disk?.size || this.#deps.logs.isShared) return DEFAULT_LOG_LIMIT
-    return Math.floor(Math.max(disk.reserve, disk.free - disk.reserve) / 2)
+    return Math.floor(Math.max(reserveOf(disk.size), disk.free - disk.reserve) / 2)
   }
 
   #replicas(): Replica[] {
@@ -114,9 +116,8 @@ export class SpaceGuard {
   async #measureDisk(): Promise<void> {
     const space = await this.#deps.files.space()
     if (!space?.size) return
-    let { free } = space
-    for (const { replica } of this.#deps.hosted()) free -= replica?.checkpoints.pendingBytes ?? 0
-    this.disk = { size: space.size, free, reserve: reserveOf(space.size) }
+    const largest = this.#replicas().reduce((most, { space }) => Math.max(most, space.bytes), 0)
+    this.disk = { ...space, reserve: reserveOf(space.size) + Math.min(largest, COMPACTION_BYTES) }
   }
 
   async #measureLog(): Promise<void> {
@@ -142,21 +143,21 @@ export class SpaceGuard {
     if (held.size > 0) own.held = Object.fromEntries(held)
     this.#own = own
     // With a higher limit, the usual checkpoints trim the logs in time.
-    this.#isTight = this.isDiskTight || (this.logLimit < TIGHT_BYTES && logs.size() > this.logLimit / 4)
+    this.#isTight = this.diskLevel !== 'roomy' || (this.logLimit < TIGHT_BYTES && logs.size() > this.logLimit / 4)
     const full = this.#exchange.tablesAt('full', own)
     const exhausted = this.#exchange.tablesAt('exhausted', own)
-    const shortageOf = (table: string, { checkpoints }: Replica): Shortage | undefined => {
+    const shortageOf = (table: string): Shortage | undefined => {
       const { log } = own
       if (log?.level === 'exhausted') return { cause: `${log.service}-full`, refusesDeletes: true }
       if (exhausted.has(table)) return { cause: 'disk-full' }
       // A transaction that only deletes must be able to record its client token.
       if (!this.#exchange.isSystem(table)) {
         if (log?.level === 'full') return { cause: `${log.service}-full` }
-        if (full.has(table) && checkpoints.reusableBytes < LEAST_REUSABLE) return { cause: 'disk-full' }
+        if (full.has(table)) return { cause: 'disk-full' }
       }
       return held.has(table) ? { cause: 'log-held' } : undefined
     }
-    for (const { tableId, leader, replica } of led) leader.limit(shortageOf(tableId, replica))
+    for (const { tableId, leader } of led) leader.limit(shortageOf(tableId))
     if (own.disk) this.#warn('the disk is full; delete items or tables, or enlarge it', this.disk!)
     if (own.log) this.#warn('the service that stores the logs is nearly full; see `tavola status`', this.log!)
     if (own.held) this.#warn('tables cannot grow until their logs are trimmed', { waitingFor: own.held })
@@ -164,8 +165,8 @@ export class SpaceGuard {
 
   #diskLevel(): ShortageRecord['disk'] {
     if (!this.disk) return undefined
-    const { free, reserve } = this.disk
-    if (free < reserve / 2) return 'exhausted'
+    const { size, free, reserve } = this.disk
+    if (free < reserveOf(size) / 2) return 'exhausted'
     return free < reserve * (this.#own.disk ? RESUME_RESERVES : 1) ? 'full' : undefined
   }
 

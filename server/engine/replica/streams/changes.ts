@@ -7,7 +7,7 @@ import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/co
 import type { Entry } from '../../partition/entry.ts'
 import { numbered } from '../../partition/schema.ts'
 import { changesFrom, pageOf, toldBy } from '../../partition/stream-records.ts'
-import { sequenceOf } from '../../store/changes.ts'
+import { type ChangeRecords, sequenceOf } from '../../store/changes.ts'
 import type { StreamRow } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
 import type { Applier } from '../applier.ts'
@@ -66,11 +66,14 @@ export class Changes {
     if (!stream) return undefined
     const first = later(from, stream.since)
     // A reader that has caught up needs nothing from the file.
-    if (stream.until === undefined && this.#recent.from(first)) return this.#read(request)
-    return this.#store.changes.withPage(first, limit, maxBytes, () => this.#read(request))
+    if (stream.until === undefined && this.#recent.from(first)) return this.#read(request, () => [])
+    return this.#store.changes.withPage(first, limit, maxBytes, records => this.#read(request, records))
   }
 
-  #read({ label, from, limit, maxBytes }: ChangesRequest): ChangesPage | undefined {
+  #read(
+    { label, from, limit, maxBytes }: ChangesRequest,
+    records: (until: bigint) => ChangeRecords,
+  ): ChangesPage | undefined {
     this.#lease.check()
     const stream = this.#store.changes.stream(label)
     if (!stream) return undefined
@@ -78,8 +81,7 @@ export class Changes {
     const first = later(from, stream.since)
     const until = stream.until ?? LAST_SEQUENCE
     const recent = stream.until === undefined ? this.#recent.from(first) : undefined
-    const { changes, encryption } = this.#store
-    const page = pageOf(recent ?? changesFrom(changes, first, until, encryption.cipher), limit, maxBytes)
+    const page = pageOf(recent ?? changesFrom(records(until), first, this.#store.encryption.cipher), limit, maxBytes)
     const { size } = this.#traceParents
     if (size > 0) for (const row of page.rows) row.trace = this.#traceParents.of(row.sequence)
     const last = page.rows.at(-1)

@@ -1,31 +1,50 @@
-/** Converts partition files to the newest layout on a thread, in steps that the caller paces. */
+/** Converts the SQLite files of versions 0.1 to 0.3 on a thread, in steps between which the caller may give up. */
+import { FatalError } from '../../../base/fatal-error.ts'
 import { Thread } from '../../../base/thread.ts'
+import { isDamage, unreadableFile } from '../failure.ts'
+import { checkFormat, FIRST_FORMAT, ROCKSDB_FORMAT } from '../format.ts'
+import type { AppliedState } from '../rows.ts'
 import type { ConversionJob, ConversionStep, conversionMethods } from './file-conversion.ts'
+import type { FileHead } from './sqlite-file.ts'
 
 /** A step takes a fraction of a second, so a conversion can be abandoned quickly. */
-const STEP_BYTES = 2 * 1024 * 1024
+const STEP_BYTES = 4 * 1024 * 1024
 
-/** Converts one file at a time. It is a port, so that the simulation can replace the thread. */
-export interface Converter {
-  /** Begins or continues the job. Errors: damage of the old file; a digest mismatch; those of the disk. */
-  step(job: ConversionJob): Promise<ConversionStep>
-  /** Closes the files of the job, whether it is done or not. */
-  end(): Promise<void>
-  /** Frees the thread. A later step starts it again. */
-  close(): Promise<void>
+const MODULES = {
+  conversion: new URL('./file-conversion.ts', import.meta.url).href,
+  engine: new URL('../engines/rocksdb/rocksdb.ts', import.meta.url).href,
 }
 
-export class ThreadConverter implements Converter {
+/** Converts one file at a time. */
+export class Converter {
   readonly #thread = new Thread(loadingMethods)
 
-  step(job: ConversionJob): Promise<ConversionStep> {
-    return this.#thread.call('step', new URL('./file-conversion.ts', import.meta.url).href, job, STEP_BYTES)
+  /** Returns what the file has applied. Errors: FatalError if it is damaged, too new or another partition's. */
+  async inspect(path: string, partition: string): Promise<AppliedState> {
+    const head = await this.#thread.call('inspect', MODULES, path).catch(error => {
+      throw isDamage(error) ? unreadableFile(path, error) : error
+    })
+    checkFormat(`The partition file ${path} is`, head.version, ROCKSDB_FORMAT - 1)
+    if (head.version > 0 && head.version < FIRST_FORMAT)
+      throw new FatalError(`The partition file ${path} has format ${head.version}, which no release of Tavola wrote.`)
+    if ((head.partition ?? partition) !== partition)
+      throw new FatalError(`${path} belongs to partition ${head.partition}, not to ${partition}.`)
+    return head.state
   }
 
+  /** Begins or continues the job. Errors: FatalError if the old file is damaged; a digest mismatch; those of the disk. */
+  step(job: ConversionJob): Promise<ConversionStep> {
+    return this.#thread.call('step', MODULES, job, STEP_BYTES).catch(error => {
+      throw isDamage(error) ? unreadableFile(job.from, error) : error
+    })
+  }
+
+  /** Closes the files of the job, whether it is done or not. */
   end(): Promise<void> {
     return this.#thread.call('end')
   }
 
+  /** Frees the thread. A later call starts it again. */
   close(): Promise<void> {
     return this.#thread.close()
   }
@@ -34,11 +53,12 @@ export class ThreadConverter implements Converter {
 /** The thread loads the store's own modules, so that there is one definition of the layout. */
 function loadingMethods() {
   let methods: ReturnType<typeof conversionMethods> | undefined
+  const load = async ({ conversion, engine }: typeof MODULES) =>
+    (methods ??= (await import(conversion)).conversionMethods(new (await import(engine)).RocksEngine()))!
   return {
-    async step(module: string, job: ConversionJob, maxBytes: number): Promise<ConversionStep> {
-      methods ??= (await import(module)).conversionMethods()
-      return methods!.step(job, maxBytes)
-    },
-    end: (): void => methods?.end(),
+    inspect: async (modules: typeof MODULES, path: string): Promise<FileHead> => (await load(modules)).inspect(path),
+    step: async (modules: typeof MODULES, job: ConversionJob, maxBytes: number): Promise<ConversionStep> =>
+      (await load(modules)).step(job, maxBytes),
+    end: async (): Promise<void> => methods?.end(),
   }
 }

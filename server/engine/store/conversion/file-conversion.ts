@@ -1,37 +1,63 @@
 /**
- * Converts a snapshot of a partition file to the layout of format 5: it copies all rows, reads them back, and compares
- * digests. Cells are copied and hashed as they are stored, so no data key is needed. This runs on a thread.
+ * Converts a SQLite file to a store: it copies all rows, reads them back from the closed store, and compares digests.
+ * Cells are copied and hashed as they are stored, so no data key is needed. This runs on a thread.
  */
 import { createHash, type Hash } from 'node:crypto'
-import { damageError } from '../failure.ts'
-import { NewFile, readBack } from './new-file.ts'
-import { OldFile, type Row, type Rows } from './old-file.ts'
+import { createReadStream } from 'node:fs'
+import { FatalError } from '../../../base/fatal-error.ts'
+import { memoryLimit } from '../../../base/memory-limit.ts'
+import { hashRow } from '../digests.ts'
+import { ENCRYPTION_SETTING } from '../encryption.ts'
+import type { Engine } from '../engines/engine.ts'
+import { ENCRYPTED, FIRST_FORMAT } from '../format.ts'
+import { STAMPS_SETTING } from '../stamps.ts'
+import { Store } from '../store.ts'
+import type { Rows, Value } from '../tables/definitions.ts'
+import { COPIED, type CopiedTable, type FileHead, fromSqlite, keyedOf, SqliteFile } from './sqlite-file.ts'
 
 /** `to` is created. */
 export type ConversionJob = { partition: string; from: string; to: string }
 
-/** `bytes` were copied or verified in this step. `share` is the finished part of the job, of which copying is half. */
+/** `bytes` were copied or verified in this step. `share` is the finished part of the job. */
 export type ConversionStep = { bytes: number; share: number; isDone: boolean }
 
 /** Each row counts with this much more than its values, so that a step of tiny rows is not much longer than others. */
 const ROW_BYTES = 64
-/** SQLite's primary result code for a violated constraint. */
-const CONSTRAINT = 19
+/** Copying takes about this share of the time, and verifying the rest. */
+const COPY_SHARE = 0.75
 
 /** See `Converter`. */
-export function conversionMethods() {
-  let steps: Generator<ConversionStep, ConversionStep> | undefined
+export function conversionMethods(engine: Engine) {
+  let steps: AsyncGenerator<ConversionStep, ConversionStep> | undefined
   return {
-    step: (job: ConversionJob, maxBytes: number): ConversionStep => (steps ??= convert(job, maxBytes)).next().value,
-    end(): void {
+    inspect(path: string): FileHead {
+      let file: SqliteFile | undefined
+      try {
+        file = new SqliteFile(path)
+        return file.head()
+      } catch (error) {
+        throw fromSqlite(error)
+      } finally {
+        file?.close()
+      }
+    },
+    async step(job: ConversionJob, maxBytes: number): Promise<ConversionStep> {
+      steps ??= convert(engine, job, maxBytes)
+      return (await steps.next()).value
+    },
+    async end(): Promise<void> {
       const ending = steps
       steps = undefined
-      ending?.return({ bytes: 0, share: 0, isDone: false })
+      await ending?.return({ bytes: 0, share: 0, isDone: false })
     },
   }
 }
 
-function* convert({ from, to }: ConversionJob, maxBytes: number): Generator<ConversionStep, ConversionStep> {
+async function* convert(
+  engine: Engine,
+  { partition, from, to }: ConversionJob,
+  maxBytes: number,
+): AsyncGenerator<ConversionStep, ConversionStep> {
   const [copied, verified] = [new Digests(), new Digests()]
   let reported = 0
   const isStepFull = () => copied.bytes + verified.bytes - reported >= maxBytes
@@ -40,62 +66,106 @@ function* convert({ from, to }: ConversionJob, maxBytes: number): Generator<Conv
     reported += bytes
     return { bytes, share, isDone: false }
   }
-  const old = new OldFile(from)
-  let file: NewFile | undefined
+  let old: SqliteFile | undefined
+  let store: Store | undefined
   try {
-    file = new NewFile(to, old.version)
-    for (const rows of old.contents) {
-      const write = file.writerOf(rows)
-      for (const row of old.read(rows)) {
-        write(row)
-        copied.add(rows, row)
+    old = new SqliteFile(from)
+    yield* readAhead(from, old.bytes, maxBytes)
+    store = await Store.open(engine, to, partition, { creates: old.head().version % ENCRYPTED || FIRST_FORMAT })
+    for (const table of COPIED)
+      for (const row of old.read(table)) {
+        write(store, table, row)
+        copied.add(table, row)
         if (!isStepFull()) continue
-        file.sync()
-        yield step(Math.min(0.49, copied.bytes / old.bytes / 2))
+        await store.sync()
+        yield step(COPY_SHARE * Math.min(1, copied.bytes / old.bytes))
       }
-    }
-    old.checkTotals()
-    file.finish()
+    old.checkComplete()
+    copyState(old, store)
+    copied.add('state', stateOf(store))
+    await store.close()
+
+    store = await Store.open(engine, to, partition)
+    for (const table of COPIED)
+      for (const row of readBack(store, table)) {
+        verified.add(table, row)
+        if (isStepFull()) yield step(Math.min(0.99, COPY_SHARE + ((1 - COPY_SHARE) * verified.bytes) / copied.bytes))
+      }
+    verified.add('state', stateOf(store))
   } catch (error) {
-    const { errcode = 0, message } = error as Error & { errcode?: number }
-    // The old tables have the same constraints.
-    throw (errcode & 0xff) === CONSTRAINT ? damageError(`a row is malformed: ${message}`) : error
+    // Damage of the new store must not be taken for damage of the old file.
+    const isOfStore = store?.keyspace.isDamaged || error instanceof FatalError
+    throw isOfStore
+      ? new Error(`the new files were not written correctly: ${(error as Error).message}`)
+      : fromSqlite(error)
   } finally {
-    old.close()
-    file?.close()
+    old?.close()
+    await store?.abandon()
   }
-  for (const [rows, row] of readBack(to, old.contents)) {
-    verified.add(rows, row)
-    if (isStepFull()) yield step(Math.min(0.99, 0.5 + verified.bytes / copied.bytes / 2))
-  }
-  for (const rows of old.contents)
-    if (copied.of(rows) !== verified.of(rows))
-      throw new Error(`the digests of ${rows.index ?? rows.table} differ between the old and the new file`)
+  for (const table of [...COPIED, 'state'])
+    if (copied.of(table) !== verified.of(table))
+      throw new Error(`the digests of ${table} differ between the old and the new files`)
   return { ...step(1), isDone: true }
+}
+
+/** Rows in the order of their keys lie all over the file. If it fits into the system's cache, it is read in one pass first. */
+async function* readAhead(path: string, bytes: number, stepBytes: number): AsyncGenerator<ConversionStep> {
+  if (bytes <= stepBytes || bytes > memoryLimit() / 2) return
+  for await (const _ of createReadStream(path, { highWaterMark: stepBytes }))
+    yield { bytes: 0, share: 0, isDone: false }
+}
+
+function write({ tables }: Store, table: CopiedTable, row: Value[]): void {
+  if (table === 'item' || table === 'local_index') {
+    const { number, key, image, size } = keyedOf(row)
+    tables.items(number).put(key, image, size, undefined)
+  } else if (table === 'tail') {
+    const [position, bytes] = row as Rows['tail']
+    tables.get('tail').put([position, bytes, Buffer.alloc(0)])
+    tables.get('tail_size').put([position, position, bytes.length])
+  } else {
+    tables.any(table).put(row)
+  }
+}
+
+function copyState(old: SqliteFile, { writer, tables }: Store): void {
+  writer.saveState(old.head().state)
+  if (old.has('stamp')) tables.settings.set(STAMPS_SETTING, true)
+  const encryption = old.encryption()
+  // Re-encryption goes through the tables in another order now, so it begins again.
+  if (encryption) tables.settings.set(ENCRYPTION_SETTING, { ...JSON.parse(encryption), cursor: undefined })
+}
+
+function stateOf({ reader, encryption }: Store): Value[] {
+  return [JSON.stringify([reader.state(), reader.format(), encryption.state])]
+}
+
+/** Yields the rows of a table as `SqliteFile.read` does. */
+function* readBack({ tables, keyspace }: Store, table: CopiedTable): Generator<Value[]> {
+  if (table !== 'item' && table !== 'local_index') {
+    for (const row of tables.any(table).rows()) yield table === 'tail' ? row.slice(0, 2) : row
+    return
+  }
+  const numbers = table === 'item' ? [undefined] : Array.from(tables.get('local_statistics').rows(), ([at]) => at)
+  for (const number of numbers) {
+    const items = tables.items(number)
+    for (const { at, stored, size } of items.items(keyspace.range(items.spanOf({}))))
+      yield [...(number === undefined ? [] : [number]), items.itemKey(at), stored, size]
+  }
 }
 
 /** Keeps a SHA-256 of each table's rows. Unlike those of ../digests.ts, they cover ciphertexts and the log tail. */
 class Digests {
   bytes = 0
-  readonly #hashes = new Map<Rows, Hash>()
+  readonly #hashes = new Map<string, Hash>()
 
-  /** Types and lengths come first, so the encoding is unambiguous. */
-  add(rows: Rows, row: Row): void {
-    let hash = this.#hashes.get(rows)
-    if (!hash) this.#hashes.set(rows, (hash = createHash('sha256')))
-    hash.update(`${row.map(value => `${typeof value} ${isLong(value) ? value.length : value}`)};`)
-    this.bytes += ROW_BYTES
-    for (const value of row.filter(isLong)) {
-      hash.update(value)
-      this.bytes += value.length
-    }
+  add(table: string, row: Value[]): void {
+    let hash = this.#hashes.get(table)
+    if (!hash) this.#hashes.set(table, (hash = createHash('sha256')))
+    this.bytes += ROW_BYTES + hashRow(hash, row)
   }
 
-  of(rows: Rows): string | undefined {
-    return this.#hashes.get(rows)?.digest('base64')
+  of(table: string): string | undefined {
+    return this.#hashes.get(table)?.digest('base64')
   }
-}
-
-function isLong(value: Row[number]): value is string | NodeJS.NonSharedUint8Array {
-  return typeof value === 'string' || value instanceof Uint8Array
 }

@@ -4,9 +4,9 @@ import { rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
-import { TempRows } from '../../../engine/store/temp-rows.ts'
 import type { SnapshotPart } from './snapshot.ts'
 import { effectsOf, type Moment, rowsOf } from './state.ts'
+import { TempRows } from './temp-rows.ts'
 
 /** The images are JSON texts, and at least one is defined. `time` is in epoch milliseconds. */
 export type Change = { before: string | undefined; after: string | undefined; time: number }

@@ -1,0 +1,84 @@
+/**
+ * A storage engine keeps one database of ordered keys for each partition. RocksDB serves all partitions on disks.
+ * test/contract/engine/ holds the engines to this contract.
+ */
+
+/** Each character of a key stands for one byte, so `<` compares keys in the order of their bytes. */
+export type Key = string
+export type Row = [key: Key, value: Buffer]
+/** The value null deletes the key. A value is never empty. */
+export type Change = [key: Key, value: Buffer | null]
+
+/** The keys from `from` up to but excluding `to`. */
+export type Span = { from: Key; to: Key; reverse?: boolean }
+
+/**
+ * The beginning of a span, up to the row that reaches `rows` or `bytes`. With `hasItems`, the values are those of
+ * ../tables/item-table.ts, and items and their sizes are counted instead.
+ */
+export type Extent = Span & { rows: number; bytes: number; hasItems?: boolean }
+
+/** `isComplete` is true if the span has no further rows. */
+export type ReadAhead = { rows: Row[]; isComplete: boolean }
+
+/** Reads of one priority do not queue behind those of another. */
+export type Priority = 'writes' | 'requests' | 'scans' | 'background'
+
+export type Later<T> = T | Promise<T>
+
+/** Keys that begin with a zero byte belong to the engine. The rows of this span are read when a database is opened. */
+export const RESIDENT: Span = { from: '\x01', to: '\x02' }
+
+export interface Engine {
+  /**
+   * Opens or creates a partition's database, and returns it with the rows of RESIDENT.
+   * Errors: damage; FatalError if it is another partition's or too new; those of the disk.
+   */
+  open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }>
+  /** Ends the threads. All databases must be closed. */
+  close(): Promise<void>
+}
+
+/** Any method may fail with damage or an error of the disk (../failure.ts). */
+export interface Database {
+  /** The approximate size of the files. */
+  readonly bytes: number
+  /** The part of `bytes` that is known to be garbage. */
+  readonly garbageBytes: number
+  /** Whether `resume` should be awaited before a read. Otherwise the read opens the files on the calling thread. */
+  readonly isSuspended: boolean
+  /** Whether the files are being closed or opened anew. A read then fails as stalled, and `resume` waits. */
+  readonly isBusy: boolean
+
+  /** `get` and `range` wait for the disk on the calling thread. A range shows the state at its beginning. */
+  get(key: Key): Buffer | undefined
+  range(span: Span): Iterable<Row>
+  /** Works like `get`, but returns a promise instead of waiting. */
+  fetch(key: Key): Later<Buffer | undefined>
+  /** Reads rows elsewhere. Returns undefined if `range` is unlikely to wait. */
+  readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined
+  /** Whether so many reads are waiting that further ones should be refused. */
+  isOverloaded(priority: Priority): boolean
+
+  /**
+   * Writes atomically, one call at a time. The changes survive the end of the process, but not yet a power cut. After a
+   * failure they may have been written or not, and the next call must repeat them.
+   */
+  write(changes: Change[]): Promise<void>
+  /** Syncs the earlier writes, so that the next checkpoint has less to sync at once. */
+  sync(): Promise<void>
+  /** Makes the earlier writes durable. From then on, `open` refuses files that lack them. */
+  checkpoint(): Promise<void>
+  /**
+   * Frees the space of deleted and replaced values. If it `isThorough`, no byte of them remains, but it needs room for a
+   * copy of the others. Closing the database ends it.
+   */
+  compact(isThorough: boolean): Promise<void>
+  /** Creates a database at `to` that has all earlier writes. */
+  copy(to: string): Promise<void>
+
+  /** Closes the files until their next use. It does nothing if reopening them would take long. */
+  suspend(): Promise<void>
+  resume(): Promise<void>
+  close(): Promise<void>
+}

@@ -1,0 +1,79 @@
+/**
+ * How Tavola calls `@harperfast/rocksdb-js`. The threads of a process share an open database, each through a handle of
+ * its own. These functions are self-contained, as base/thread.ts requires.
+ */
+import type * as Binding from '@harperfast/rocksdb-js'
+import type { Row, Span } from '../engine.ts'
+
+export type RocksDatabase = Binding.RocksDatabase
+
+/** `binding` is the path of the library. A database without `writeBufferBytes` is opened read-only. */
+export type Opening = { binding: string; folder: string; writeBufferBytes?: number; threads: number }
+
+export function openHandle({ binding, folder, writeBufferBytes, threads }: Opening): RocksDatabase {
+  const { RocksDatabase, Store } = process.getBuiltinModule('node:module').createRequire(binding)(
+    binding,
+  ) as typeof Binding
+  const store = new Store(folder, {
+    readOnly: writeBufferBytes === undefined,
+    writeBufferSize: writeBufferBytes,
+    maxWriteBufferNumber: 4,
+    maxWriteBufferSizeToMaintain: 1,
+    parallelismThreads: threads,
+    // Ciphertext does not compress, and decompressing would slow down every read.
+    compression: 'none',
+    // With pessimistic transactions, a compaction that fills the disk would stop all writes for good.
+    pessimistic: false,
+    // The index and the filter of each file stay in memory, so a lookup needs one read.
+    maxOpenFiles: -1,
+    infoLogLevel: 3,
+    maxLogFileSize: 1024 * 1024,
+    encoder: {
+      encode: (value: Buffer) => value,
+      // The binding reuses its buffer for the next read.
+      decode(value: Buffer & { end?: number }) {
+        const copy = Buffer.allocUnsafe(value.end ?? value.length)
+        value.copy(copy)
+        return copy
+      },
+    } as never,
+    keyEncoder: {
+      writeKey: (key: string, target: Buffer, start: number) => start + target.write(key, start, 'latin1'),
+      readKey: (source: Buffer, start: number, end: number) => source.toString('latin1', start, end),
+    } as never,
+  })
+  // The binding encodes keys into a buffer of 4,096 bytes, but it also accepts a longer key in a buffer of its own.
+  const { encodeKey } = store
+  store.encodeKey = key => {
+    const { length } = key as string
+    if (length <= 4096) return encodeKey.call(store, key)
+    return Object.assign(Buffer.alloc(length, key as string, 'latin1'), { start: 0, end: length }) as never
+  }
+  return RocksDatabase.open(store)
+}
+
+export type RangeOptions = { fillCache: boolean; readaheadSize?: number }
+
+/**
+ * The binding takes 4,096 bytes for both bounds together. With longer ones it gets only the beginning of the first, and
+ * the rest is checked here. That is slow only for many keys whose first 4,096 bytes are equal.
+ */
+export function* rangeOf(database: RocksDatabase, { from, to, reverse }: Span, options: RangeOptions): Generator<Row> {
+  const LIMIT = 4096
+  const fits = from.length + to.length <= LIMIT
+  const bounds = reverse
+    ? { start: to.length <= LIMIT ? to : above(to.slice(0, LIMIT)), end: fits ? from : undefined }
+    : { start: from.slice(0, LIMIT), end: fits ? to : undefined }
+  const range = { ...bounds, ...options, reverse, exclusiveStart: false, inclusiveEnd: false, asyncIO: false }
+  for (const { key, value } of database.getRange(range) as Iterable<{ key: string; value: Buffer }>) {
+    if (fits || (key >= from && key < to)) yield [key, value]
+    else if (reverse ? key < from : key >= to) return
+  }
+
+  /** Returns the lowest key above all that begin with `prefix`. */
+  function above(prefix: string): string {
+    let length = prefix.length
+    while (prefix.charCodeAt(length - 1) === 0xff) length -= 1
+    return prefix.slice(0, length - 1) + String.fromCharCode(prefix.charCodeAt(length - 1) + 1)
+  }
+}

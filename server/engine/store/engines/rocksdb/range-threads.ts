@@ -1,0 +1,96 @@
+/**
+ * The threads that read the ranges of one priority, because the binding's iterator blocks. They start when they are
+ * needed, and end when they are idle.
+ */
+import { Thread } from '../../../../base/thread.ts'
+import type { Extent } from '../engine.ts'
+import { type Opening, openHandle, type RangeOptions, rangeOf } from './binding.ts'
+import { SLOW_MS } from './slow-reads.ts'
+import { type PackedRows, threadMethods } from './thread-methods.ts'
+
+/** A thread takes about 15 MB, so it ends after one to two such periods without a read. */
+const IDLE_MS = 30_000
+
+export function newThread() {
+  return new Thread(threadMethods, openHandle, rangeOf)
+}
+
+/** `handles` are the IDs of the databases that the thread has open. */
+type Member = { thread: ReturnType<typeof newThread>; handles: Set<number>; wasUsed: boolean }
+
+export class RangeThreads {
+  readonly #max: number
+  readonly #idleMs: number
+  #members: Member[] = []
+  /** This resolves when all threads that were idle have closed their handles and ended. */
+  #ending = Promise.resolve()
+  #timer: NodeJS.Timeout | undefined
+  /** More threads help only if reads wait for a device. */
+  #hasWaited = false
+
+  constructor(max: number, idleMs = IDLE_MS) {
+    this.#max = max
+    this.#idleMs = idleMs
+  }
+
+  get size(): number {
+    return this.#members.length
+  }
+
+  get backlog(): number {
+    return this.#members.reduce((sum, { thread }) => sum + thread.backlog, 0)
+  }
+
+  /** The database must stay open until `release` has resolved. */
+  async read(id: number, opening: Opening, extent: Extent, options: RangeOptions): Promise<PackedRows> {
+    const read = await this.#choose(id).call('read', id, opening, extent, options)
+    this.#hasWaited = read.waitedMs >= SLOW_MS
+    return read
+  }
+
+  /** Closes all handles of a database. */
+  async release(id: number): Promise<void> {
+    const attached = this.#members.filter(({ handles }) => handles.delete(id))
+    await Promise.all([this.#ending, ...attached.map(({ thread }) => thread.call('detach', id))])
+  }
+
+  async close(): Promise<void> {
+    this.#end(() => true)
+    await this.#ending
+  }
+
+  /** Returns the first idle thread, or else a new one, or else the least busy one. */
+  #choose(id: number): Member['thread'] {
+    let chosen = this.#members[0]
+    for (const member of this.#members) if (member.thread.backlog < chosen!.thread.backlog) chosen = member
+    if (!chosen || (chosen.thread.backlog > 0 && this.#hasWaited && this.size < this.#max)) chosen = this.#add()
+    chosen.handles.add(id)
+    chosen.wasUsed = true
+    return chosen.thread
+  }
+
+  #add(): Member {
+    const member = { thread: newThread(), handles: new Set<number>(), wasUsed: false }
+    this.#members.push(member)
+    this.#timer ??= setInterval(() => this.#endIdle(), this.#idleMs).unref()
+    return member
+  }
+
+  #endIdle(): void {
+    this.#end(({ thread, wasUsed }) => !wasUsed && thread.backlog === 0)
+    for (const member of this.#members) member.wasUsed = false
+  }
+
+  #end(isEnded: (member: Member) => boolean): void {
+    const ended = this.#members.filter(isEnded)
+    this.#members = this.#members.filter(member => !ended.includes(member))
+    const endings = ended.map(async ({ thread, handles }) => {
+      await Promise.allSettled([...handles].map(id => thread.call('detach', id)))
+      await thread.close()
+    })
+    this.#ending = Promise.allSettled([this.#ending, ...endings]).then(() => {})
+    if (this.size > 0) return
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+}

@@ -1,0 +1,256 @@
+/** The engine of all partitions on disks. Each partition has a RocksDB database of its own. See ../../README.md. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import pLimit from 'p-limit'
+import { isDamage, isStalled, stalledError } from '../../failure.ts'
+import type { Change, Database, Engine, Extent, Key, Later, Priority, ReadAhead, Row, Span } from '../engine.ts'
+import { type RangeOptions, rangeOf } from './binding.ts'
+import { changesOf, nextMark } from './commit-marks.ts'
+import { classified } from './errors.ts'
+import { Files } from './files.ts'
+import { createCheckpointFile, openFolder, recordCommits, rowsFolder } from './folder.ts'
+import type { Handle } from './handle.ts'
+import { SlowReads } from './slow-reads.ts'
+import { unpackRows } from './thread-methods.ts'
+import { Threads } from './threads.ts'
+
+const KIB = 1024
+const MIB = 1024 * KIB
+/** A smaller database is assumed to be in memory, until its reads show otherwise. */
+const LARGE_BYTES = 4 * MIB
+/** Opening a database reads the indexes of all its files, which are about 1 % of them. A larger one stays open. */
+const SUSPENDED_BYTES = 128 * MIB
+/** Bounds the reads that queue up behind a disk that does not answer. */
+const MAX_BACKLOG = 8192
+/** RocksDB lets 64 GB of compaction pile up and then stops writes. So each commit waits this long per GB above one. */
+const PAUSE_MS_PER_GB = 10
+const MEASURE_BYTES = 4 * MIB
+
+/** Without reading ahead, each block of 4 KB would be a read of its own. Only requests fill the cache. */
+const RANGE_OPTIONS: Record<Priority | 'direct', RangeOptions> = {
+  direct: { fillCache: true },
+  writes: { fillCache: true, readaheadSize: 32 * KIB },
+  requests: { fillCache: true, readaheadSize: 32 * KIB },
+  scans: { fillCache: false, readaheadSize: 256 * KIB },
+  background: { fillCache: false, readaheadSize: 128 * KIB },
+}
+
+export class RocksEngine implements Engine {
+  readonly #threads = new Threads()
+
+  async open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }> {
+    const { commits, isNew } = await openFolder(path, partition)
+    const files = new Files(path, this.#threads)
+    const resident = isNew ? [] : await files.open(commits)
+    return { database: new RocksPartition(path, partition, files, this.#threads, commits), resident }
+  }
+
+  close(): Promise<void> {
+    return this.#threads.close()
+  }
+}
+
+class RocksPartition implements Database {
+  readonly #path: string
+  readonly #partition: string
+  readonly #files: Files
+  readonly #threads: Threads
+  readonly #slowReads = new SlowReads()
+  /** INV-F2: syncs run one at a time, because the system reports a lost write to only one of them. */
+  readonly #inSyncTurn = pLimit(1)
+  #durableCommits: number
+  #unmeasuredBytes = 0
+  #pauseMs = 0
+
+  constructor(path: string, partition: string, files: Files, threads: Threads, durableCommits: number) {
+    this.#path = path
+    this.#partition = partition
+    this.#files = files
+    this.#threads = threads
+    this.#durableCommits = durableCommits
+    if (files.bytes >= LARGE_BYTES) this.#slowReads.assumeCold()
+  }
+
+  get bytes(): number {
+    return this.#files.bytes
+  }
+
+  get garbageBytes(): number {
+    return this.#files.garbageBytes
+  }
+
+  get isSuspended(): boolean {
+    return this.#files.isSuspended
+  }
+
+  get isBusy(): boolean {
+    return this.#files.isBusy
+  }
+
+  get(key: Key): Buffer | undefined {
+    const handle = this.#files.readable()
+    try {
+      return handle?.rocks.getSync(key)
+    } catch (error) {
+      throw this.#readError(error)
+    }
+  }
+
+  *range(span: Span): Generator<Row> {
+    const handle = this.#files.readable()
+    if (!handle) return
+    const start = performance.now()
+    try {
+      yield* rangeOf(handle.rocks, span, RANGE_OPTIONS.direct)
+    } catch (error) {
+      throw this.#readError(error)
+    } finally {
+      this.#slowReads.observe(performance.now() - start)
+    }
+  }
+
+  /** A database that has just been opened for writing may delete a file before the read-only handle has opened it. */
+  #readError(error: unknown): Error {
+    const failure = classified(error)
+    return this.#files.isOpeningForWriting && isDamage(failure) ? stalledError(failure.message) : failure
+  }
+
+  fetch(key: Key): Later<Buffer | undefined> {
+    const { handle } = this.#files
+    const value = handle?.rocks.get(key)
+    if (!(value instanceof Promise)) return value
+    const threads = this.#threads
+    threads.fetches += 1
+    return handle!.keepFor(value.finally(() => (threads.fetches -= 1)))
+  }
+
+  readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {
+    const { handle, bytes } = this.#files
+    // Nothing has read the rows of a background task lately, so they are on the disk even if those of requests are not.
+    const isRequest = priority === 'requests' || priority === 'scans'
+    if (!handle || !(this.#slowReads.isCold || (!isRequest && bytes >= LARGE_BYTES))) return undefined
+    const reading = this.#threads.ranges[priority].read(handle.id, handle.opening, extent, RANGE_OPTIONS[priority])
+    return handle.keepFor(reading).then(({ rows, isComplete, waitedMs }) => {
+      if (isRequest) this.#slowReads.observeThread(waitedMs)
+      return { rows: unpackRows(rows), isComplete }
+    })
+  }
+
+  isOverloaded(priority: Priority): boolean {
+    return this.#threads.fetches + this.#threads.ranges[priority].backlog >= MAX_BACKLOG
+  }
+
+  async write(changes: Change[]): Promise<void> {
+    const files = this.#files
+    const mark = nextMark(files.mark)
+    let bytes = 0
+    files.attempted = mark
+    if (this.#pauseMs >= 1) await sleep(this.#pauseMs)
+    await this.#writing(({ rocks }) =>
+      rocks.transaction(
+        transaction => {
+          for (const [key, value] of changesOf(mark).concat(changes)) {
+            if (value) transaction.putSync(key, value)
+            else transaction.removeSync(key)
+            bytes += key.length + (value?.length ?? 0)
+          }
+        },
+        { disableSnapshot: true, retryOnBusy: true },
+      ),
+    )
+    files.mark = mark
+    files.attempted = undefined
+    files.wrote(bytes)
+    this.#unmeasuredBytes += bytes
+    if (this.#unmeasuredBytes >= MEASURE_BYTES || this.#pauseMs >= 1) this.#measure()
+  }
+
+  #measure(): void {
+    const debt = this.#files.handle?.rocks.getDBIntProperty('rocksdb.estimate-pending-compaction-bytes') ?? 0
+    this.#pauseMs = (debt / 1e9 - 1) * PAUSE_MS_PER_GB
+    this.#unmeasuredBytes = 0
+    this.#files.measure()
+  }
+
+  sync(): Promise<void> {
+    return this.#inSyncTurn(() => this.#sync())
+  }
+
+  async #sync(): Promise<void> {
+    if (this.#files.mark.commits === this.#durableCommits) return
+    await this.#writing(async handle => {
+      await handle.rocks.syncWal()
+      if (handle.hasFailed) throw this.#files.failure
+    })
+    this.#files.failure = undefined
+  }
+
+  checkpoint(): Promise<void> {
+    const { commits } = this.#files.mark
+    return this.#inSyncTurn(async () => {
+      if (commits <= this.#durableCommits) return
+      await this.#sync()
+      await recordCommits(this.#path, this.#partition, commits, this.#durableCommits === 0)
+      this.#durableCommits = commits
+      this.#measure()
+    })
+  }
+
+  async compact(isThorough: boolean): Promise<void> {
+    const { compactions, inCompactionTurn } = this.#threads
+    const compact = async ({ opening, isClosing }: Handle) => {
+      await compactions.call('compact', opening, isThorough, isClosing).catch(error => {
+        throw Atomics.load(isClosing, 0) ? stalledError(`${this.#path} was closed during its compaction`) : error
+      })
+    }
+    await inCompactionTurn(async () => {
+      try {
+        await this.#writing(compact)
+      } finally {
+        if (inCompactionTurn.pendingCount === 0) await compactions.close()
+      }
+    })
+    this.#measure()
+  }
+
+  /** The copy shares the unchanging files with this database through hard links. */
+  async copy(to: string): Promise<void> {
+    const { commits } = this.#files.mark
+    await this.#writing(({ rocks }) => rocks.createCheckpoint(rowsFolder(to)))
+    await createCheckpointFile(to, this.#partition, commits)
+  }
+
+  /**
+   * INV-F2  After any failure, the handle takes no further write or sync. Opening the database again rewrites what its
+   * write-ahead log holds into new, synced files, and `Files` verifies that no commit is missing from them.
+   */
+  async #writing<T>(work: (handle: Handle) => Promise<T>): Promise<T> {
+    const files = this.#files
+    while (!files.isWritable) await files.openForWriting()
+    const handle = files.handle!
+    try {
+      return await handle.keepFor(work(handle))
+    } catch (error) {
+      if (Atomics.load(handle.isClosing, 0) && isStalled(error)) throw error
+      const failure = classified(error)
+      handle.hasFailed = true
+      files.failure ??= failure
+      await files.suspend(handle)
+      throw failure
+    }
+  }
+
+  async suspend(): Promise<void> {
+    const files = this.#files
+    const isIdle = !files.attempted && !files.handle?.isUsed
+    if (isIdle && files.bytes < SUSPENDED_BYTES) await files.suspend()
+  }
+
+  async resume(): Promise<void> {
+    await this.#files.resume()
+    if (this.bytes >= LARGE_BYTES) this.#slowReads.assumeCold()
+  }
+
+  close(): Promise<void> {
+    return this.#files.close()
+  }
+}

@@ -1,0 +1,64 @@
+/** Knows the lowest and the highest key of a partition's items. They are read again only after one of them is deleted. */
+import type { Later } from './engines/engine.ts'
+import type { FileParts } from './file-parts.ts'
+
+export type Ends = { first: Buffer; last: Buffer }
+
+export class ItemEnds {
+  readonly #parts: FileParts
+  #ends: Ends | undefined
+  #isCurrent = false
+  #loading: Promise<void> | undefined
+
+  constructor(parts: FileParts) {
+    this.#parts = parts
+  }
+
+  /** Returns undefined if there are no items. While the ends are being loaded, it returns the earlier ones. */
+  get(): Ends | undefined {
+    // Whoever needs the same rows reports the error.
+    this.load()?.catch(() => {})
+    return this.#ends
+  }
+
+  /** Returns undefined if the ends are current. Errors: those of `Loader`. */
+  load(): Promise<void> | undefined {
+    if (this.#isCurrent || this.#loading) return this.#loading
+    const reading = this.#withEnd(false, first =>
+      this.#withEnd(true, last => {
+        const [low, high] = [first(), last()]
+        this.#ends = low && high && { first: low, last: high }
+        this.#isCurrent = true
+      }),
+    )
+    if (reading instanceof Promise) this.#loading = reading.then(() => {}).finally(() => (this.#loading = undefined))
+    return this.#loading
+  }
+
+  #withEnd(reverse: boolean, use: (key: () => Buffer | undefined) => unknown): Later<unknown> {
+    const table = this.#parts.tables.items()
+    return this.#parts.loader.span(table.extentOf({ reverse }, 1, 1), 'background', rows =>
+      use(() => {
+        const [item] = table.items(rows(), reverse)
+        return item && table.itemKey(item.at)
+      }),
+    )
+  }
+
+  added(key: Uint8Array): void {
+    if (!this.#isCurrent) return
+    const ends = this.#ends
+    if (!ends) this.#ends = { first: Buffer.from(key), last: Buffer.from(key) }
+    else if (ends.first.compare(key) > 0) this.#ends = { ...ends, first: Buffer.from(key) }
+    else if (ends.last.compare(key) < 0) this.#ends = { ...ends, last: Buffer.from(key) }
+  }
+
+  deleted(key: Uint8Array): void {
+    if (this.#ends?.first.equals(key) || this.#ends?.last.equals(key)) this.#isCurrent = false
+  }
+
+  /** Call this after changes were undone. */
+  forget(): void {
+    this.#isCurrent = false
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Holds rows by key for the duration of one job. Beyond 64 MB they spill to a temporary file that SQLite deletes, so
+ * they are kept on a thread and exchanged in batches.
+ */
+
+import type { DatabaseSync } from 'node:sqlite'
+import { Thread } from '../../../base/thread.ts'
+import { asBuffer, DataKey } from '../../../ports/encryption/data-key.ts'
+
+/** `json` is null for a deleted row. `before` is the earlier image set by `remember`. */
+export type TempRow = { key: Buffer; json: string | null; before: string | null; time: number }
+
+type Stored = string | Uint8Array | null
+type StoredRow = { key: Uint8Array; json: Stored; before: Stored; time: number }
+/** A change without a time sets `before`. */
+type Change = [key: Uint8Array, value: Stored, time?: number]
+
+const BATCH_ROWS = 500
+const BATCH_BYTES = 512 * 1024
+
+const thread = new Thread(tempMethods)
+let lastId = 0
+
+/** Each call must be awaited before the next one. */
+export class TempRows {
+  readonly #id = ++lastId
+  readonly #key: DataKey | undefined
+  readonly #changes: Change[] = []
+  #bytes = 0
+  #isOpen = false
+
+  /** Encrypted rows use a key that exists only in this object. */
+  constructor(isEncrypted = false) {
+    this.#key = isEncrypted ? new DataKey() : undefined
+  }
+
+  put(key: Uint8Array, json: string | undefined, time = 0): Promise<void> {
+    return this.#add(key, json, time)
+  }
+
+  /** Sets `before` if the row exists. */
+  remember(key: Uint8Array, before: string | undefined): Promise<void> {
+    return this.#add(key, before)
+  }
+
+  /** Yields the items that have a row here, or those that have none. */
+  async *filter(
+    items: AsyncIterable<string>,
+    keyOf: (json: string) => Uint8Array,
+    wanted: 'present' | 'absent',
+  ): AsyncGenerator<string> {
+    await this.#flush()
+    for await (const batch of batchesOf(items)) {
+      const keys = () => batch.map(json => new Uint8Array(keyOf(json)))
+      const found = this.#isOpen ? await thread.call('has', this.#id, keys()) : []
+      yield* batch.filter((_, at) => (found[at] ? 'present' : 'absent') === wanted)
+    }
+  }
+
+  /** Yields all rows in key order. */
+  async *rows(): AsyncGenerator<TempRow> {
+    await this.#flush()
+    for (let after: Uint8Array = new Uint8Array(); this.#isOpen; ) {
+      const rows = await thread.call('read', this.#id, after, BATCH_ROWS, BATCH_BYTES)
+      if (rows.length === 0) return
+      for (const { key, json, before, time } of rows)
+        yield { key: asBuffer(key), json: this.#decrypt(json), before: this.#decrypt(before), time }
+      after = rows.at(-1)!.key
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.#isOpen) await thread.call('close', this.#id)
+  }
+
+  async #add(key: Uint8Array, json: string | undefined, time?: number): Promise<void> {
+    this.#changes.push([new Uint8Array(key), this.#encrypt(json), time])
+    this.#bytes += json?.length ?? 0
+    if (this.#changes.length >= BATCH_ROWS || this.#bytes >= BATCH_BYTES) await this.#flush()
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#changes.length === 0) return
+    if (!this.#isOpen) await thread.call('open', this.#id)
+    this.#isOpen = true
+    this.#bytes = 0
+    await thread.call('write', this.#id, this.#changes.splice(0))
+  }
+
+  #encrypt(json: string | undefined): Stored {
+    return json === undefined ? null : (this.#key?.encrypt(json, '') ?? json)
+  }
+
+  #decrypt(stored: Stored): string | null {
+    return stored instanceof Uint8Array ? this.#key!.decrypt(stored, '').toString() : stored
+  }
+}
+
+async function* batchesOf(items: AsyncIterable<string>): AsyncGenerator<string[]> {
+  const batch: string[] = []
+  let bytes = 0
+  for await (const json of items) {
+    bytes += json.length
+    if (batch.push(json) < BATCH_ROWS && bytes < BATCH_BYTES) continue
+    bytes = 0
+    yield batch.splice(0)
+  }
+  yield batch
+}
+
+/** This function is self-contained, as base/thread.ts requires. */
+function tempMethods() {
+  const sqlite = process.getBuiltinModule('node:sqlite')
+  const databases = new Map<number, DatabaseSync>()
+  const prepare = (id: number, sql: string) => databases.get(id)!.prepare(sql)
+
+  return {
+    open(id: number): void {
+      databases.set(id, new sqlite.DatabaseSync(''))
+      databases.get(id)!.exec(`
+        PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -65536;
+        CREATE TABLE row (key BLOB PRIMARY KEY, json TEXT, before TEXT, time INTEGER NOT NULL) WITHOUT ROWID;
+        BEGIN`)
+    },
+    write(id: number, changes: Change[]): void {
+      const put = prepare(
+        id,
+        'INSERT INTO row VALUES (?1, ?2, NULL, ?3) ON CONFLICT DO UPDATE SET json = ?2, time = ?3',
+      )
+      const remember = prepare(id, 'UPDATE row SET before = ? WHERE key = ?')
+      for (const [key, value, time] of changes) {
+        if (time === undefined) remember.run(value, key)
+        else put.run(key, value, time)
+      }
+    },
+    has(id: number, keys: Uint8Array[]): boolean[] {
+      const find = prepare(id, 'SELECT 1 FROM row WHERE key = ?')
+      return keys.map(key => find.get(key) !== undefined)
+    },
+    read(id: number, after: Uint8Array, maxRows: number, maxBytes: number): StoredRow[] {
+      // An empty array may be bound as NULL.
+      const select = prepare(id, "SELECT * FROM row WHERE key > ifnull(?, x'') ORDER BY key")
+      const rows: StoredRow[] = []
+      let bytes = 0
+      for (const row of select.iterate(after) as Iterable<StoredRow>) {
+        bytes += (row.json?.length ?? 0) + (row.before?.length ?? 0)
+        if (rows.push(row) >= maxRows || bytes >= maxBytes) break
+      }
+      return rows
+    },
+    close(id: number): void {
+      databases.get(id)?.close()
+      databases.delete(id)
+    },
+  }
+}
