@@ -22,6 +22,8 @@ const REVISIONS = {
   /** Logs share streams. */
   'shared streams': 7,
   'quorum reports': 8,
+  /** API servers decode entries for backups and archives. */
+  'entries with cells': 9,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

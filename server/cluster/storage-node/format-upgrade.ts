@@ -1,15 +1,17 @@
 /**
  * Raises the format (engine/store/format.ts) of the partitions led here once every live node can read it. Until then, nodes
- * can be upgraded and downgraded in any order.
+ * of different versions share their logs.
  *
- * INV-V1  A partition's format is raised, and its files are created in or converted to a format, only when the nodes of
- * all its replicas are live and every live node can read it. A node that is downgraded afterwards stops its replica and
- * does not rebuild it.
+ * INV-V1  A partition's format is raised only when the nodes of all its replicas are live, and every live process that
+ * decodes entries can read it. A node that is downgraded afterwards stops its replica and does not rebuild it.
  */
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
+import { CELL_FORMAT } from '../../engine/store/format.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { isKnownEverywhere } from '../state/protocol.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 
 const INTERVAL_MS = 3000
@@ -17,33 +19,45 @@ const INTERVAL_MS = 3000
 export type FormatUpgradeDeps = {
   clock: Clock
   logger: Logger
+  metadata: Metadata
   /** Returns all partitions of this node. */
   hosted(): Iterable<HostedPartition>
   /** Returns the newest format that each live node reads. */
   formats(): ReadonlyMap<string, number>
 }
 
-/** Returns the newest format that a partition on the nodes `holders` may use, or undefined while one of them is down. */
-export function agreedFormat(formats: ReadonlyMap<string, number>, holders: string[]): number | undefined {
-  return holders.every(node => formats.has(node)) ? Math.min(...formats.values()) : undefined
-}
-
 export class FormatUpgrade extends Periodic {
   readonly #deps: FormatUpgradeDeps
+  /** API servers announce no format, but a revision of the protocol. */
+  #serversReadCells = false
 
   constructor(deps: FormatUpgradeDeps) {
     super(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
     this.#deps = deps
   }
 
+  override start(): void {
+    super.start()
+    this.runAfter(0)
+  }
+
+  /** Returns the newest format that a partition on the nodes `holders` may use, or undefined while one of them is down. */
+  agreed(holders: string[]): number | undefined {
+    const formats = this.#deps.formats()
+    if (!holders.every(node => formats.has(node))) return undefined
+    return Math.min(...formats.values(), this.#serversReadCells ? Number.POSITIVE_INFINITY : CELL_FORMAT - 1)
+  }
+
   async #upgradeAll(): Promise<void> {
-    const newest = Math.min(...this.#deps.formats().values())
+    // While the metadata is unavailable, the format stays as it is.
+    this.#serversReadCells ||= await isKnownEverywhere(this.#deps.metadata, 'entries with cells').catch(() => false)
+    const newest = this.agreed([])!
     for (const hosted of this.#deps.hosted()) {
       const { id: partition, leader } = hosted
       try {
         if (!leader || leader.format >= newest) continue
         // Nodes come and go while the entries of many partitions are logged.
-        const format = agreedFormat(this.#deps.formats(), hosted.holders)
+        const format = this.agreed(hosted.holders)
         if (!format || leader.format >= format) continue
         await leader.raiseFormat(format)
         this.#deps.logger.info(

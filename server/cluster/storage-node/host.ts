@@ -29,7 +29,7 @@ import { DiskHealth } from './disk-health.ts'
 import { RETRY_MS } from './election.ts'
 import { EndJournal } from './end-journal.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
-import { agreedFormat, FormatUpgrade } from './format-upgrade.ts'
+import { FormatUpgrade } from './format-upgrade.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 import { IdleFiles, type IdleLimits } from './idle-files.ts'
 import { logEndRecorder } from './log-end-recorder.ts'
@@ -139,7 +139,7 @@ export class PartitionHost {
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
       formats && folder !== undefined
-        ? Math.min(maxFormat, agreedFormat(formats(), holders) ?? FIRST_FORMAT)
+        ? Math.min(maxFormat, this.formatUpgrade!.agreed(holders) ?? FIRST_FORMAT)
         : maxFormat
     const onClosed = (partition: string) => files.measure([partition])
     const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), onClosed }, idleLimits)

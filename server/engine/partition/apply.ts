@@ -156,7 +156,7 @@ function saveBackfill(writer: StoreWriter, document: string, cursor: Uint8Array 
 
 function applyEffect(writer: StoreWriter, state: AppliedState, effect: Effect): void {
   const { key, image, before, local } = effect
-  if (image) writer.put(key, image, before)
+  if (image) writer.put(key, image, before, effect.cell)
   else writer.delete(key, before)
   state.items += (image ? 1 : 0) - (before === undefined ? 0 : 1)
   state.bytes += (image?.size ?? 0) - (before ?? 0)

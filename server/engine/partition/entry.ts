@@ -10,10 +10,12 @@
 import { Packr } from 'msgpackr/pack'
 import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
-import { packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
-import { checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
+import { chainHash } from '../../ports/log/chain.ts'
+import { LARGE_BYTES, packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
+import { CELL_FORMAT, checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
+import { encodeCell, imageOfCell } from './cells.ts'
 import { hasVectors, type PartitionSchema } from './schema.ts'
 import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
@@ -30,6 +32,8 @@ export type Effect = {
   key: Uint8Array
   /** The new row, or undefined for a deletion. */
   image: Image | undefined
+  /** The new row as it is stored, if the entry has it in that form. `encodeEntry` and `decodeEntry` set it. */
+  cell?: Buffer
   /** The size of the old row, or undefined if there was none. */
   before: number | undefined
   local: IndexChange[]
@@ -81,32 +85,73 @@ export type Entry = EntryBody & { epoch: number; previous: string }
 /** Each entry is written in the oldest format that can express it. */
 const packer = new Packr({ useRecords: false, variableMapSize: true })
 
-/** In an encrypted entry, the body is a ciphertext, and the format number includes ENCRYPTED. */
-type PackedEntry = [version: number, epoch: number, previous: string, kind: Entry['kind'], body: unknown[] | Buffer]
+/**
+ * In an encrypted entry, the body is a ciphertext, and the format number includes ENCRYPTED. An entry with cells has
+ * them beside its body, one after the other.
+ */
+type PackedEntry = [...Head, body: Body | [Body, Buffer]]
+type Head = [version: number, epoch: number, previous: string, kind: Entry['kind']]
+type Body = unknown[] | Buffer
 
-/** With the partition's `cipher`, the body is encrypted and bound to its place in the hash chain. */
-export function encodeEntry(entry: Entry, cipher?: Cipher): Buffer {
-  const { epoch, previous, ...body } = entry
-  if (!cipher) return packer.pack([versionOf(body), epoch, previous, body.kind, encodeBody(body)])
-  const head = [versionOf(body) + ENCRYPTED, epoch, previous, body.kind]
-  return packer.pack([...head, cipher.encrypt(packIfLarge(packer.pack(encodeBody(body))), head.join('/'))])
+/** The cells of an entry that is being decoded. The next one begins at `at`. */
+type Cells = { bytes: Buffer; at: number; cipher?: Cipher }
+
+/**
+ * With the partition's `cipher`, the body is encrypted, and bound to its place in the hash chain and to its cells.
+ * `format` is the newest one that the partition may use.
+ */
+export function encodeEntry(entry: Entry, cipher?: Cipher, format = 0): Buffer {
+  const { epoch, previous, kind } = entry
+  const cells = format >= CELL_FORMAT ? addCells(entry, cipher) : undefined
+  const head: Head = [(cells ? CELL_FORMAT : versionOf(entry)) + (cipher ? ENCRYPTED : 0), epoch, previous, kind]
+  const plain = encodeBody(entry, cells !== undefined)
+  const body = cipher ? cipher.encrypt(packIfLarge(packer.pack(plain)), contextOf(head, cells)) : plain
+  return packer.pack([...head, cells ? [body, cells] : body])
+}
+
+/** Gives the effects their cells, and returns those. A large entry has none, because ciphertext does not compress. */
+function addCells(entry: Entry, cipher: Cipher | undefined): Buffer | undefined {
+  if (entry.kind !== 'write' && entry.kind !== 'feed') return undefined
+  if (entry.effects.reduce((sum, effect) => sum + effectBytes(effect), 0) > LARGE_BYTES) return undefined
+  const cells: Buffer[] = []
+  for (const effect of entry.effects) {
+    if (!effect.image) continue
+    effect.cell = encodeCell(effect.key, effect.image, cipher)
+    cells.push(effect.cell)
+  }
+  const bytes = cells.length > 1 ? Buffer.concat(cells) : cells[0]
+  return bytes && bytes.length <= LARGE_BYTES ? bytes : undefined
+}
+
+function contextOf(head: Head, cells: Buffer | undefined): string {
+  return cells ? `${head.join('/')}/${chainHash(cells)}` : head.join('/')
 }
 
 /** Errors: NewerFormatError if the entry's format is newer than `maxFormat`; KeyUnavailable; NotAuthentic. */
 export function decodeEntry(bytes: Uint8Array, maxFormat = FORMAT, cipher?: Cipher): Entry {
-  // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
-  const [version, epoch, previous, kind, body] = packer.unpack(asBuffer(bytes)) as PackedEntry
+  const { head, body, cells } = unpackEntry(bytes)
+  const [version, epoch, previous, kind] = head
   checkFormat('The log holds entries', version, maxFormat)
-  if (version < ENCRYPTED) return { epoch, previous, ...decodeBody(kind, body as unknown[]) }
+  if (version < ENCRYPTED)
+    return { epoch, previous, ...decodeBody(kind, body as unknown[], cells && { bytes: cells, at: 0 }) }
   if (!cipher) throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
-  const plaintext = cipher.decrypt(body as Buffer, [version, epoch, previous, kind].join('/'))
-  return { epoch, previous, ...decodeBody(kind, packer.unpack(unpackIfPacked(plaintext))) }
+  const plain = packer.unpack(unpackIfPacked(cipher.decrypt(body as Buffer, contextOf(head, cells))))
+  return { epoch, previous, ...decodeBody(kind, plain, cells && { bytes: cells, at: 0, cipher }) }
 }
 
 /** Returns the id of the data key that encrypted an entry, or undefined if it is in clear text. */
 export function entryKeyId(bytes: Uint8Array): number | undefined {
-  const [version, , , , body] = packer.unpack(asBuffer(bytes)) as PackedEntry
-  return version < ENCRYPTED ? undefined : keyIdOf(body as Buffer)
+  const { head, body } = unpackEntry(bytes)
+  return head[0] < ENCRYPTED ? undefined : keyIdOf(body as Buffer)
+}
+
+function unpackEntry(bytes: Uint8Array): { head: Head; body: Body; cells?: Buffer } {
+  // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
+  const [version, epoch, previous, kind, rest] = packer.unpack(asBuffer(bytes)) as PackedEntry
+  const head: Head = [version, epoch, previous, kind]
+  if (version % ENCRYPTED !== CELL_FORMAT || kind === 'format') return { head, body: rest }
+  const [body, cells] = rest as [Body, Buffer]
+  return { head, body, cells }
 }
 
 function versionOf(body: EntryBody): number {
@@ -138,7 +183,8 @@ function schemaVersionOf({ table, handing, filling, sealed, base, index }: Parti
   return table.stream || table.timeToLive !== undefined ? 3 : 1
 }
 
-function encodeBody(body: EntryBody): unknown[] {
+function encodeBody(body: EntryBody, hasCells: boolean): unknown[] {
+  const effects = (all: Effect[]) => all.map(effect => encodeEffect(effect, hasCells))
   switch (body.kind) {
     case 'epoch':
       return [body.node]
@@ -146,8 +192,8 @@ function encodeBody(body: EntryBody): unknown[] {
       return body.time === undefined ? [JSON.stringify(body.schema)] : [JSON.stringify(body.schema), body.time]
     case 'write':
       return body.steps
-        ? [body.time, body.effects.map(encodeEffect), body.steps.map(encodeStep)]
-        : [body.time, body.effects.map(encodeEffect)]
+        ? [body.time, effects(body.effects), body.steps.map(encodeStep)]
+        : [body.time, effects(body.effects)]
     case 'backfill':
       return [body.index, body.rows.map(encodeRow), body.cursor ?? null]
     case 'expiries':
@@ -159,11 +205,12 @@ function encodeBody(body: EntryBody): unknown[] {
     case 'format':
       return [body.format]
     case 'feed':
-      return [body.source, body.position, body.effects.map(encodeEffect)]
+      return [body.source, body.position, effects(body.effects)]
   }
 }
 
-function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
+function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | undefined): EntryBody {
+  const decodeEffects = (all: PackedEffect[]) => all.map(effect => decodeEffect(effect, cells))
   switch (kind) {
     case 'epoch':
       return { kind, node: body[0] as string }
@@ -173,7 +220,7 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
     }
     case 'write': {
       const [time, effects, steps] = body as [number, PackedEffect[], PackedStep[]?]
-      const write = { kind, time, effects: effects.map(decodeEffect) }
+      const write = { kind, time, effects: decodeEffects(effects) }
       return steps ? { ...write, steps: steps.map(decodeStep) } : write
     }
     case 'backfill': {
@@ -192,7 +239,7 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
       return { kind, format: body[0] as number }
     case 'feed': {
       const [source, position, effects] = body as [string, number, PackedEffect[]]
-      return { kind, source, position, effects: effects.map(decodeEffect) }
+      return { kind, source, position, effects: decodeEffects(effects) }
     }
   }
 }
@@ -200,11 +247,11 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[]): EntryBody {
 /**
  * The optional fields exist from format 3. `recorded` is 0 for no record. `expires` is null for an item without expiry
  * and undefined in a table without TTL. `start`, `end` and `text` are a `Difference`; without it, the old image is read
- * from the row. `stamp` exists from format 5.
+ * from the row. `stamp` exists from format 5. In an entry with cells, the length of the cell replaces the JSON.
  */
 type PackedEffect = [
   Uint8Array,
-  string | null,
+  string | number | null,
   number,
   number,
   PackedChange[],
@@ -221,9 +268,9 @@ type PackedRow = [key: Uint8Array, json: string | null, size: number, stamp?: Pa
 type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | null, string | null, number, number]
 
 /** Encodes an effect. The size -1 means absent. */
-function encodeEffect(effect: Effect): PackedEffect {
+function encodeEffect(effect: Effect, hasCells: boolean): PackedEffect {
   const { key, image, before, local, global } = effect
-  const json = image?.json ?? null
+  const json = (hasCells ? effect.cell?.length : image?.json) ?? null
   const size = image?.size ?? -1
   const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encodeChange), global.map(encodeChange)]
   const { recorded, expires, old, stamp } = effect
@@ -263,14 +310,19 @@ function isMarked({ recorded, expires }: Effect): boolean {
   return recorded !== undefined || expires !== undefined
 }
 
-function decodeEffect(packed: PackedEffect): Effect {
+function decodeEffect(packed: PackedEffect, cells: Cells | undefined): Effect {
   const [key, json, size, before, local, global, recorded, expires, start, end, text, stamp] = packed
   const effect: Effect = {
     key,
-    image: json === null ? undefined : { json, size },
+    image: typeof json === 'string' ? { json, size } : undefined,
     before: before < 0 ? undefined : before,
     local: local.map(decodeChange),
     global: global.map(decodeChange),
+  }
+  if (typeof json === 'number' && cells) {
+    effect.cell = cells.bytes.subarray(cells.at, cells.at + json)
+    effect.image = imageOfCell(key, effect.cell, size, cells.cipher)
+    cells.at += json
   }
   if (recorded) effect.recorded = RECORDED[recorded - 1]
   if (text !== undefined) effect.old = { start: start!, end: end!, text }

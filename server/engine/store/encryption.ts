@@ -2,7 +2,7 @@
  * Encrypts and decrypts the cells of a partition file. Each replica does so on its own, below apply, so replicas hold
  * the same rows in different ciphertexts. See ports/encryption/README.md.
  */
-import { asBuffer, type Cipher, scoped } from '../../ports/encryption/data-key.ts'
+import { asBuffer, type Cipher, keyIdOf, scoped } from '../../ports/encryption/data-key.ts'
 import { NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { EncryptionPhase, WrappedKeys } from '../../ports/encryption/records.ts'
@@ -97,6 +97,11 @@ export class FileEncryption {
     return this.state && value !== null ? this.#requireCipher().encrypt(value, contextOf(cell)) : value
   }
 
+  /** Whether a cell that a leader has prepared is what `encrypt` would store. The leader may have had another key. */
+  accepts(prepared: Uint8Array): boolean {
+    return keyIdOf(prepared) === this.state?.keys.keyId
+  }
+
   /** Returns the value of a cell. A cell that is not authentic marks the file as damaged. */
   decrypt<T extends string | Uint8Array>(stored: T, cell: Cell): T | Buffer {
     const { state } = this
@@ -130,7 +135,7 @@ function isPlaintext(stored: string | Uint8Array): boolean {
   return typeof stored === 'string' || stored[0] === 0x95
 }
 
-function contextOf(cell: Value[]): string {
+export function contextOf(cell: Value[]): string {
   let context = ''
   for (const part of cell) context += `${part instanceof Uint8Array ? asBuffer(part).toString('base64url') : part}/`
   return context

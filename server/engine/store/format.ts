@@ -10,6 +10,9 @@ export const FORMAT = 6
 /** From this format on, a node keeps its partitions in RocksDB. Earlier ones have SQLite files (conversion/). */
 export const ROCKSDB_FORMAT = 6
 
+/** Entries of this format carry their images as cells (../partition/cells.ts). */
+export const CELL_FORMAT = 6
+
 /** A schema with a vector index needs this format. Earlier versions would take it for a secondary index. */
 export const VECTOR_FORMAT = 5
 

@@ -46,9 +46,9 @@ export class StoreWriter {
   }
 
   /** In this and the next three methods, `before` is the size of the row that is replaced, if there is one. */
-  put(key: Uint8Array, image: Image, before: number | undefined): void {
+  put(key: Uint8Array, image: Image, before: number | undefined, cell?: Uint8Array): void {
     if (before === undefined) this.#ends.added(key)
-    this.#put(undefined, key, image, before)
+    this.#put(undefined, key, image, before, cell)
   }
 
   delete(key: Uint8Array, before: number | undefined): void {
@@ -64,11 +64,12 @@ export class StoreWriter {
     this.#delete(index, key, before)
   }
 
-  #put(table: RowTable, key: Uint8Array, image: Image, before: number | undefined): void {
+  #put(table: RowTable, key: Uint8Array, image: Image, before: number | undefined, cell?: Uint8Array): void {
     const { tables, encryption, written, garbage } = this.#parts
-    const { json, size } = image
+    const { size } = image
+    const stored = cell && encryption.accepts(cell) ? cell : encryption.encrypt(image.json, itemCell(table, key, size))
     written.add(key)
-    tables.items(table).put(key, encryption.encrypt(json, itemCell(table, key, size)), size, before)
+    tables.items(table).put(key, stored, size, before)
     if (before !== undefined && before > 2 * size) garbage.add(before - size)
   }
 

@@ -10,7 +10,7 @@ const PACKING = { [constants.ZSTD_c_enableLongDistanceMatching]: 1, [constants.Z
 const UNPACKING = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG }
 const ZSTD_MAGIC = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
 /** Every log accepts entries of this size. */
-const LARGE_BYTES = 1_000_000
+export const LARGE_BYTES = 1_000_000
 
 export async function pack(bytes: Uint8Array): Promise<Uint8Array> {
   return promisify(zstdCompress)(bytes, { params: PACKING })
