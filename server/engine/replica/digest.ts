@@ -13,8 +13,11 @@ import type { Applier } from './applier.ts'
 /** The time to wait for the position. */
 const WAIT_MS = 1000
 
-/** `from` is the previous answer's `next`, and is absent for the first page. */
-export type DigestQuestion = { position: Position; from?: string; maxBytes: number }
+/**
+ * `from` is the previous answer's `next`, and is absent for the first page. With `asStored`, the ciphertexts of items
+ * are hashed instead of their values. Versions up to 0.3 ignore it.
+ */
+export type DigestQuestion = { position: Position; from?: string; maxBytes: number; asStored?: true }
 
 export type DigestAnswer =
   /** `next` is absent after the last page. */
@@ -45,12 +48,12 @@ export class Differing extends FatalError {
 
 /** Errors: those of the disk. */
 export async function digestAt(
-  { position, from, maxBytes }: DigestQuestion,
+  { position, from, maxBytes, asStored }: DigestQuestion,
   store: Store,
   applier: Applier,
   clock: Clock,
 ): Promise<DigestAnswer> {
-  const digestPage = await store.digests.load(from, maxBytes)
+  const digestPage = await store.digests.load(from, maxBytes, asStored)
   const { position: applied } = applier.state
   const read = ({ items, bytes, epoch }: AppliedState): DigestAnswer => {
     const { next, ...page } = digestPage(`${items} ${bytes} ${epoch}`)

@@ -33,7 +33,8 @@ type Place = { table: number; key: Value[] | undefined }
 /** The rows of one table, or of one local index, from the cursor on. */
 type Source = {
   table: number
-  rows(): Iterable<HashedRow>
+  /** With `asStored`, items are not decrypted. */
+  rows(asStored: boolean): Iterable<HashedRow>
   /** Resolves with a function that works like `rows`, and does not wait for the disk for about `bytes`. */
   load(bytes: number): Promise<Source['rows']>
 }
@@ -46,20 +47,26 @@ export class DigestReader {
   }
 
   /** Resolves with a function that works like `page` and does not wait for the disk. Errors: those of `Loader`. */
-  async load(from: string | undefined, maxBytes: number): Promise<(seed: string) => DigestPage> {
+  async load(from: string | undefined, maxBytes: number, asStored = false): Promise<(seed: string) => DigestPage> {
     const loaded = new Map<string, Source['rows']>()
     let missing = maxBytes
     for (const [name, source] of this.#sources(placeOf(from))) {
       if (missing <= 0) break
       const rows = await source.load(missing)
       loaded.set(name, rows)
-      for (const [, values] of rows()) if ((missing -= bytesOf(values)) <= 0) break
+      for (const [, values] of rows(true)) if ((missing -= bytesOf(values)) <= 0) break
     }
-    return seed => this.page(seed, from, maxBytes, loaded)
+    return seed => this.page(seed, from, maxBytes, asStored, loaded)
   }
 
   /** Hashes `seed` and about `maxBytes` of rows after the cursor `from`, at least one row. */
-  page(seed: string, from: string | undefined, maxBytes: number, loaded?: Map<string, Source['rows']>): DigestPage {
+  page(
+    seed: string,
+    from: string | undefined,
+    maxBytes: number,
+    asStored = false,
+    loaded?: Map<string, Source['rows']>,
+  ): DigestPage {
     const hash = createHash('sha256').update(seed)
     const place = placeOf(from)
     const sources = [...this.#sources(place)]
@@ -67,7 +74,7 @@ export class DigestReader {
     for (let { table } = place; table < this.#tables; table++) {
       hash.update(`\n${TABLES[table]}\n`)
       for (const [name, source] of sources.filter(([, source]) => source.table === table))
-        for (const [primaryKey, values] of (loaded?.get(name) ?? source.rows)()) {
+        for (const [primaryKey, values] of (loaded?.get(name) ?? source.rows)(asStored)) {
           bytes += hashRow(hash, values)
           if (bytes >= maxBytes) return { digest: digestOf(hash), bytes, next: textOf(table, primaryKey) }
         }
@@ -98,21 +105,25 @@ export class DigestReader {
     const bounds: ItemBounds = { from: after === undefined ? undefined : following(after as Uint8Array) }
     return {
       table,
-      rows: () => this.#itemRows(items, keyspace.range(items.spanOf(bounds))),
+      rows: asStored => this.#itemRows(items, keyspace.range(items.spanOf(bounds)), asStored),
       // An item's JSON is usually longer than its size, so these are all items of the page.
       load: async bytes =>
         loader.span(
           items.extentOf(bounds, Number.POSITIVE_INFINITY, bytes),
           'background',
-          rows => () => this.#itemRows(items, rows()),
+          rows => (asStored: boolean) => this.#itemRows(items, rows(), asStored),
         ),
     }
   }
 
-  *#itemRows(items: ItemTable, rows: Iterable<Row>): Generator<HashedRow> {
+  *#itemRows(items: ItemTable, rows: Iterable<Row>, asStored: boolean): Generator<HashedRow> {
+    // Each replica encrypts the rows of local indexes itself.
+    const decrypts = !asStored || items.number !== undefined
     for (const { at, size, stored } of items.items(rows)) {
       const key = items.itemKey(at)
-      const json = Buffer.from(this.#parts.encryption.decrypt(stored, itemCell(items.number, key, size)))
+      const json = Buffer.from(
+        decrypts ? this.#parts.encryption.decrypt(stored, itemCell(items.number, key, size)) : stored,
+      )
       const primaryKey = items.number === undefined ? [key] : [items.number, key]
       yield [primaryKey, [...primaryKey, json, size]]
     }

@@ -47,11 +47,11 @@ export class ReplicaComparison {
     partition: string,
     replicas: string[],
     applied: () => Position,
-    from: string | undefined,
+    page: Pick<DigestQuestion, 'from' | 'asStored'>,
   ): Promise<ComparisonResult> {
     for (let attempt = 1; ; attempt++) {
       const position = applied() + this.#ahead
-      const question = { position, maxBytes: PAGE_BYTES, ...(from !== undefined && { from }) }
+      const question = { position, maxBytes: PAGE_BYTES, ...page }
       const answers = await this.#ask(partition, replicas, question)
       const rows = new Map<string, Rows>()
       for (const [node, answer] of answers) if (answer.kind === 'rows') rows.set(node, answer)

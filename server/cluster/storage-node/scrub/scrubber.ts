@@ -28,6 +28,9 @@ const RATE = 1
 /** A smaller page counts as this much, because each comparison calls all replicas. */
 const MIN_PAGE_BYTES = 64 * 1024
 
+/** After the ciphertexts of a page have differed, this many pages are decrypted without trying that first. */
+const DECRYPTED_PAGES = 16
+
 /** The pause when there was nothing to compare. */
 const IDLE_MS = 1000
 
@@ -49,6 +52,8 @@ type Progress = {
   due: number
   /** The cursor of the next page. */
   from?: string
+  /** The number of pages that are still to be compared by their values; see `#compare`. */
+  decrypted?: number
   /** Whether this page has differed once and must be compared again. */
   needsRecheck?: boolean
   /** The description of a mismatch that has no majority yet. */
@@ -130,15 +135,17 @@ export class Scrubber extends Periodic {
     return earliest <= now ? first : undefined
   }
 
+  /**
+   * Replicas store the ciphertexts that their leader has made, so comparing those spares decrypting every item. They
+   * differ if the items were converted or encrypted again, and then the values decide.
+   */
   async #compare(hosted: HostedPartition, progress: Progress): Promise<number> {
     const { node, clock, logger } = this.#deps
     const { replica, replicas, id } = hosted
-    const { position, rows } = await this.#comparison.compare(
-      id,
-      replicas,
-      () => replica!.progress.applied,
-      progress.from,
-    )
+    const { from, decrypted = 0 } = progress
+    const asStored = decrypted === 0 && replica!.encryption.state !== undefined
+    const page = { ...(from !== undefined && { from }), ...(asStored && { asStored }) }
+    const { position, rows } = await this.#comparison.compare(id, replicas, () => replica!.progress.applied, page)
     const own = rows.get(node)
     const verdict = findMajority(
       new Map([...rows].map(([name, { digest, next }]) => [name, `${digest} ${next}`])),
@@ -150,7 +157,12 @@ export class Scrubber extends Periodic {
     }
     if (verdict.kind === 'same') {
       this.bytes += own.bytes
-      this.#progress.set(id, { due: own.next === undefined ? this.#ended() : progress.due, from: own.next })
+      const due = own.next === undefined ? this.#ended() : progress.due
+      this.#progress.set(id, { due, from: own.next, decrypted: Math.max(0, decrypted - 1) })
+      return own.bytes
+    }
+    if (asStored) {
+      progress.decrypted = DECRYPTED_PAGES
       return own.bytes
     }
     // A mismatch counts only if a second comparison confirms it.
