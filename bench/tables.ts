@@ -194,7 +194,7 @@ function descriptorsOf(pid: number): string[] {
 }
 
 function openPartitions(pid: number): number {
-  return new Set(descriptorsOf(pid).filter(path => /[0-9a-f-]{36}\.db$/.test(path))).size
+  return new Set(descriptorsOf(pid).flatMap(path => /[0-9a-f-]{36}(?=\/rows\/|\.db$)/.exec(path) ?? [])).size
 }
 
 function megabytes(pid: number, field: 'VmRSS' | 'VmHWM'): string {

@@ -25,7 +25,7 @@ export async function readAll(folder: string): Promise<void> {
 /** Locks the partition files of a folder in memory until this process ends. It needs vmtouch, and usually root. */
 export function lockAll(folder: string): void {
   const pidFile = join(folder, 'vmtouch.pid')
-  const files = globSync(join(folder, '**', '*.db'))
+  const files = globSync(join(folder, '**', '*.{sst,blob,db}'))
   execFileSync('vmtouch', ['-q', '-dlw', '-m', '1000G', '-P', pidFile, ...files], { stdio: 'inherit' })
   const pid = Number(readFileSync(pidFile, 'utf8'))
   process.once('exit', () => process.kill(pid))

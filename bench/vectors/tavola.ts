@@ -1,12 +1,13 @@
 /** Loads and searches Tavola over HTTP. */
 import { mkdirSync, readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { vectorRow, vectorRowKey } from '../../server/data/codec/vector-row.ts'
 import type { DistanceFunction } from '../../server/data/model/schema.ts'
 import { itemSize } from '../../server/data/model/size.ts'
 import { SCHEMA } from '../../server/engine/partition/apply.ts'
 import type { PartitionSchema } from '../../server/engine/partition/schema.ts'
+import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { Store } from '../../server/engine/store/store.ts'
 import { scrape } from '../../test/helpers/metrics.ts'
 import { waitFor } from '../../test/helpers/wait.ts'
@@ -67,23 +68,26 @@ export async function load(folder: string, distances: DistanceFunction[], vector
     await ask(port, 'CreateTable', tableInput(TABLE, vectors.item(0).length, distances))
     for (const index of distances) await ask(port, 'SearchVectors', searchInput(index, vectors.item(0), 1000))
   })
-  for (const file of readdirSync(join(folder, 'partitions')).filter(name => name.endsWith('.db'))) {
-    const store = new Store(join(folder, 'partitions', file), basename(file, '.db'))
+  const engine = new RocksEngine()
+  for (const partition of readdirSync(join(folder, 'partitions'))) {
+    const store = await Store.open(engine, join(folder, 'partitions', partition), partition)
     const schema = store.reader.document<PartitionSchema>(SCHEMA)
-    if (schema?.index) fill(store, schema, vectors)
-    store.close()
+    if (schema?.index) await fill(store, schema, vectors)
+    await store.close()
   }
+  await engine.close()
 }
 
-function fill({ connection, reader, writer }: Store, { table, index }: PartitionSchema, vectors: Vectors): void {
+async function fill(store: Store, { table, index }: PartitionSchema, vectors: Vectors): Promise<void> {
+  const { reader, writer, keyspace } = store
   const keyOf = (number: number) => vectorRowKey(table.key, index!, itemOf(number))
   const hashes = Uint32Array.from({ length: vectors.count }, (_, number) => keyOf(number).readUInt32BE(0))
   const state = { ...reader.state(), items: vectors.count }
-  connection.exec('PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF')
   for (const number of hashes.map((_, i) => i).sort((a, b) => hashes[a]! - hashes[b]!)) {
     const [item, vector] = [itemOf(number), vectors.item(number)]
     const image = { json: vectorRow(vector, JSON.stringify(item)), size: itemSize(item) + 1 + vector.byteLength }
-    writer.transaction(() => writer.put(keyOf(number), image))
+    writer.transaction(() => writer.put(keyOf(number), image, undefined))
+    if (keyspace.isOverfull) await store.commit()
     state.bytes += image.size
   }
   writer.transaction(() => writer.saveState(state))

@@ -8,7 +8,6 @@ export const BENCHMARKS: Choices = {
     'A cluster, one process and an uncached table. It writes the performance page.',
   ],
   disk: ['node bench/disk.ts', 'Uncached tables on an emulated network disk, against PostgreSQL.'],
-  engines: ['node bench/engines.ts', 'The partition store against RocksDB on that disk, and RocksDB with faults.'],
   growth: ['node bench/growth.ts', 'Throughput and p99 by table size, item size, connections and partitions.'],
   space: ['node bench/space.ts', "The size of a table's files against its keys and JSON."],
   engine: ['node bench/engine.ts', 'CPU per request in the engine and in a request process.'],

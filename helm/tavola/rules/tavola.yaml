@@ -564,8 +564,8 @@ groups:
           problem: ConversionInProgress
           summary: 'Partition files have been waiting for their conversion to the new format for a day.'
           action: >-
-            Run `tavola status` to see the progress. Check that all storage nodes are up and all replicas are healthy.
-            Files in the old format keep serving, but are slower when they do not fit in memory.
+            Run `tavola status` to see the progress. A replica opens only when its file is converted, so its partition
+            has one replica less meanwhile.
 
       - alert: TavolaConversionFailed
         expr: max(tavola_problems{reason="ConversionFailed"}) > 0
@@ -576,7 +576,7 @@ groups:
           problem: ConversionFailed
           summary: 'A partition file cannot be converted to the new format.'
           action: >-
-            Run `tavola status` to see the reason. A conversion needs free space of 1.5 times the size of the file.
+            Run `tavola status` to see the reason. A conversion needs free space of 1.25 times the size of the file.
             If the only replica of a partition is damaged, restore its table from a backup.
 
       - alert: TavolaReplicasUndecided

@@ -25,14 +25,14 @@ test('no loop only sleeps or keeps its own deadline, because helpers/wait.ts doe
   const onlySleeps = /^( *)(while|for) \(.*\)( |\n\1 +)await (sleep\(|.*setTimeout)/m
   const hasDeadline = /^ *for \((const|let) (end|deadline) = (Date\.|performance\.)?now\(\).*(; ;|await)/m
   // The ramp's loop paces a load.
-  t.deepEqual(matching(onlySleeps, ['test/long/ramp.ts', 'bench/engines']), [])
-  t.deepEqual(matching(hasDeadline, ['bench/engines']), [])
+  t.deepEqual(matching(onlySleeps, ['test/long/ramp.ts']), [])
+  t.deepEqual(matching(hasDeadline, []), [])
 })
 
 test('child processes are started with scripts/process.ts', t => {
   const spawns = /^import \{[^}]*\b(spawn|fork)\b[^}]*\} from 'node:child_process'/m
   // `kubectl exec` needs binary output, and the other two exchange messages with their children.
-  t.deepEqual(matching(spawns, ['test/kubernetes/kubelet/pod.ts', 'test/simulation/campaign.ts', 'bench/engines']), [])
+  t.deepEqual(matching(spawns, ['test/kubernetes/kubelet/pod.ts', 'test/simulation/campaign.ts']), [])
 })
 
 test('clients of the AWS SDK get their endpoint from helpers/clients.ts', t => {

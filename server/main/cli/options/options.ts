@@ -193,7 +193,7 @@ export const storageOptions = () => [
   option('--pool <name>', 'pool of this node; it holds only the tables of that pool', name).default('default'),
   option(
     '--copy-rate <n>',
-    'limit for copying replicas to this node and converting files, in MB per second',
+    'limit for copying replicas to this node, in MB per second',
     integer(1, 10_000),
   ).default(64),
   option(
