@@ -11,7 +11,7 @@
  * INV-F3  A database is opened for writing only after a read-only opening has found all durable commits in it. RocksDB
  * would otherwise delete the newer files of a database whose manifest has lost its end.
  */
-import { statfs } from 'node:fs/promises'
+import { rm, statfs } from 'node:fs/promises'
 import { damageError, SyncFailed, stalledError } from '../../failure.ts'
 import { RESIDENT, type Row, type Span } from '../engine.ts'
 import { type Opening, rangeOf } from './binding.ts'
@@ -138,6 +138,8 @@ export class Files {
       if (this.isWritable) return
       if (this.handle?.opening.writeBufferBytes !== undefined) await this.#detach()
       await this.#resume()
+      // A creation that was interrupted leaves files that cannot be opened.
+      if (!this.#exists) await rm(rowsFolder(this.#path), { recursive: true, force: true })
       const isLarge = this.#needsLargeBuffer
       const opening = this.#threads.opening(rowsFolder(this.#path), isLarge ? await this.#largeBuffer() : SMALL_BUFFER)
       this.isOpeningForWriting = true

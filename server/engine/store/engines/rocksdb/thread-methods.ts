@@ -84,10 +84,13 @@ export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
       })
     },
 
-    /** Returns whether the folder has a database. It also completes a `release` that a crash has interrupted. */
+    /**
+     * Returns whether the folder has a database, whose creation ends with its file of options. It also completes a
+     * `release` that a crash has interrupted.
+     */
     exists(folder: string): boolean {
       restore(folder)
-      return fs.existsSync(join(folder, 'CURRENT'))
+      return fs.existsSync(join(folder, 'CURRENT')) && fs.readdirSync(folder).some(name => /^OPTIONS-\d+$/.test(name))
     },
 
     /** Opens a database, and returns the rows of the spans. */
