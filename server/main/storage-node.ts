@@ -126,7 +126,7 @@ export async function startStorage(
       isClosing = true
       const hadLogs = storage.host.isReady && !storage.host.report().some(each => each.lacksLog || each.isAheadOfLog)
       await shutdown.run()
-      await agent?.closed(hadLogs)
+      if (!storage.host.hasUnsavedEntries && !pool.hasUnsavedEntries) await agent?.closed(hadLogs)
     }
     return { endpoint: endpointOf(server), address, close }
   })

@@ -12,10 +12,12 @@ import { MemoryLogStore } from '../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 
+type Backend = Partial<Parameters<typeof startStorage>[1]>
+
 export type InProcessCluster = {
   metadata: Metadata
   /** Starts a storage node in a zone of its own; it ends with the world, or before. */
-  storage(node: string, options?: Partial<StorageOptions>): Promise<RunningStorage>
+  storage(node: string, options?: Partial<StorageOptions>, backend?: Backend): Promise<RunningStorage>
   server(options?: Partial<ServerOptions>): Promise<RunningNode>
   close(): Promise<void>
 }
@@ -32,11 +34,11 @@ export function makeCluster(logger: Logger = silent): InProcessCluster {
   }
   return {
     metadata,
-    storage(node, options) {
+    storage(node, options, backend) {
       const place = { node, zone: `zone of ${node}`, rpcHost: '127.0.0.1', rpcPort: 0 }
       const ground = { engine: memoryEngine, folder: undefined, diskMetrics: undefined }
       const shared = { metadata: lent(metadata), logs: lentLogs(logs) }
-      return started(startStorage({ ...defaults, ...place, ...options }, { ...ground, ...shared }))
+      return started(startStorage({ ...defaults, ...place, ...options }, { ...ground, ...shared, ...backend }))
     },
     server(options) {
       const growth = { splitBytes: Number.POSITIVE_INFINITY, splitRate: 0 }

@@ -90,7 +90,10 @@ export class Assignments implements Iterable<HostedPartition> {
 
   async close(): Promise<void> {
     this.#closing = true
-    await Promise.all([...this.#hosted.values()].map(hosted => hosted.close()))
+    const closings = [...this.#hosted.values()].map(hosted => hosted.close())
+    // The other files are still closed if one fails.
+    await Promise.allSettled(closings)
+    await Promise.all(closings)
   }
 
   /** Yields to requests after each new partition and after every few other changes. */

@@ -233,6 +233,11 @@ export class PartitionHost {
       .map(({ id, failure }) => ({ partition: id, reason: failure!.message }))
   }
 
+  /** Whether a file may lack applied entries although it has been closed without an error (INV-R9). */
+  get hasUnsavedEntries(): boolean {
+    return [...this.#hosted].some(({ log, replica }) => log.hasRolledBack || replica?.damage !== undefined)
+  }
+
   /** Whether the disk currently refuses writes. */
   get isDiskFailing(): boolean {
     return this.#deps.disk.isFailing

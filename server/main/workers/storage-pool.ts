@@ -26,6 +26,8 @@ type Member = Owner & { child: Child; number: number; state: 'starting' | 'servi
 export class StoragePool {
   /** The calls that all processes have answered. */
   calls = 0
+  /** Whether a child has ended during `stop` without confirming that its files have all applied entries. */
+  hasUnsavedEntries = false
   readonly #base: Common
   readonly #host: PartitionHost
   readonly #childOptions: object
@@ -221,7 +223,10 @@ export class StoragePool {
     if (state !== 'starting') {
       await this.#metrics!.collect(child)
       // The process is killed in any case. The logs have whatever its files lack.
-      await child.channel.call('stop').catch(() => {})
+      await child.channel.call('stop').catch(err => {
+        this.hasUnsavedEntries ||= !this.#sampling.isStarted
+        this.#base.logger.warn({ err, child: child.pid }, 'a storage process has not stopped cleanly')
+      })
     }
     await child.kill()
   }
