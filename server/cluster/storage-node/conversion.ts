@@ -9,6 +9,7 @@ import { FatalError } from '../../base/fatal-error.ts'
 import { reserveOf } from '../../base/filesystem.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortable } from '../../base/signal.ts'
+import { Converter } from '../../engine/store/conversion/converter.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import type { ConversionReport } from '../state/replica-reports.ts'
 import { NoRoom, type PartitionFiles } from './partition-files.ts'
@@ -33,6 +34,7 @@ export class Conversion {
   bytes = 0
   failures = 0
   readonly #deps: ConversionDeps
+  readonly #converter = new Converter()
   readonly #inTurn = pLimit(1)
   readonly #pending = new Map<string, Pending>()
 
@@ -80,23 +82,23 @@ export class Conversion {
     } finally {
       pending.share = undefined
       left.resolve()
-      if (this.#inTurn.pendingCount === 0) await files.converter.close()
+      if (this.#inTurn.pendingCount === 0) await this.#converter.close()
     }
   }
 
   async #convert(partition: string, pending: Pending, signal: AbortSignal): Promise<void> {
     const { files, clock, logger } = this.#deps
     const from = files.sqlitePath(partition)
-    const old = await files.converter.inspect(from, partition)
+    const old = await this.#converter.inspect(from, partition)
     if (await this.#keepsStore(partition, old)) return
     const bytes = (await files.fileSystem.size(from))! + ((await files.fileSystem.size(`${from}-wal`)) ?? 0)
     await this.#checkRoom(Math.ceil(SPACE * bytes))
-    const job = { partition, from, to: files.outgoing(partition) }
+    const job = { partition, from, to: files.converting(partition) }
     const start = clock.monotonic()
     try {
       for (let loggedAt = start; ; ) {
         signal.throwIfAborted()
-        const step = await files.converter.step(job)
+        const step = await this.#converter.step(job)
         this.bytes += step.bytes
         pending.share = step.share
         if (step.isDone) break
@@ -108,7 +110,7 @@ export class Conversion {
       }
       await files.install(job.to, files.path(partition))
     } finally {
-      await files.converter.end().finally(() => files.fileSystem.remove(job.to))
+      await this.#converter.end().finally(() => files.fileSystem.remove(job.to))
     }
     await files.deleteStore(from)
     const ms = Math.round(clock.monotonic() - start)

@@ -18,8 +18,10 @@ import { FILE_BEGUN, FILE_MADE, madeKey, replacedAt } from '../state/records.ts'
 const INCOMING = '.incoming'
 /** The suffix of a stopped replica's file, which is kept for inspection after a rebuild. */
 const ASIDE = '.stopped'
-/** The suffix of a copy that is being sent or converted. */
+/** The suffix of a copy that is being sent, or of files that are being deleted. */
 const OUTGOING = '.outgoing'
+/** The suffix of an unfinished conversion. Earlier versions do not start if a folder has one of the suffixes of copies. */
+const CONVERTING = '.converting'
 /** The suffixes of the files that belong to a SQLite file. It comes last, because it is worthless without its WAL. */
 const SQLITE_PARTS = ['-wal', '-shm', '']
 
@@ -32,7 +34,6 @@ export class PartitionFiles {
   readonly maxFormat: number
   /** The bytes received so far of each running copy, by partition. */
   readonly received = new Map<string, number>()
-  readonly converter = new Converter()
   readonly #folder: string | undefined
   readonly #metadata: Metadata
   readonly #node: string
@@ -83,6 +84,11 @@ export class PartitionFiles {
   /** Returns a new path for a copy to send. */
   outgoing(partition: string): string {
     return `${this.path(partition)}.${++this.#copies}${OUTGOING}`
+  }
+
+  /** Returns a new path for the result of a conversion. */
+  converting(partition: string): string {
+    return `${this.path(partition)}.${++this.#copies}${CONVERTING}`
   }
 
   /** The free bytes beyond the reserve, as last measured. It is undefined for in-memory partitions. */
@@ -136,10 +142,16 @@ export class PartitionFiles {
     return state
   }
 
+  /** Works like `inspect` for a SQLite file. It takes a thread of its own, because a conversion may be running. */
+  inspectSqlite(path: string, partition: string): Promise<AppliedState> {
+    const converter = new Converter()
+    return converter.inspect(path, partition).finally(() => converter.close())
+  }
+
   /** Works like `inspect` for the partition's own files, which must exist. */
   async applied(partition: string): Promise<AppliedState> {
     if (await this.fileSystem.exists(this.path(partition))) return this.inspect(this.path(partition), partition)
-    return this.converter.inspect(this.sqlitePath(partition), partition).finally(() => this.converter.close())
+    return this.inspectSqlite(this.sqlitePath(partition), partition)
   }
 
   /** Deletes a closed store or SQLite file. It is renamed first, so that a crash leaves no part of it under its name. */
@@ -147,7 +159,7 @@ export class PartitionFiles {
     const deleted = `${path}.${++this.#copies}${OUTGOING}`
     // A full disk may refuse the new name.
     if (await this.fileSystem.exists(path)) await this.fileSystem.rename(path, deleted).catch(() => {})
-    for (const file of [deleted, path, `${path}-wal`, `${path}-shm`]) await this.fileSystem.remove(file)
+    for (const file of [path, `${path}-wal`, `${path}-shm`, deleted]) await this.fileSystem.remove(file)
   }
 
   async deleteStores(partition: string, suffix = ''): Promise<void> {
@@ -306,5 +318,5 @@ export class PartitionFiles {
 }
 
 function isCopy(file: string): boolean {
-  return file.includes(INCOMING) || file.includes(OUTGOING)
+  return [INCOMING, OUTGOING, CONVERTING].some(suffix => file.includes(suffix))
 }

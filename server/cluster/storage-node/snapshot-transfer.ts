@@ -61,7 +61,7 @@ export async function receiveSnapshot(
     const isSqlite = !(await input.peek(MAGIC.length)).equals(MAGIC)
     if (isSqlite) await files.fileSystem.write(incoming, input.take(Number.POSITIVE_INFINITY))
     else await unpack(input, incoming, files.fileSystem)
-    await (isSqlite ? files.converter.inspect(incoming, partition) : files.inspect(incoming, partition))
+    await (isSqlite ? files.inspectSqlite(incoming, partition) : files.inspect(incoming, partition))
     await clear()
     await files.install(incoming, isSqlite ? files.sqlitePath(partition) : files.path(partition))
   } finally {

@@ -1,6 +1,6 @@
 /** Storage nodes whose disks or log service report little space. `npm run campaign -- space` fills real ones. */
 
-import { mkdirSync, statSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
@@ -10,9 +10,12 @@ import { DeletedTables } from '../../../server/cluster/controller/deleted-tables
 import { spaceProblems } from '../../../server/cluster/controller/space-problems.ts'
 import { ClusterState } from '../../../server/cluster/state/cluster-state.ts'
 import { readShortages } from '../../../server/cluster/state/shortages.ts'
+import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { receiveSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import { accountOf } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Throttled } from '../../../server/data/model/throttling.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { SpaceAdmission } from '../../../server/gateway/admission/space.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -105,11 +108,11 @@ test('a tight disk gets the space of deleted items back', async t => {
   for (let i = 1; i < 30; i++) await request(nodes, table, `k${i}`, { kind: 'delete' })
   const { name, host } = nodes.leading(id)!
   await host.replica(id)!.checkpoint()
-  const size = () => statSync(join(root, name, `${id}.db`)).size
-  const before = size()
+  const size = async () => (await systemFiles.size(join(root, name, id)))!
+  const before = await size()
   t.true(host.space.reusableBytes > 4e6)
   free.set(name, FULL)
-  await until(() => size() < before - 4e6)
+  await until(async () => (await size()) < before - 4e6)
   t.deepEqual(await request(nodes, table, 'k0', { kind: 'get' }), { kind: 'value', value })
 })
 
@@ -134,12 +137,20 @@ test('that deletion waits while another table may need the outcome of a transact
   await until(() => nodes.catalog.find('T') === undefined)
 })
 
-test('no copy for another node is written into the last half of the reserve', async t => {
-  const { nodes, table, free } = await start(t)
-  await until(() => nodes.node('n1').host.replica(table.partitions[0]!.id) !== undefined)
-  free.set('n1', reserveOf(SIZE) / 2)
-  const chunks = nodes.node('n1').host.snapshot(table.partitions[0]!.id)
-  await t.throwsAsync(chunks[Symbol.asyncIterator]().next(), { message: /too little room/ })
+test('a node with a full disk still sends copies, but receives none', async t => {
+  const { root, nodes, table, free } = await start(t)
+  const { id } = table.partitions[0]!
+  await until(() => nodes.node('n1').host.replica(id) !== undefined)
+  for (const name of ['n1', 'n3']) free.set(name, reserveOf(SIZE) / 2)
+  const folder = join(root, 'n3')
+  mkdirSync(folder)
+  const files = new PartitionFiles(folder, nodes.metadata, 'n3', nodes.engine, nodes.options.fileSystem)
+  const receive = () => receiveSnapshot(id, nodes.node('n1').host.snapshot(id, FORMAT), files)
+  await t.throwsAsync(receive(), { message: /too little room/ })
+  t.deepEqual(await systemFiles.list(folder), [])
+  free.delete('n3')
+  await receive()
+  t.deepEqual(await systemFiles.list(folder), [id])
 })
 
 test('a deleted table keeps its files for its stream only while the disks have room', async t => {

@@ -131,6 +131,11 @@ export class SqliteFile {
   checkComplete(): void {
     const unknown = this.#tables.find(table => !OTHERS.includes(table) && !COPIED.includes(table as CopiedTable))
     if (unknown) throw unrecognizedError(`it has the unknown table ${unknown}`)
+    // These tables have no stored totals. The check also compares each with its index.
+    for (const table of COPIED.filter(table => this.has(table) && table !== 'item' && table !== 'local_index')) {
+      const finding = this.#all(`PRAGMA integrity_check(${table})`)[0]![0]
+      if (finding !== 'ok') throw damageError(`the table ${table} is malformed (${finding})`)
+    }
     const stored = new Map([[ITEMS, this.head().state as { items: number; bytes: number }]])
     for (const [number, items, bytes] of this.read('local_statistics') as Iterable<[number, number, number]>)
       stored.set(number, { items, bytes })
