@@ -27,14 +27,14 @@ console.log(
 )
 const port = values.port === undefined ? await freePorts(PORTS) : Number(values.port)
 const report = (line: string) => console.log(line)
-const isCurrentFormat = values.from.startsWith(VERSION_0_3.slice(0, 7))
+const isVersion03 = values.from.startsWith(VERSION_0_3.slice(0, 7))
 const isRight = await runUpgrades({
   port,
   log,
   seed,
   isShort: values.short,
   before,
-  isCurrentFormat,
+  isVersion03,
   now: own,
   next: following,
   report,

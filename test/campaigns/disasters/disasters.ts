@@ -91,7 +91,7 @@ async function zones(site: Site): Promise<Allowance> {
   // The old volumes return against the advice. Their files are kept, and replaced with the survivor's.
   await Promise.all(lost.map(node => node.start()))
   await site.untilWhole()
-  assert.ok((await readdir(join(folder, 'storage-2/partitions'))).some(file => file.includes('.db.replaced-')))
+  assert.ok((await readdir(join(folder, 'storage-2/partitions'))).some(file => file.includes('.replaced-')))
   return { after, torn: tornIn(plan) }
 }
 

@@ -215,7 +215,7 @@ async function fork(site: Site): Promise<Allowance> {
   const plan = await site.recover()
   assert.match(plan, /storage-1 has another history/)
   await site.untilWhole()
-  assert.ok((await readdir(join(folder, 'storage-1/partitions'))).some(file => file.includes('.db.replaced-')))
+  assert.ok((await readdir(join(folder, 'storage-1/partitions'))).some(file => file.includes('.replaced-')))
   return { after, before, torn: tornIn(plan) }
 }
 

@@ -24,11 +24,11 @@ export type UpgradeOptions = {
   port: number
   log: 'jetstream' | 'etcd'
   seed: number
-  /** Only upgrades to `now` and rolls back, without faults. */
+  /** Only upgrades to `now`, with one rollback on the way and without faults. */
   isShort: boolean
   before: Build
-  /** Whether `before` has the current format and shared streams, so that nothing is migrated. */
-  isCurrentFormat: boolean
+  /** Whether `before` has bypasses and shared streams, so that no log is moved. */
+  isVersion03: boolean
   now: Build
   next: Build
   report(line: string): void
@@ -45,9 +45,10 @@ const LOOKED_MS = 7000
 const PULLED_MS = 25_000
 const RAISED = 'all nodes read the later format'
 const CONVERTED = 'a partition file was converted'
-const NOT_CONVERTED = 'a partition file was not converted'
+const NOT_CONVERTED = 'the old file is kept'
 const MOVED = 'a log was moved to a shared stream'
 const NEWER = 'of a newer Tavola'
+const TOO_LATE = 'has converted its files'
 const OWN_STREAM = /^tavola-[0-9a-f-]{36}$/
 
 /** Returns whether all checks passed. */
@@ -90,39 +91,33 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
   return isRight
 }
 
-/** Without a migration, even a complete upgrade can be rolled back. */
-async function replace(roll: Roll, { before, now, isShort }: UpgradeOptions): Promise<void> {
-  const { storage, servers, nats } = roll.cluster
-  if (nats && !isShort) {
-    await roll.stepDuringBypass('SIGTERM', now)
-    await roll.stepDuringBypass('SIGKILL', now)
-  }
-  await roll.step('all storage nodes to this build, and back', storage, now, before)
-  await roll.step('one server to this build', servers.slice(0, 1), now)
-  await roll.step('all storage nodes to this build', storage, now)
-}
-
-async function migrate(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
-  const [first, second, third] = roll.cluster.storage as [Server, Server, Server]
-  await roll.step('two storage nodes to this build', [first, second], now)
+/** A node that is rolled back finds no file of its own. It replays the logs, or copies from a node that was not upgraded. */
+async function migrate(roll: Roll, { before, now, isVersion03, isShort }: UpgradeOptions): Promise<void> {
+  const { storage, nats } = roll.cluster
+  const [first, second, third] = storage as [Server, Server, Server]
+  await roll.step('one storage node to this build, and back', [second], now, before)
+  await roll.logged(CONVERTED)
+  for (const text of [RAISED, MOVED, NEWER]) roll.expectNone(text)
+  await roll.step('two storage nodes to this build', [second, third], now)
   await sleep(LOOKED_MS)
-  await roll.step('one of them back, and again', [second], before, now)
-  for (const text of [RAISED, CONVERTED, MOVED, NEWER]) roll.expectNone(text)
-  const migrated = () => roll.converted().then(() => roll.moved())
-  await roll.stepUntil(migrated, 'the last one to this build, and the migrations', [third], now)
+  for (const text of [RAISED, MOVED, NEWER]) roll.expectNone(text)
+  if (isVersion03 && nats && !isShort) {
+    await roll.stepDuringBypass('SIGTERM', first, before)
+    await roll.stepDuringBypass('SIGKILL', first, now)
+  }
+  const migrated = () => roll.converted().then(() => (isVersion03 ? undefined : roll.moved()))
+  await roll.stepUntil(migrated, 'the last one to this build, and the migrations', [first], now)
   await roll.logged(RAISED)
   for (const text of [NOT_CONVERTED, NEWER]) roll.expectNone(text)
-  // This node's replicas stop, but the others have all data.
-  await roll.step('one back, too late', [second], before)
-  await roll.logged(NEWER)
+  await roll.stepTooLate(second)
   await roll.step('and again to this build', [second], now)
 }
 
 async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
-  const { now, next, isCurrentFormat } = options
+  const { now, next } = options
   const { storage, servers } = roll.cluster
   const [first, second, third] = storage as [Server, Server, Server]
-  await (isCurrentFormat ? replace : migrate)(roll, options)
+  await migrate(roll, options)
   roll.forgetLogs()
   for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
   if (options.isShort) return
@@ -198,16 +193,27 @@ class Roll {
     this.expectNone('the replicas of a partition are not the same')
   }
 
+  /** Starts the earlier version after the format was raised. Its replicas stop or never open, and the others serve. */
+  async stepTooLate(node: Server): Promise<void> {
+    const { before } = this.#options
+    const isRefused = () => this.#linesOf(node.name).some(line => line.includes(NEWER) || line.includes(TOO_LATE))
+    const goBack = async () => {
+      this.#builds.set(node.name, before)
+      await node.stop()
+      node.launch()
+      await waitFor('the earlier version is refused', isRefused)
+      await sleep(PEACE_MS)
+    }
+    await this.stepUntil(goBack, 'one back, too late', [])
+  }
+
   /**
-   * Kills a NATS server, and upgrades a node of version 0.3 while it bypasses a stream. Only that node runs 0.3 then, so
+   * Kills a NATS server, and restarts a node of version 0.3 while it bypasses a stream. Only that node runs 0.3 then, so
    * this build takes over. Requests may fail, because this is no planned step.
    */
-  async stepDuringBypass(signal: NodeJS.Signals, build: Build): Promise<void> {
-    const { seed, before, report } = this.#options
-    const { storage, nats, etcd } = this.cluster
-    const [node, ...others] = storage as [Server, ...Server[]]
-    if (this.#builds.has(node.name)) await this.step(`${node.name} back`, [node], before)
-    else await this.step('two storage nodes to this build', others, build)
+  async stepDuringBypass(signal: NodeJS.Signals, node: Server, build: Build): Promise<void> {
+    const { seed, report } = this.#options
+    const { nats, etcd } = this.cluster
     const metadata = new EtcdMetadata({
       endpoints: etcd.urls,
       prefix: 'tavola/',
