@@ -33,7 +33,7 @@ export class StoreWriter {
 
   /** Runs `work` atomically. If it throws, its changes are undone. */
   transaction<T>(work: () => T): T {
-    const { keyspace, encryption } = this.#parts
+    const { keyspace, encryption, written } = this.#parts
     try {
       return keyspace.atomically(() => {
         encryption.adoptKey()
@@ -41,6 +41,7 @@ export class StoreWriter {
       })
     } catch (error) {
       this.#ends.forget()
+      written.addAll()
       throw error
     }
   }

@@ -18,6 +18,11 @@ export class WrittenKeys {
     this.#hashes[this.#count++ % CAPACITY] = hashOf(key)
   }
 
+  /** Counts every key as written. Call it after changes were undone. */
+  addAll(): void {
+    this.#count += CAPACITY + 1
+  }
+
   /** Whether a key from `first` to `last` may have been written since the count was `mark`. */
   touches(mark: number, first: Uint8Array, last: Uint8Array): boolean {
     if (this.#count - mark > CAPACITY) return true
