@@ -17,12 +17,12 @@ export class ItemEnds {
   /** Returns undefined if there are no items. While the ends are being loaded, it returns the earlier ones. */
   get(): Ends | undefined {
     // Whoever needs the same rows reports the error.
-    this.load()?.catch(() => {})
+    if (!this.#isCurrent) this.load().catch(() => {})
     return this.#ends
   }
 
-  /** Returns undefined if the ends are current. Errors: those of `Loader`. */
-  load(): Promise<void> | undefined {
+  /** If the rows are in memory, the ends are current before this returns. Errors: those of `Loader`. */
+  async load(): Promise<void> {
     if (this.#isCurrent || this.#loading) return this.#loading
     const reading = this.#withEnd(false, first =>
       this.#withEnd(true, last => {
