@@ -71,7 +71,8 @@ export class Garbage {
     const cleared = CLEARABLE.map(name => this.#tables.get(name).cleared).find(Boolean)
     if (!cleared) return () => {}
     const spans = cleared.spans.toSorted((a, b) => (a.from < b.from ? -1 : 1))
-    const sweep = spans.map(({ to }) => to).join()
+    // The sweep begins anew if the table is cleared again, or if a page may have been undone.
+    const sweep = [this.#keyspace.undone, ...spans.map(({ to }) => to)].join()
     const after = this.#sweptTo?.sweep === sweep ? this.#sweptTo.key : ''
     for (const { from, to } of spans) {
       const extent = { from: from > after ? from : `${after}\0`, to, rows: SWEEP_ROWS, bytes: Number.POSITIVE_INFINITY }
