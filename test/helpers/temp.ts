@@ -1,5 +1,5 @@
 /** Temporary folders that remove themselves. */
-import { mkdtemp, rm } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
@@ -17,4 +17,10 @@ export async function tempFolder(t: ExecutionContext): Promise<string> {
   const { path, remove } = await makeTempFolder()
   t.teardown(remove)
   return path
+}
+
+/** Replaces the folder at `path` with a copy of `source`. */
+export async function replaceFolder(path: string, source: string): Promise<void> {
+  await rm(path, { recursive: true, force: true })
+  await cp(source, path, { recursive: true })
 }
