@@ -175,8 +175,9 @@ test.serial('a node of an earlier version accepts only the etcd that knows its f
 
 test.serial('deleting all keys under running processes deletes no file and stops the leaders', async t => {
   const { metadata, storage, server, docs, storageFolder, keys } = await startCluster(t)
-  const files = async () => (await readdir(join(storageFolder, 'partitions'))).filter(file => file.endsWith('.db'))
+  const files = () => readdir(join(storageFolder, 'partitions'))
   const before = await files()
+  t.not(before.length, 0)
   await metadata.commit({ guards: [], deletes: await keys() })
   await Promise.all([storage.untilGauge('1'), server.untilGauge('1')])
   await t.throwsAsync(docs.put({ TableName, Item: { pk: 2 } }), { name: 'InternalServerError', message: LOST })

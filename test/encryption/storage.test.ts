@@ -5,15 +5,17 @@ import { replicaProgress } from '../../server/cluster/controller/encryption/prog
 import type { ReplicaReport } from '../../server/cluster/state/replica-reports.ts'
 import { decodeEntry, type Entry, encodeEntry } from '../../server/engine/partition/entry.ts'
 import { Applier } from '../../server/engine/replica/applier.ts'
-import { ENCRYPTED_TABLES } from '../../server/engine/store/encrypted-columns.ts'
 import { isDamage } from '../../server/engine/store/failure.ts'
 import { FORMAT } from '../../server/engine/store/format.ts'
-import { reencryptPage } from '../../server/engine/store/reencrypt.ts'
-import { Store } from '../../server/engine/store/store.ts'
+import { loadPageToReencrypt } from '../../server/engine/store/reencrypt.ts'
+import type { Store } from '../../server/engine/store/store.ts'
+import { DEFINITIONS, type Stored, type TableName } from '../../server/engine/store/tables/definitions.ts'
+import type { Tables } from '../../server/engine/store/tables/tables.ts'
 import { DataKey, HEADER_BYTES, scoped } from '../../server/ports/encryption/data-key.ts'
 import { KeyUnavailable, NotAuthentic } from '../../server/ports/encryption/errors.ts'
 import { Keyring } from '../../server/ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../server/ports/encryption/records.ts'
+import { memoryStore, readPage, replay } from '../helpers/stores.ts'
 import { MARKER } from './helpers.ts'
 
 function rotate(keyring = new Keyring()): Keyring {
@@ -28,16 +30,17 @@ function entryOf(json: string): Entry {
 }
 
 /** Returns a store with two rows in each table that has encrypted columns. */
-function filledStore(keyring: Keyring, format = FORMAT): Store {
-  const store = new Store(':memory:', 'p', 1e6, format)
+function filledStore(keyring: Keyring): Store {
+  const store = memoryStore('p', { tailBytes: 1e6 })
   const { writer } = store
   store.encryption.attach(keyring)
   writer.transaction(() => {
     for (const n of [1, 2]) {
       const [key, image] = [Buffer.of(0, n, 0xff), { json: `{"a":{"S":"${MARKER} é${n}"}}`, size: 9 }]
       const shown = { time: 1, oldImages: true, newImages: true }
-      writer.put(key, image)
-      writer.putLocal(0, key, image)
+      writer.put(key, image, undefined)
+      writer.putLocal(0, key, image, undefined)
+      writer.countLocal(0, 1, image.size)
       writer.transactions.prepare({
         transaction: `t${n}`,
         ticket: '',
@@ -54,18 +57,23 @@ function filledStore(keyring: Keyring, format = FORMAT): Store {
       })
       writer.changes.keep({ last: BigInt(n), bytes: encodeEntry(entryOf(image.json)), ...shown })
       store.tail!.add(n, encodeEntry(entryOf(image.json)))
+      store.tail!.save()
     }
     writer.saveState({ position: 2, chain: '', epoch: 1, items: 2, bytes: 18 })
   })
-  writer.commit()
   return store
 }
 
-function contentsOf({ reader, transactions, changes, tail }: Store): unknown {
-  const all = { from: Buffer.of(0), to: Buffer.of(1), maxBytes: 1e6 }
+function contentsOf(store: Store): unknown {
+  const { transactions, changes, tail } = store
   const entries = [...changes.rows(0n, 2n ** 61n), ...tail!.read(0, 1e6)]
   const decoded = entries.map(row => ('bytes' in row ? decodeEntry(row.bytes) : row))
-  return [reader.range(undefined, all), reader.range(0, all), transactions.prepared(), decoded]
+  return [readPage(store), readPage(store, {}, 0), transactions.prepared(), decoded]
+}
+
+async function holdsMarker(store: Store): Promise<boolean> {
+  await store.commit()
+  return [...store.keyspace.database.range({ from: '\x01', to: '\xff' })].some(([, value]) => value.includes(MARKER))
 }
 
 test('a ciphertext with any changed or missing byte, or in another context, is refused', t => {
@@ -101,70 +109,75 @@ test('an entry is bound to its partition and predecessor, and a large one still 
   }
 })
 
-for (const format of [4, 5])
-  test(`rows and digests of format ${format} are the same before, during and after encryption and rotation`, t => {
-    const keyring = new Keyring()
-    const store = filledStore(keyring, format)
-    const view = () => [contentsOf(store), store.digests.page('', undefined, 1e6), store.reader.format()]
-    const userVersion = () => store.connection.prepare('PRAGMA user_version').get()!.user_version
-    const expected = view()
+test('rows and digests are the same before, during and after encryption and rotation', async t => {
+  const keyring = new Keyring()
+  const store = filledStore(keyring)
+  const view = () => [contentsOf(store), store.digests.page('', undefined, 1e6), store.reader.format()]
+  const expected = view()
+  rotate(keyring)
+  t.throws(() => store.writer.transaction(() => JSON.parse('a failure that rolls back')))
+  t.is(store.encryption.state, undefined)
+  for (let rotations = 0; rotations < 2; rotations++) {
     rotate(keyring)
-    t.throws(() => store.writer.transaction(() => JSON.parse('a failure that rolls back')))
-    t.deepEqual([userVersion(), store.encryption.state], [format, undefined])
-    for (let rotations = 0; rotations < 2; rotations++) {
-      rotate(keyring)
-      do {
-        store.writer.transaction(() => reencryptPage(store))
-        t.deepEqual(view(), expected)
-      } while (store.encryption.state!.phase === 'rows')
+    do {
+      store.writer.transaction(await loadPageToReencrypt(store))
+      t.deepEqual(view(), expected)
+    } while (store.encryption.state!.phase === 'rows')
+    t.false(await holdsMarker(store))
+  }
+  t.deepEqual(filledStore(keyring).digests.page('', undefined, 1e6), expected[1])
+})
+
+/** Each forgery gets the ciphertext of a cell, and that of the same column in another row. */
+const FORGERIES: Record<string, (own: Buffer, other: Buffer) => Stored> = {
+  swapped: (_, other) => other,
+  modified: own => Buffer.concat([own.subarray(0, 30), Buffer.of(0), own.subarray(30)]),
+  cut: own => own.subarray(0, 9),
+  'replaced with clear text': () => '{}',
+}
+
+for (const [name, forge] of Object.entries(FORGERIES))
+  test(`a cell that is ${name} is damage`, t => {
+    const check = (what: string, change: (tables: Tables) => void) => {
+      const store = filledStore(rotate())
+      change(store.tables)
+      t.true(isDamage(t.throws(() => contentsOf(store), { message: /failed authentication/ }, what)))
     }
-    t.is(userVersion(), 1000 + format)
-    t.deepEqual(filledStore(keyring).digests.page('', undefined, 1e6), expected[1])
+    for (const number of [undefined, 0])
+      check(`the items of ${number}`, tables => {
+        const items = tables.items(number)
+        const [own, other] = [1, 2].map(n => items.get(Buffer.of(0, n, 0xff))!.stored as Buffer)
+        items.put(Buffer.of(0, 1, 0xff), forge(own!, other!), 9, 9)
+      })
+    for (const [table, { columns, encrypted }] of Object.entries(DEFINITIONS))
+      for (const at of encrypted?.columns.map(column => columns.indexOf(column)) ?? [])
+        for (const isEmptied of [false, true])
+          check(`${table}.${columns[at]}`, tables => {
+            const rows = tables.any(table as TableName)
+            const [own, other] = rows.rows()
+            rows.put(own!.with(at, isEmptied ? Buffer.of() : forge(own![at] as Buffer, other![at] as Buffer)))
+          })
   })
 
-for (const format of [4, 5])
-  test(`a cell of format ${format} that is swapped, modified, cut or replaced with clear text is damage`, t => {
-    for (const { table, columns } of ENCRYPTED_TABLES)
-      for (const column of columns) {
-        const modified = `unhex(substr(hex(${column}), 1, 60) || '00' || substr(hex(${column}), 61))`
-        for (const value of [
-          `(SELECT max(${column}) FROM ${table})`,
-          modified,
-          `substr(${column}, 1, 9)`,
-          "x''",
-          "'{}'",
-        ]) {
-          const store = filledStore(rotate(), format)
-          store.connection.exec(`UPDATE ${table} SET ${column} = ${value}`)
-          t.true(
-            isDamage(
-              t.throws(() => contentsOf(store), { message: /failed authentication|checksum/ }, `${table}: ${value}`),
-            ),
-          )
-          store.close()
-        }
-      }
-  })
-
-test('an entry in clear text or with an earlier key must be trimmed before the file is done (INV-E7)', t => {
+test('an entry in clear text or with an earlier key must be trimmed before the file is done (INV-E7)', async t => {
   const [earlier, keyring] = [new DataKey(), new Keyring()]
   keyring.update({ keyId: earlier.id } as WrappedKeys, [earlier])
-  const store = new Store(':memory:', 'p', 1e6)
+  const store = memoryStore('p', { tailBytes: 1e6 })
   const { encryption } = store
   encryption.attach(rotate(keyring))
   const applier = new Applier(store)
   const applyWith = (key?: DataKey | Keyring) => {
     const bytes = encodeEntry({ ...entryOf(MARKER), previous: applier.state.chain }, key && scoped(key, 'p'))
-    applier.replay([{ position: applier.state.position + 1, bytes }])
+    replay(applier, [{ position: applier.state.position + 1, bytes }])
     return encryption.state!
   }
   t.like(applyWith(keyring), { phase: 'done' })
   const outdated = applyWith()
   t.like(outdated, { phase: 'log', position: 2 })
   t.like(applyWith(earlier), { phase: 'log', position: 3 })
-  applier.maintain(() => encryption.advance(outdated, 'done'))
+  store.writer.transaction(() => encryption.advance(outdated, 'done'))
   t.like(applyWith(keyring), { phase: 'log', position: 3 })
-  t.is(store.connection.prepare('SELECT 1 FROM tail WHERE instr(bytes, ?)').get(Buffer.from(MARKER)), undefined)
+  t.false(await holdsMarker(store))
 })
 
 test('a deposed leader cannot report encryption as complete (INV-E7)', t => {

@@ -1,18 +1,20 @@
 /** Encryption as users see it, on a server with real files. */
 
-import { cp, readFile, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { FatalError } from '../../server/base/fatal-error.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
+import { ITEM_PREFIX } from '../../server/engine/store/tables/definitions.ts'
+import { endOf } from '../../server/engine/store/tables/keys.ts'
 import { TABLE_KEYS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { active, connect, create, drop, fill, refusal, type TableSpec, tableRequest } from '../api/api.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
-import { tempFolder } from '../helpers/temp.ts'
+import { rocksEngine } from '../helpers/stores.ts'
+import { replaceFolder, tempFolder } from '../helpers/temp.ts'
 import { untilSuccess } from '../helpers/wait.ts'
 import { filesIn, filesWith, MARKER, newKey, writeKeys } from './helpers.ts'
 
@@ -60,11 +62,18 @@ async function start({ dataDir, keyFile, t }: Site, options: TestNodeOptions = {
   }
 }
 
-async function partitionFile({ dataDir }: Site): Promise<string> {
-  return (await filesIn(dataDir)).find(path => /[0-9a-f]{12}\.db$/.test(path))!
+async function partitionFolder({ dataDir }: Site): Promise<string> {
+  const [partition] = await readdir(join(dataDir, 'partitions'))
+  return join(dataDir, 'partitions', partition!)
 }
 
-test('existing items, free pages, logs and backups are encrypted in the background', async t => {
+/** Returns the names and contents of the partition's files. */
+async function partitionFiles(site: Site): Promise<string[]> {
+  const paths = (await filesIn(await partitionFolder(site))).sort()
+  return Promise.all(paths.map(async path => `${path} ${await readFile(path, 'base64')}`))
+}
+
+test('existing items, deleted items, logs and backups are encrypted in the background', async t => {
   const site = await newSite(t)
   const plain = await start(site, { encryptionKeyFile: undefined })
   const StreamSpecification = { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' as const }
@@ -83,7 +92,7 @@ test('existing items, free pages, logs and backups are encrypted in the backgrou
     await server.put(items.length).catch(error => t.fail(error.message))
     return (await server.describe()).SSEDescription!.Status === 'ENABLED'
   })
-  // Closing would remove the WALs.
+  // Closing would remove the write-ahead logs.
   t.deepEqual(await filesWith(site.dataDir), [])
   t.deepEqual(await server.scan(), items)
   t.deepEqual(await server.scan(TableName, 'local'), items.toReversed())
@@ -133,7 +142,7 @@ test('a lost or wrong key makes a table inaccessible, changes no file, and can b
   await writeKeys(site.keyFile, site.key)
   await first.becomes('ACTIVE')
   await first.close()
-  const stored = await readFile(await partitionFile(site))
+  const stored = await partitionFiles(site)
 
   const withoutKey = start(site, { encryptionKeyFile: undefined })
   await t.throwsAsync(withoutKey, { instanceOf: FatalError, message: /is encrypted; set --encryption-key-file/ })
@@ -147,7 +156,7 @@ test('a lost or wrong key makes a table inaccessible, changes no file, and can b
   const second = await start(site)
   await second.becomes(INACCESSIBLE)
   t.regex(await refusal(second.put(2)), /wrong key/)
-  t.true(stored.equals(await readFile(await partitionFile(site))))
+  t.deepEqual(await partitionFiles(site), stored)
   await writeKeys(site.keyFile, site.key)
   await second.becomes('ACTIVE')
   t.deepEqual(await second.scan(), [itemOf(1)])
@@ -166,8 +175,8 @@ test('swapped rows and an old file are refused, and keys that the metadata has l
   await first.create()
   await Promise.all([first.put(1), first.put(2)])
   await first.close()
-  const path = await partitionFile(site)
-  await cp(path, `${site.keyFile}.db`)
+  const path = await partitionFolder(site)
+  await cp(path, `${site.keyFile}.old`, { recursive: true })
   const metadata = new LocalMetadata(join(site.dataDir, 'metadata.db'), systemRandom)
   await metadata.commit({ guards: [], deletes: (await metadata.list(TABLE_KEYS)).map(({ key }) => key) })
   await metadata.close()
@@ -178,15 +187,16 @@ test('swapped rows and an old file are refused, and keys that the metadata has l
   await second.keyBecomes('ENABLED')
   await second.close()
 
-  const database = new DatabaseSync(path)
-  database.exec('UPDATE item SET image = (SELECT image FROM item_key JOIN item USING (id) ORDER BY key DESC LIMIT 1)')
-  database.close()
+  const { database } = await rocksEngine(t).open(path, basename(path))
+  const rows = [...database.range({ from: ITEM_PREFIX, to: endOf(ITEM_PREFIX) })]
+  await database.write(rows.map(([key]) => [key, rows.at(-1)![1]]))
+  await database.close()
   const third = await start(site)
   t.regex(await refusal(third.get(1)), /InternalServerError/)
   t.regex(third.errors.join(), /a row of item failed authentication/)
   await third.close()
 
-  await cp(`${site.keyFile}.db`, path)
+  await replaceFolder(path, `${site.keyFile}.old`)
   const disagreement = { instanceOf: FatalError, message: /and its log disagree/ }
   await t.throwsAsync(start(site), disagreement)
   // The same holds when trimming has left no entry.

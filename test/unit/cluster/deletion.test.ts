@@ -1,5 +1,5 @@
 /** Deletes tables and indexes while they are in use. */
-import { readdir, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   CreateTableCommand,
@@ -91,14 +91,15 @@ test('a deleted table leaves no files, and files unknown to the metadata are kep
   t.teardown(() => node.close())
   const client = node.client()
   await createTable(client)
-  const files = async () => (await readdir(join(dataDir, 'partitions'))).filter(file => file.endsWith('.db'))
+  const files = () => readdir(join(dataDir, 'partitions'))
   t.is((await files()).length, 4)
-  const unknown = `${'0'.repeat(8)}-0000-0000-0000-${'0'.repeat(12)}.db`
+  const unknown = `${'0'.repeat(8)}-0000-0000-0000-${'0'.repeat(12)}`
   await client.send(new DeleteTableCommand({ TableName }))
   t.deepEqual(await eventually(files, []), [])
-  await writeFile(join(dataDir, 'partitions', unknown), '')
+  await mkdir(join(dataDir, 'partitions', unknown))
+  await writeFile(join(dataDir, 'partitions', `${unknown}.db`), '')
   await writeFile(join(dataDir, 'partitions', 'mine.txt'), '')
   await node.close()
   node = await startTestNode({ dataDir, partitions: 2 })
-  t.deepEqual(await readdir(join(dataDir, 'partitions')), [unknown, 'mine.txt'])
+  t.deepEqual(await readdir(join(dataDir, 'partitions')), [unknown, `${unknown}.db`, 'mine.txt'])
 })

@@ -1,5 +1,5 @@
 /** Evaluate and apply together, against a plain list of items. */
-import { randomUUID } from 'node:crypto'
+
 import test from 'ava'
 import type { Item } from '../../../server/data/model/item.ts'
 import { applyEntry, type BackfillState, backfillDocument, SCHEMA } from '../../../server/engine/partition/apply.ts'
@@ -8,14 +8,14 @@ import { evaluate } from '../../../server/engine/partition/evaluate.ts'
 import type { PartitionSchema } from '../../../server/engine/partition/schema.ts'
 import { rowsOfEntry } from '../../../server/engine/replica/indexes/rows.ts'
 import type { AppliedState } from '../../../server/engine/store/rows.ts'
-import { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
+import { memoryStore, readPage } from '../../helpers/stores.ts'
 import { command } from './arbitraries.ts'
 import { expectedRows, statisticsOf, texts } from './expected.ts'
 import { BY_DATE, BY_OWNER, BY_PHASE, BY_SIZE, INDEXED, partitionSchema } from './fixtures.ts'
 
 class Bench {
-  readonly store = new Store(':memory:', randomUUID())
+  readonly store = memoryStore()
   schema: PartitionSchema | undefined
   readonly state: AppliedState = { position: 0, chain: '', epoch: 0, items: 0, bytes: 0 }
 
@@ -28,7 +28,7 @@ class Bench {
   }
 
   rows(table?: number): Item[] {
-    const page = this.store.reader.range(table, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
+    const page = readPage(this.store, {}, table)
     return page.rows.map(({ json }) => JSON.parse(json))
   }
 }

@@ -1,5 +1,5 @@
 /** Compares stream records with a plain list of items. */
-import { randomUUID } from 'node:crypto'
+
 import test from 'ava'
 import { itemOfRow } from '../../../server/data/codec/decode.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
@@ -15,8 +15,9 @@ import type { PartitionSchema } from '../../../server/engine/partition/schema.ts
 import { changesFrom, pageOf } from '../../../server/engine/partition/stream-records.ts'
 import { type ChangeReader, sequenceOf } from '../../../server/engine/store/changes.ts'
 import type { AppliedState } from '../../../server/engine/store/rows.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import type { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
+import { memoryStore } from '../../helpers/stores.ts'
 import { base64, number, text, value } from '../model/arbitraries.ts'
 import { command } from './arbitraries.ts'
 import { INDEXED, item, N, PLAIN, partitionSchema, put, S } from './fixtures.ts'
@@ -30,7 +31,7 @@ const keyValue: fc.Arbitrary<AttributeValue> = fc.oneof(
 )
 
 class Partition {
-  readonly store = new Store(':memory:', randomUUID())
+  readonly store = memoryStore()
   readonly state: AppliedState = { position: 0, chain: '', epoch: 0, items: 0, bytes: 0 }
   schema: PartitionSchema | undefined
 
@@ -48,7 +49,7 @@ class Partition {
 }
 
 function pageAfter(changes: ChangeReader, from: bigint, limit: number, maxBytes: number) {
-  return pageOf(changesFrom(changes, from, ALL), limit, maxBytes)
+  return pageOf(changesFrom(changes.rows(from, ALL), from), limit, maxBytes)
 }
 
 /** This is too large to be logged as an old image. */

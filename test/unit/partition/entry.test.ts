@@ -114,8 +114,8 @@ test('decoded keys are Buffers even if the log returns a Uint8Array', t => {
 })
 
 test('an entry of a newer format is refused with an explanation', t => {
-  const newer = pack([6, 1, '', 'write', []])
-  t.throws(() => decodeEntry(newer), { instanceOf: FatalError, message: /newer Tavola \(format 6/ })
+  const newer = pack([99, 1, '', 'write', []])
+  t.throws(() => decodeEntry(newer), { instanceOf: FatalError, message: /newer Tavola \(format 99/ })
 })
 
 test('an entry names the oldest version that can read it', t => {

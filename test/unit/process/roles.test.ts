@@ -8,7 +8,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { statusText } from '../../../server/cluster/controller/status-text.ts'
 import { partitionKey } from '../../../server/cluster/state/records.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { memoryEngine } from '../../../server/engine/store/engines/memory.ts'
 import { startStorage } from '../../../server/main/storage-node.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -168,7 +168,7 @@ test('a storage node is healthy but not ready while it opens unreplicated partit
     open: (partition: string, base: number) =>
       opened.then(() => MemoryLogStore.prototype.open.call(logs, partition, base)),
   })
-  const ground = { metadata, logs: slow, checkpointer: noCheckpointer, folder: undefined, diskMetrics: undefined }
+  const ground = { metadata, logs: slow, engine: memoryEngine, folder: undefined, diskMetrics: undefined }
   const place = { node: 'a', zone: 'z', rpcHost: '127.0.0.1', rpcPort: 0, host: '127.0.0.1', port }
   const starting = startStorage({ ...place, region: 'us-east-1', logger: silent }, ground)
   const status = async (path: string) => (await fetch(`http://127.0.0.1:${port}${path}`).catch(() => undefined))?.status

@@ -1,13 +1,18 @@
 /** Startup errors: the program prints one sentence, exits with code 1 and changes nothing. */
-import { chmod, copyFile, mkdir, open, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises'
+
+import { chmod, copyFile, mkdir, open, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
+import { crc32 } from 'node:zlib'
 import { CreateTableCommand, GetItemCommand, PutItemCommand, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { ROCKSDB_FORMAT } from '../../../server/engine/store/format.ts'
 import { startTestNode } from '../../helpers/node.ts'
 import { launchTavola, spawnTavola } from '../../helpers/process.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
+
+const PARTITION = /^[0-9a-f-]{36}$/
 
 async function refuses(t: ExecutionContext, args: string[], sentence: RegExp, through?: string[]): Promise<void> {
   const launched = launchTavola(args, { through })
@@ -115,16 +120,25 @@ test('metadata that is too new, not a database or not a file', async t => {
   await refuses(t, ['--data-dir', dataDir], /metadata\.db cannot be opened: /)
 })
 
-test('a partition file that is too new, not a database or from another partition', async t => {
+/** Changes the format in a partition's file `checkpoint`. */
+async function setPartitionFormat(folder: string, format: number): Promise<void> {
+  const path = join(folder, 'checkpoint')
+  const json = (await readFile(path, 'utf8')).split('\n')[0]!.replace(/"format":\d+/, `"format":${format}`)
+  await writeFile(path, `${json}\n${crc32(json)}\n`)
+}
+
+test('a partition that is too new, not a database or another one', async t => {
   const dataDir = await dataFolder(t)
-  const file = await fileIn(dataDir, 'partitions', /\.db$/)
-  setFormat(file, 99)
-  await refuses(t, ['--data-dir', dataDir], /partitions\/[0-9a-f-]+\.db is of a newer Tavola \(format 99/)
-  await writeFile(file, 'something else '.repeat(1000))
+  const folder = await fileIn(dataDir, 'partitions', PARTITION)
+  await setPartitionFormat(folder, 99)
+  await refuses(t, ['--data-dir', dataDir], /partitions\/[0-9a-f-]+ is of a newer Tavola \(format 99/)
+  await writeFile(join(folder, 'checkpoint'), 'something else '.repeat(1000))
+  await refuses(t, ['--data-dir', dataDir], /The partition file \S+ cannot be read: its file checkpoint does not match/)
+  await replaceFolder(folder, await fileIn(await dataFolder(t), 'partitions', PARTITION))
+  await refuses(t, ['--data-dir', dataDir], /[0-9a-f] belongs to partition [0-9a-f-]+, not to [0-9a-f-]+/)
+  await rm(folder, { recursive: true })
+  await writeFile(`${folder}.db`, 'something else '.repeat(1000))
   await refuses(t, ['--data-dir', dataDir], /The partition file \S+\.db cannot be read: file is not a database/)
-  const other = await dataFolder(t)
-  await copyFile(await fileIn(other, 'partitions', /\.db$/), file)
-  await refuses(t, ['--data-dir', dataDir], /\.db belongs to partition [0-9a-f-]+, not to [0-9a-f-]+/)
 })
 
 test('a log of a newer Tavola, and a damaged one', async t => {
@@ -154,7 +168,7 @@ test('a log that is missing or ends before the applied position', async t => {
   await refuses(
     t,
     ['--data-dir', dataDir, '--log-level', 'error'],
-    /The partition file \S+\.db and its log disagree: the file has applied entry \d+, the log ends at \d+/,
+    /The partition file \S+ and its log disagree: the file has applied entry \d+, the log ends at \d+/,
   )
 })
 
@@ -168,10 +182,10 @@ test('partitions without the metadata that names them', async t => {
 
 test('a refused start succeeds once its cause is fixed', async t => {
   const dataDir = await dataFolder(t)
-  const file = await fileIn(dataDir, 'partitions', /\.db$/)
-  setFormat(file, 99)
+  const folder = await fileIn(dataDir, 'partitions', PARTITION)
+  await setPartitionFormat(folder, 99)
   await refuses(t, ['--data-dir', dataDir], /newer Tavola/)
-  setFormat(file, 4)
+  await setPartitionFormat(folder, ROCKSDB_FORMAT)
   const node = await startTestNode({ dataDir })
   t.teardown(node.close)
   const found = await node.client().send(new GetItemCommand({ TableName: 'Table', Key: { id: { S: 'a' } } }))

@@ -1,6 +1,7 @@
 import test from 'ava'
 import type { Item } from '../../../server/data/model/item.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { readPage } from '../../helpers/stores.ts'
 import { until } from '../../helpers/wait.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
@@ -27,7 +28,7 @@ const WITH = partitionSchema(
 const owned = (s: number, more: Item = {}) => item('a', s, { owner: S(`owner ${s % 7}`), date: S('d'), ...more })
 
 function items({ store }: Pick<LedPartition, 'store'>): Item[] {
-  const page = store.reader.range(undefined, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
+  const page = readPage(store)
   return page.rows.map(({ json }) => JSON.parse(json))
 }
 
@@ -59,13 +60,17 @@ test('while there are requests, a backfill has small pages and rests between the
     ...clock,
     monotonic: () => time,
     after(ms: number, task: () => void) {
+      // Only rests and the pause that ends a page move the time, so the next step sees a page of 10 ms.
+      if (ms === 50) {
+        time += ms
+        void partition.leader.get(put(owned(0)).key)
+      }
       if (ms > 25) rests.push(ms)
-      // Only the pause that ends a page moves the time, so the next step sees a page of 10 ms.
       if (ms === 1) time += 10
       return clock.after(1, task)
     },
   }
-  const partition = await lead({ schema: WITHOUT, clock: slow })
+  const partition: LedPartition = await lead({ schema: WITHOUT, clock: slow })
   await fill(partition, 500)
   await partition.leader.adopt(WITH)
   const before = partition.log.end()

@@ -115,7 +115,7 @@ test('the cache of recent changes agrees with the file', async t => {
       if (i % 4 !== 0) await follow(i % 11 === 0 ? 1 : MANY)
     }
     while (told.length < (await read(led, 's')).rows.length) await follow(MANY)
-    t.deepEqual(told.map(plain), [...changesFrom(store.changes, 0n, 2n ** 62n)].map(plain))
+    t.deepEqual(told.map(plain), [...changesFrom(store.changes.rows(0n, 2n ** 62n), 0n)].map(plain))
     leader.stop('the test is over')
   }
 })

@@ -1,7 +1,9 @@
 /** Tests TTL deletion on the leader. */
+
 import test, { type ExecutionContext } from 'ava'
 import type { Item } from '../../../server/data/model/item.ts'
 import { expired, expiryOf } from '../../../server/engine/partition/expiry.ts'
+import { readPage } from '../../helpers/stores.ts'
 import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, BY_PHASE, item, key, N, PLAIN, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { movableClock } from '../transactions/partition-group.ts'
@@ -20,7 +22,7 @@ async function ledWith(t: ExecutionContext, options: Parameters<typeof lead>[0] 
 }
 
 const left = ({ store }: LedPartition) => {
-  const page = store.reader.range(undefined, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
+  const page = readPage(store)
   return page.rows.map(({ json }) => (JSON.parse(json) as Item).p!.S).sort()
 }
 
@@ -132,7 +134,7 @@ test('the expiry backfill runs beside writes and resumes on a new leader', async
   t.deepEqual(store.reader.document('expiries'), { done: true })
   await sweep(next)
   const items = left(next)
-  const page = store.reader.range(undefined, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
+  const page = readPage(store)
   t.true(page.rows.every(({ json }) => Number((JSON.parse(json) as Item).at?.N ?? now() + 1) > now()))
   t.true(items.length >= 300 && items.length <= 402)
   const other = partitionSchema({ ...TABLE, timeToLive: 'other' }, {}, { version: 3 })

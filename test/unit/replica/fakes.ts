@@ -12,10 +12,11 @@ import type { FeedRow, IndexPartitions } from '../../../server/engine/replica/in
 import { Leader } from '../../../server/engine/replica/leader.ts'
 import type { Peers } from '../../../server/engine/replica/transactions/peers.ts'
 import { ReplicaVectors } from '../../../server/engine/replica/vectors/replica-vectors.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import type { Store } from '../../../server/engine/store/store.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import type { Lease } from '../../../server/ports/metadata/metadata.ts'
+import { memoryStore } from '../../helpers/stores.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 
 /** The system clock, with timers that keep the process alive. */
@@ -148,10 +149,10 @@ type LeadOptions = Partial<Pick<LedPartition, 'log' | 'store' | 'indexes'>> & {
 export async function lead(options: LeadOptions = {}): Promise<LedPartition> {
   const partition = options.partition ?? randomUUID()
   const log = options.log ?? new GatedLog(await new MemoryLogStore().open(partition, 0))
-  const store = options.store ?? new Store(':memory:', partition)
+  const store = options.store ?? memoryStore(partition)
   const indexes = options.indexes ?? new NotedIndexes()
   const applier = new Applier(store)
-  while (applier.state.position < log.end()) applier.replay(await log.read(applier.state.position, 1e9))
+  while (applier.state.position < log.end()) await applier.replayNext(await log.read(applier.state.position, 1e9))
   const failures: Error[] = []
   const peers = options.peers ?? alone
   const shared = { clock: options.clock ?? clock, tracer: untraced, logger: silent }

@@ -1,11 +1,12 @@
 /** A replica that follows its log. */
+
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { Applier } from '../../../server/engine/replica/applier.ts'
 import { Follower } from '../../../server/engine/replica/follower.ts'
 import { Behind } from '../../../server/engine/replica/log-recovery.ts'
-import { Store } from '../../../server/engine/store/store.ts'
 import { LogUnavailable, type PartitionLog } from '../../../server/ports/log/log.ts'
+import { memoryStore } from '../../helpers/stores.ts'
 import { until } from '../../helpers/wait.ts'
 import { clock } from './fakes.ts'
 
@@ -29,12 +30,12 @@ test('a follower reports that it is behind if the log was trimmed to its end', a
     },
     wait: async () => {},
   }
-  const store = new Store(':memory:', 'p')
+  const store = memoryStore()
   const failures: Error[] = []
   const ports = { partition: 'p', store, log, applier: new Applier(store), clock, logger: silent }
   const following = new Follower(ports, error => failures.push(error))
   await until(() => failures.length > 0)
   t.true(failures[0] instanceof Behind)
   await following.stop()
-  store.close()
+  await store.close()
 })

@@ -1,4 +1,5 @@
 /** Repairing a log from a replica's log tail (INV-R5, INV-R8). */
+
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
@@ -9,12 +10,14 @@ import type { ReplicaDeps } from '../../../server/engine/replica/deps.ts'
 import { Behind } from '../../../server/engine/replica/log-recovery.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
 import { TailRetention } from '../../../server/engine/replica/tail-retention.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { RocksEngine } from '../../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
 import { LogLost, type LogStore, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { HeldDatabase } from '../../helpers/held-database.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
+import { storeOn } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
@@ -24,20 +27,27 @@ const ID = 'partition'
 const COUNT = 20
 const ITEM = { x: S('x'.repeat(1000)) }
 
+const engine = new RocksEngine()
+test.after.always(() => engine.close())
+
 function open(path: string, logs: LogStore, tailBytes: number, more: Partial<ReplicaDeps> = {}): Promise<Replica> {
-  const shared = { clock, tracer: untraced, logger: silent, checkpointer: noCheckpointer }
+  const shared = { clock, tracer: untraced, logger: silent, engine }
   const ports = { node: 'n', logs, indexes: new NotedIndexes(), peers: alone, ...shared, ...more }
   return Replica.open(ID, path, ports, { tailBytes })
 }
 
 /** Creates and closes a partition with some items. */
 async function given(t: ExecutionContext, tailBytes = 1e9) {
-  const path = join(await tempFolder(t), 'p.db')
+  const path = join(await tempFolder(t), 'p')
   const logs = new MemoryLogStore()
   const replica = await open(path, logs, tailBytes)
   const leader = await replica.lead(endless, () => {})
   await leader.adopt(partitionSchema(PLAIN))
-  for (let s = 0; s < COUNT; s++) await leader.write(put(item('a', s, ITEM)))
+  for (let s = 0; s < COUNT; s++) {
+    await leader.write(put(item('a', s, ITEM)))
+    // The tail is trimmed by whole rows, and each commit ends a row.
+    await replica.checkpoints.flush()
+  }
   await replica.close('given')
   const entries = await (await logs.open(ID, 0)).read(0, 1e9)
   /** A log with the first `count` entries, trimmed up to `trimmed`. */
@@ -68,7 +78,7 @@ test('a replica restores the lost end of its log before it leads', async t => {
     )
     t.is(leader.statistics().items, COUNT)
     await replica.close('done')
-    const fresh = trimmed === 0 && (await open(join(await tempFolder(t), 'q.db'), logs, 0))
+    const fresh = trimmed === 0 && (await open(join(await tempFolder(t), 'q'), logs, 0))
     if (fresh) t.is((await fresh.lead(endless, () => {})).statistics().items, COUNT)
     if (fresh) await fresh.close('done')
   }
@@ -116,40 +126,12 @@ test('entries of another leader are not overwritten, and the replica stops', asy
   await replica.close('done')
 })
 
-test('the log tail is bounded, trimmed, and rolled back with its transaction', t => {
-  const { writer, tail } = new Store(':memory:', ID, 1000)
-  const positions = () => tail!.read(0, 1e9).map(({ position }) => position)
-  const add = (position: number, size: number) => writer.transaction(() => tail!.add(position, Buffer.alloc(size)))
-  for (let position = 1; position <= 9; position++) add(position, 100)
-  t.is(positions().length, 9)
-  add(10, 200)
-  t.deepEqual(positions(), [5, 6, 7, 8, 9, 10])
-  writer.commit()
-  t.throws(() =>
-    writer.transaction(() => {
-      tail!.add(11, Buffer.alloc(500))
-      throw new Error('no')
-    }),
-  )
-  tail!.reload()
-  t.deepEqual(positions(), [5, 6, 7, 8, 9, 10])
-  for (let position = 11; position <= 30; position++) add(position, 10)
-  t.false(tail!.needsTrim(4))
-  writer.transaction(() => tail!.trim(8))
-  t.is(positions()[0], 9)
-  writer.transaction(() => tail!.trim(29))
-  t.deepEqual(positions()[0], 15, 'the log may lose more than was behind what is trimmed')
-  t.is(positions().length, 16)
-  add(31, 5000)
-  t.deepEqual(positions(), [31], 'the last one stays, however large')
-})
-
 test('a partly trimmed log that lost its end is repaired', async t => {
   const { path, entries, begun } = await given(t)
-  const store = new Store(path, ID, 1e9)
-  store.writer.transaction(() => store.tail!.trim(20))
-  store.writer.commit()
-  store.close()
+  const store = await Store.open(engine, path, ID, { tailBytes: 1e9 })
+  store.tail!.trim(20)
+  t.true(store.tail!.first! > 1)
+  await store.close()
   const { logs, log } = await begun(18, 18)
   const replica = await open(path, logs, 1e9)
   await replica.prepare()
@@ -211,48 +193,21 @@ test('trimming during the check is not taken for a mismatch', async t => {
   await t.throwsAsync(open(path, stale(log), 1e9), { instanceOf: Behind })
 })
 
-test('a follower reapplies entries after a failed commit, even if the log does not grow', async t => {
-  const { entries, begun } = await given(t)
-  const { logs } = await begun(entries.length)
-  let store: Store | undefined
-  const openStore = (path: string, partition: string, tailBytes: number) =>
-    (store = new Store(path, partition, tailBytes))
-  const path = join(await tempFolder(t), 'q.db')
-  const replica = await open(path, logs, 1e9, { openStore })
-  replica.follow('it does not lead', error => t.fail(error.message))
-  const full = () => {
-    throw new Error('database or disk is full')
-  }
-  const { writer } = store!
-  writer.commit = () => writer.transaction(full)
-  t.throws(() => replica.commit(), { message: /full/ })
-  t.is(replica.progress.applied, 0)
-  Reflect.deleteProperty(writer, 'commit')
-  await until(() => replica.progress.applied === entries.length)
-  await replica.close('done')
-})
-
-test('a commit that fails during a read is not taken for a trimmed log', async t => {
+test('a follower keeps its entries after a failed commit, goes on, and commits all of them later', async t => {
   const { entries, begun } = await given(t)
   const { logs, log } = await begun(10)
-  let store: Store | undefined
-  const openStore = (path: string, partition: string, tailBytes: number) =>
-    (store = new Store(path, partition, tailBytes))
-  const replica = await open(join(await tempFolder(t), 'q.db'), logs, 1e9, { openStore })
+  const database = new HeldDatabase()
+  const replica = await open(':memory:', logs, 1e9, { engine: database.engine })
   replica.follow('it does not lead', error => t.fail(error.message))
-  const { writer } = store!
-  log.read = (after, maxBytes) => {
-    Reflect.deleteProperty(log, 'read')
-    writer.commit = () =>
-      writer.transaction(() => {
-        throw new Error('database or disk is full')
-      })
-    t.throws(() => replica.commit(), { message: /full/ })
-    Reflect.deleteProperty(writer, 'commit')
-    return log.read(after, maxBytes)
-  }
+  database.beforeWrite = () => Promise.reject(new Error('the disk is full'))
+  await t.throwsAsync(replica.checkpoint(), { message: /full/ })
+  t.deepEqual(replica.progress, { applied: 10, durable: 0 })
   await log.append(entries[10]!.bytes, 10)
   await until(() => replica.progress.applied === 11)
+  database.beforeWrite = () => {}
+  await replica.checkpoints.flush()
+  const restarted = storeOn(database, ID, { tailBytes: 1e9 })
+  t.deepEqual([restarted.reader.state().position, restarted.tail!.read(0, 1e9).length], [11, 11])
   await replica.close('done')
 })
 

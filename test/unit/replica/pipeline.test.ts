@@ -3,22 +3,34 @@ import test from 'ava'
 import { Applier } from '../../../server/engine/replica/applier.ts'
 import { Interrupted, LeaderError, LoggedNotApplied, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { AppendPipeline } from '../../../server/engine/replica/pipeline.ts'
-import { lockedError } from '../../../server/engine/store/failure.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import { MemoryDatabase } from '../../../server/engine/store/engines/memory.ts'
+import { stalledError } from '../../../server/engine/store/failure.ts'
 import { LogUnavailable, type Position, PositionConflict } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
+import { replay, storeOn } from '../../helpers/stores.ts'
 import { epoch, GatedLog, settled, watch } from './fakes.ts'
 
 async function makePipeline() {
   const log = new GatedLog(await new MemoryLogStore().open(randomUUID(), 0))
-  const applier = new Applier(new Store(':memory:', randomUUID()))
+  const database = new MemoryDatabase()
+  const time = new ManualClock()
+  const applier = new Applier(storeOn(database), time)
   const applied: Position[] = []
   const failures: Error[] = []
   const pipeline = new AppendPipeline(log, applier, 1, {
     applied: position => applied.push(position),
     onFailure: error => failures.push(error),
   })
-  return { log, applier, applied, failures, pipeline }
+  /** Makes the store refuse changes until the result is called. */
+  const pause = () => {
+    database.isBusy = true
+    return () => {
+      database.isBusy = false
+      return time.advance(100)
+    }
+  }
+  return { log, applier, applied, failures, pipeline, pause }
 }
 
 test('proposals are applied in the order of the calls, and only once durable', async t => {
@@ -65,13 +77,13 @@ test('an entry of another leader breaks the pipeline', async t => {
   t.true(failures[0] instanceof PositionConflict)
 })
 
-test('durable entries are applied only after a pause ends', async t => {
-  const { applier, pipeline } = await makePipeline()
-  const release = applier.pause()
+test('durable entries are applied only when the store takes changes again', async t => {
+  const { applier, pipeline, pause } = await makePipeline()
+  const release = pause()
   const proposals = [1, 2].map(() => watch(pipeline.propose(epoch)))
   await settled()
   t.deepEqual([applier.state.position, proposals[1]!.outcome], [0, 'pending'])
-  release()
+  await release()
   await settled()
   t.deepEqual([applier.state.position, proposals[1]!.outcome], [2, 'done'])
 })
@@ -88,27 +100,27 @@ test('stopping fails the proposals in flight', async t => {
 })
 
 test('a file that misses a logged entry owes it until it has been replayed', async t => {
-  const { log, applier, pipeline } = await makePipeline()
-  const release = applier.pause()
+  const { log, applier, pipeline, pause } = await makePipeline()
+  const release = pause()
   const proposal = pipeline.propose(epoch)
   await settled()
   t.false(applier.owesEntries)
-  pipeline.break(lockedError('the disk is stalled'))
+  pipeline.break(stalledError('the disk is stalled'))
   await t.throwsAsync(proposal, { instanceOf: LoggedNotApplied })
   t.true(applier.owesEntries)
-  release()
-  applier.replay(await log.read(0, 1000))
+  await release()
+  replay(applier, await log.read(0, 1000))
   t.false(applier.owesEntries)
 })
 
 test('an entry that cannot be applied breaks the pipeline', async t => {
-  const { applier, failures, pipeline } = await makePipeline()
-  const release = applier.pause()
+  const { applier, failures, pipeline, pause } = await makePipeline()
+  const release = pause()
   const proposal = watch(pipeline.propose(epoch))
   await settled()
   // Another writer advances the state.
   applier.apply([{ position: 1, bytes: Buffer.from('x'), entry: { ...epoch, epoch: 9, previous: '' } }])
-  release()
+  await release()
   await settled()
   t.regex((proposal.outcome as Error).message, /entry 1 came after 1/)
   t.is(failures.length, 1)

@@ -1,6 +1,7 @@
 /** Opening and reopening a partition's file together with its log. */
+
 import { randomUUID } from 'node:crypto'
-import { copyFile, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
@@ -8,10 +9,11 @@ import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { encodeEntry } from '../../../server/engine/partition/entry.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
-import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import type { Engine } from '../../../server/engine/store/engines/engine.ts'
 import { type LogStore, LogUnavailable, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { rocksEngine } from '../../helpers/stores.ts'
+import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, BY_OWNER, INDEXED, item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, clock, endless, epoch, GatedLog, NotedIndexes, settled, watch } from './fakes.ts'
@@ -20,18 +22,19 @@ import { alone, clock, endless, epoch, GatedLog, NotedIndexes, settled, watch } 
 class Node {
   readonly partition = randomUUID()
   readonly indexes = new NotedIndexes()
-  readonly checkpointer = new ThreadCheckpointer()
+  readonly engine: Engine
   readonly path: string
   logs: LogStore = new MemoryLogStore()
 
-  constructor(folder: string) {
-    this.path = join(folder, 'p.db')
+  constructor(folder: string, engine: Engine) {
+    this.engine = engine
+    this.path = join(folder, 'p')
   }
 
   open(): Promise<Replica> {
-    const { logs, indexes, checkpointer } = this
+    const { logs, indexes, engine } = this
     const shared = { clock, tracer: untraced, logger: silent }
-    return Replica.open(this.partition, this.path, { node: 'n', logs, checkpointer, indexes, peers: alone, ...shared })
+    return Replica.open(this.partition, this.path, { node: 'n', logs, engine, indexes, peers: alone, ...shared })
   }
 
   log(): Promise<PartitionLog> {
@@ -40,9 +43,7 @@ class Node {
 }
 
 async function makeNode(t: ExecutionContext): Promise<Node> {
-  const node = new Node(await tempFolder(t))
-  t.teardown(() => node.checkpointer.close())
-  return node
+  return new Node(await tempFolder(t), rocksEngine(t))
 }
 
 async function lead(replica: Replica, schema = partitionSchema(PLAIN)) {
@@ -78,14 +79,14 @@ test('an outdated or missing file is replayed to the end of the log', async t =>
   let { leader } = await lead(replica)
   await leader.write(put(item('a', 1)))
   await replica.close('copy')
-  await copyFile(node.path, `${node.path}.old`)
+  await replaceFolder(`${node.path}.old`, node.path)
   replica = await node.open()
   ;({ leader } = await lead(replica))
   for (let s = 2; s < 50; s++) await leader.write(put(item('a', s)))
   await replica.close('restart')
-  await copyFile(`${node.path}.old`, node.path)
+  await replaceFolder(node.path, `${node.path}.old`)
   for (const remove of [false, true]) {
-    if (remove) await rm(node.path)
+    if (remove) await rm(node.path, { recursive: true })
     replica = await node.open()
     ;({ leader } = await lead(replica))
     t.is(leader.statistics().items, 49)
@@ -104,9 +105,9 @@ test('a log that ends before the file is refused, and named (INV-R5)', async t =
   const shorter = await logs.open(node.partition, 0)
   for (const { position, bytes } of entries.slice(0, -1)) await shorter.append(bytes, position - 1)
   node.logs = logs
-  await refusal(t, node, /p\.db and its log disagree: the file has applied entry 3, the log ends at 2/)
+  await refusal(t, node, /p and its log disagree: the file has applied entry 3, the log ends at 2/)
   await shorter.append(encodeEntry({ ...epoch, epoch: 7, previous: 'x' }), 2)
-  await refusal(t, node, /p\.db and its log disagree: entry 3 is not the one that was applied/)
+  await refusal(t, node, /p and its log disagree: entry 3 is not the one that was applied/)
 })
 
 test('a log that begins after what the file has applied is refused (INV-R5)', async t => {
@@ -114,14 +115,14 @@ test('a log that begins after what the file has applied is refused (INV-R5)', as
   let replica = await node.open()
   await lead(replica)
   await replica.close('copy')
-  await copyFile(node.path, `${node.path}.old`)
+  await replaceFolder(`${node.path}.old`, node.path)
   replica = await node.open()
   const { leader } = await lead(replica)
   for (let s = 0; s < 5; s++) await leader.write(put(item('a', s)))
   await replica.checkpoint()
   await leader.write(put(item('a', 9)))
   await replica.close('restart')
-  await copyFile(`${node.path}.old`, node.path)
+  await replaceFolder(node.path, `${node.path}.old`)
   await refusal(t, node, /the file has applied entry 2, the log begins at 9/)
 })
 
@@ -132,7 +133,7 @@ test('a log whose entries do not follow each other is refused (INV-R1)', async t
   await replica.close('restart')
   const log = await node.log()
   await log.append(encodeEntry({ ...epoch, epoch: 2, previous: 'someone else' }), log.end())
-  await refusal(t, node, /The log of the partition file \S+p\.db is damaged: .* does not continue what is applied/)
+  await refusal(t, node, /The log of the partition file \S+p is damaged: .* does not continue what is applied/)
 })
 
 test('an entry of a newer Tavola is refused', async t => {
@@ -154,16 +155,16 @@ test('a checkpoint trims the log, and file and log together still hold everythin
   t.deepEqual([replica.checkpoints.unsaved, log.start(), log.end()], [0, 23, 22])
   // A crash: the file is read back as it is, not closed.
   await leader.write(put(item('b', 1)))
-  await copyFile(node.path, `${node.path}.crashed`)
+  await replaceFolder(`${node.path}.crashed`, node.path)
   await replica.close('gone')
-  await copyFile(`${node.path}.crashed`, node.path)
+  await replaceFolder(node.path, `${node.path}.crashed`)
   replica = await node.open()
   ;({ leader } = await lead(replica))
   t.is(leader.statistics().items, 21)
   await replica.close('done')
 })
 
-test('writes wait while a checkpoint ends, reads do not, and none is lost', async t => {
+test('writes and reads continue during checkpoints, and no write is lost', async t => {
   const node = await makeNode(t)
   const replica = await node.open()
   const { leader } = await lead(replica)
@@ -175,7 +176,7 @@ test('writes wait while a checkpoint ends, reads do not, and none is lost', asyn
   const writers = ['a', 'b', 'c', 'd'].map(writer)
   for (let round = 0; round < 5; round++) {
     await replica.checkpoint()
-    t.truthy(leader.range({ from: Buffer.of(0), to: Buffer.alloc(5, 255), limit: 1, maxBytes: 1 }))
+    t.truthy(await leader.range({ from: Buffer.of(0), to: Buffer.alloc(5, 255), limit: 1, maxBytes: 1 }))
   }
   going = false
   await Promise.all(writers)
@@ -233,10 +234,14 @@ test('a leader whose log failed leads again from the durable entries', async t =
   const lost = watch(leader.write(put(item('a', 3))))
   await settled()
   // The first becomes durable, though its leader never hears of it; the second does not.
-  const release = replica.checkpoints.pause()
+  const { inner } = gate!
+  inner.append = async (bytes, expected) => {
+    Reflect.deleteProperty(inner, 'append')
+    await inner.append(bytes, expected)
+    throw new LogUnavailable('no answer')
+  }
   await gate!.pass(1)
   await gate!.lose(new LogUnavailable('no room'))
-  release()
   t.is(failures.length, 1)
   t.is(replica.leader, undefined)
   t.true(durable.outcome instanceof Error && lost.outcome instanceof Error)

@@ -10,8 +10,9 @@ import type {
 import { hashRange } from '../../../server/data/codec/range.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import type { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
+import { memoryStore, readPage } from '../../helpers/stores.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 
@@ -34,7 +35,7 @@ class Stores {
         get: key => store.reader.get(key),
         range: request => {
           this.visited.push(id)
-          return store.reader.range(undefined, request)
+          return readPage(store, request)
         },
         write: async () => {
           if (this.stopped) throw this.stopped
@@ -58,10 +59,10 @@ function rowKey(hash: number, rest: number): Buffer {
 function makeRouter(record: TableRecord, keys: Buffer[] = [], time: Clock = clock) {
   const leaders = new Stores()
   for (const { id, from, to } of record.partitions) {
-    const store = new Store(':memory:', id)
+    const store = memoryStore(id)
     for (const key of keys) {
       const hash = key.readUInt32BE(0)
-      if (hash >= from && hash < to) store.writer.put(key, { json: key.toString('hex'), size: key[4]! + 1 })
+      if (hash >= from && hash < to) store.writer.put(key, { json: key.toString('hex'), size: key[4]! + 1 }, undefined)
     }
     leaders.stores.set(id, store)
   }

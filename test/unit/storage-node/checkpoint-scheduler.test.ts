@@ -1,11 +1,12 @@
 /** The schedule of commits and checkpoints. */
+
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { CheckpointScheduler } from '../../../server/cluster/storage-node/checkpoint-scheduler.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { memoryEngine } from '../../../server/engine/store/engines/memory.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { item, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
@@ -20,8 +21,8 @@ class LongLogs extends MemoryLogStore {
 async function scheduled(t: ExecutionContext, logs: MemoryLogStore, followers: () => number) {
   const clock = new ManualClock()
   const shared = { clock, tracer: untraced, logger: silent }
-  const deps = { ...shared, node: 'n', checkpointer: noCheckpointer, indexes: new NotedIndexes(), peers: alone }
-  const replica = await Replica.open(randomUUID(), ':memory:', { ...deps, logs }, { followers })
+  const deps = { ...shared, node: 'n', engine: memoryEngine, indexes: new NotedIndexes(), peers: alone }
+  const replica = await Replica.open(randomUUID(), ':memory:', { ...deps, logs }, { followers, tailBytes: 1e6 })
   const leader = await replica.lead(endless, error => t.fail(error.message))
   await leader.adopt(partitionSchema(PLAIN))
   const scheduler = new CheckpointScheduler(() => [replica], logs, clock, silent)
@@ -29,7 +30,7 @@ async function scheduled(t: ExecutionContext, logs: MemoryLogStore, followers: (
   return { clock, replica, leader, scheduler }
 }
 
-test('applied entries are committed several times a second', async t => {
+test('the entries of a replica with a log tail are committed several times a second', async t => {
   const { clock, replica, leader, scheduler } = await scheduled(t, new MemoryLogStore(), () => Number.POSITIVE_INFINITY)
   for (let i = 0; i < 3; i++) {
     await leader.write(put(item('a', i)))

@@ -5,7 +5,7 @@ import { indexPartitions } from '../../../server/cluster/state/leaders.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { RocksEngine } from '../../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import type { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { alone } from '../replica/fakes.ts'
@@ -21,6 +21,7 @@ export async function startHost(
 ) {
   const leaseKeeper = new LeaseKeeper(metadata, systemClock, silent)
   await leaseKeeper.start()
+  const engine = new RocksEngine()
   const host = new PartitionHost({
     node: 'local',
     childNumber,
@@ -29,7 +30,7 @@ export async function startHost(
     metadata,
     leaseKeeper,
     nodeClient: noOtherNodes,
-    checkpointer: noCheckpointer,
+    engine,
     indexes: indexPartitions(() => undefined),
     peers: alone,
     isLed: () => false,
@@ -40,6 +41,7 @@ export async function startHost(
   await host.start()
   const close = async () => {
     await host.close()
+    await engine.close()
     await leaseKeeper.stop()
   }
   return { host, leaseKeeper, close }

@@ -1,4 +1,5 @@
 /** The byte limit of the holds on a table's logs. */
+
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
@@ -8,7 +9,7 @@ import { LogHolds, STUCK_MS } from '../../../server/cluster/storage-node/space/l
 import { ARCHIVE } from '../../../server/engine/replica/history.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import { memoryEngine } from '../../../server/engine/store/engines/memory.ts'
 import { EntrySizes } from '../../../server/ports/log/entry-sizes.ts'
 import { LocalLogStore } from '../../../server/ports/log/local/local.ts'
 import type { LogStore } from '../../../server/ports/log/log.ts'
@@ -32,7 +33,7 @@ function world(t: ExecutionContext, logs: LogStore = new MemoryLogStore()) {
   const led: { tableId: string; replica: Replica }[] = []
   async function partition(tableId: string, archived = false) {
     const id = randomUUID()
-    const deps = { ...shared, checkpointer: noCheckpointer, indexes: new NotedIndexes(), peers: alone }
+    const deps = { ...shared, engine: memoryEngine, indexes: new NotedIndexes(), peers: alone }
     const replica = await Replica.open(id, ':memory:', deps, { followers: () => followers.durable(id) })
     t.teardown(() => replica.close('done'))
     const leader = await replica.lead(endless, error => t.fail(error.message))

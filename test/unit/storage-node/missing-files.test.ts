@@ -1,12 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs'
-import { copyFile, rm } from 'node:fs/promises'
+import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { partitionKey } from '../../../server/cluster/state/records.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { watch } from '../replica/fakes.ts'
 import { ID, startHost } from './host.ts'
@@ -18,13 +18,13 @@ test('a partition whose file is gone is not taken for a new one', async t => {
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
   await (await startHost(folder, metadata)).close()
   await (await startHost(folder, metadata)).close()
-  await rm(join(folder, `${ID}.db`))
-  await t.throwsAsync(startHost(folder, metadata), { name: 'FatalError', message: /\.db is missing/ })
+  await rm(join(folder, ID), { recursive: true })
+  await t.throwsAsync(startHost(folder, metadata), { name: 'FatalError', message: /5 is missing/ })
 })
 
 test('an outdated file is refused although the log is empty, and the current one opens again', async t => {
   const folder = await tempFolder(t)
-  const path = join(folder, `${ID}.db`)
+  const path = join(folder, ID)
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
@@ -32,11 +32,11 @@ test('an outdated file is refused although the log is empty, and the current one
     const { host, close } = await startHost(folder, metadata)
     await host.replica(ID)!.checkpoint()
     await close()
-    await copyFile(path, join(folder, copy))
+    await cp(path, join(folder, copy), { recursive: true })
   }
-  await copyFile(join(folder, 'old'), path)
+  await replaceFolder(path, join(folder, 'old'))
   await t.throwsAsync(startHost(folder, metadata), { message: /is outdated.*put the current file back/ })
-  await copyFile(join(folder, 'current'), path)
+  await replaceFolder(path, join(folder, 'current'))
   // The second start finds a file that is ahead of its recorded position.
   for (const applied of [3, 4]) {
     const { host, close } = await startHost(folder, metadata)
@@ -89,9 +89,9 @@ test('a partition that was dropped before it could be opened leaves nothing', as
   logs.open = () => Promise.reject(new Error('away'))
   logs.drop = async partition => void dropped.push(partition)
   const { close } = await startHost(folder, metadata, logs)
-  t.true(existsSync(join(folder, `${ID}.db`)))
+  t.true(existsSync(join(folder, ID)))
   await metadata.commit({ guards: [], deletes: [partitionKey(ID)] })
-  await until(() => !existsSync(join(folder, `${ID}.db`)) && dropped.length > 0)
+  await until(() => !existsSync(join(folder, ID)) && dropped.length > 0)
   t.deepEqual(dropped, [ID])
   await close()
 })
@@ -105,7 +105,7 @@ test('a node can leave while the removal of a partition waits for the metadata',
   const commit = metadata.commit.bind(metadata)
   metadata.commit = () => Promise.reject(new Error('etcd is lost'))
   await commit({ guards: [], deletes: [partitionKey(ID)] })
-  await until(() => !existsSync(join(folder, `${ID}.db`)))
+  await until(() => !existsSync(join(folder, ID)))
   const left = watch(host.leave())
   await t.notThrowsAsync(until(() => left.outcome === 'done'))
   await close()

@@ -1,4 +1,5 @@
 /** Opening a node's replica. */
+
 import test from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -7,8 +8,8 @@ import { CopyQueue } from '../../../server/cluster/storage-node/copy-queue.ts'
 import { openReplica } from '../../../server/cluster/storage-node/open-replica.ts'
 import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
-import { noCheckpointer } from '../../../server/engine/store/checkpointer.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import type { Engine } from '../../../server/engine/store/engines/engine.ts'
+import { MemoryDatabase, memoryEngine } from '../../../server/engine/store/engines/memory.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -26,25 +27,25 @@ test('a file is closed if marking it fails, so that it can be opened again', asy
       return true
     },
   } as Partial<Metadata> as Metadata
-  const openStore = (path: string, partition: string, tailBytes: number) => {
-    open += 1
-    const store = new Store(path, partition, tailBytes)
-    const { close } = store
-    store.close = () => {
-      open -= 1
-      close.call(store)
-    }
-    return store
+  const engine: Engine = {
+    ...memoryEngine,
+    async open() {
+      open += 1
+      const database = new MemoryDatabase()
+      database.close = async () => void (open -= 1)
+      return { database, resident: [] }
+    },
   }
   const { signal } = new AbortController()
-  const files = new PartitionFiles(await tempFolder(t), metadata, 'n1')
+  const files = new PartitionFiles(await tempFolder(t), metadata, 'n1', engine)
   const deps = {
-    ...{ node: 'n1', logs: new MemoryLogStore(), checkpointer: noCheckpointer, openStore, indexes: new NotedIndexes() },
+    ...{ node: 'n1', logs: new MemoryLogStore(), engine, indexes: new NotedIndexes() },
     ...{
       peers: alone,
       newFormat: () => 5,
       nodeClient: noOtherNodes,
       files,
+      conversion: { run: async () => {} },
       followers: { durable: () => 0 },
       copies: new CopyQueue(noOtherNodes, systemClock, 1e9),
     },

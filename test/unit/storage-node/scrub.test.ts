@@ -58,7 +58,7 @@ test('under load, replicas agree on a position that none has passed', async t =>
   const [own, other] = [new Applying(100, 7), new Applying(130, 9)]
   const all = comparing(own, other)
   for (let i = 0; i < 5; i++) {
-    const { position, rows } = await all.compare('p', ['n0', 'n1'], () => own.applied, undefined)
+    const { position, rows } = await all.compare('p', ['n0', 'n1'], () => own.applied, {})
     t.deepEqual([...rows.keys()].sort(), ['n0', 'n1'])
     t.deepEqual(new Set([...rows.values()].map(({ digest }) => digest)), new Set([`as of ${position}`]))
   }
@@ -68,13 +68,13 @@ test('under load, replicas agree on a position that none has passed', async t =>
 test('without writes, replicas agree on the last position', async t => {
   const [own, other] = [new Applying(100, 7), new Applying(130, 9)]
   const all = comparing(own, other)
-  await all.compare('p', ['n0', 'n1'], () => own.applied, undefined)
+  await all.compare('p', ['n0', 'n1'], () => own.applied, {})
   const quiet = new Applying(own.applied, 0)
   const { rows } = await comparing(quiet, new Applying(own.applied, 0)).compare(
     'p',
     ['n0', 'n1'],
     () => quiet.applied,
-    undefined,
+    {},
   )
   t.is(rows.size, 2)
 })
@@ -82,7 +82,7 @@ test('without writes, replicas agree on the last position', async t => {
 test('a replica that misses the position or is unreachable is left out', async t => {
   const own = new Applying(100, 0)
   for (const other of [new Applying(90, 0), new Applying(1000, 0)]) {
-    const { rows } = await comparing(own, other).compare('p', ['n0', 'n1'], () => 100, undefined)
+    const { rows } = await comparing(own, other).compare('p', ['n0', 'n1'], () => 100, {})
     t.false(rows.has('n1') && rows.has('n0'))
   }
   const alone = new ReplicaComparison({
@@ -91,6 +91,6 @@ test('a replica that misses the position or is unreachable is left out', async t
     clock,
     digest: async (_, question) => own.digest(question),
   })
-  const { rows } = await alone.compare('p', ['n0', 'n1'], () => own.applied, undefined)
+  const { rows } = await alone.compare('p', ['n0', 'n1'], () => own.applied, {})
   t.deepEqual([...rows.keys()], ['n0'])
 })

@@ -1,11 +1,11 @@
 /** Digests are equal exactly if the rows are equal. */
-import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
-import test, { type ExecutionContext } from 'ava'
-import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+
+import test from 'ava'
+import { STAMPS_SETTING } from '../../../server/engine/store/stamps.ts'
+import type { Store } from '../../../server/engine/store/store.ts'
+import { DEFINITIONS, type Rows, type TableName, type Value } from '../../../server/engine/store/tables/definitions.ts'
 import fc from '../../helpers/fast-check.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { memoryStore } from '../../helpers/stores.ts'
 
 /** Returns the digests of all pages in order. */
 function digestsOf(store: Store, maxBytes: number): string[] {
@@ -18,12 +18,6 @@ function digestsOf(store: Store, maxBytes: number): string[] {
   }
 }
 
-/** Changes by another connection become visible in the next turn of the event loop. */
-async function seen(store: Store, maxBytes: number): Promise<string[]> {
-  await new Promise(resolve => setImmediate(resolve))
-  return digestsOf(store, maxBytes)
-}
-
 type Row = { key: number; json: string; index: number }
 
 /** Writes the rows in order. A row may replace an earlier one. */
@@ -31,8 +25,9 @@ function write(store: Store, rows: Row[]): void {
   store.writer.transaction(() => {
     for (const { key, json, index } of rows) {
       const image = { json, size: json.length }
-      store.writer.put(Buffer.of(key), image)
-      store.writer.putLocal(index, Buffer.of(key), image)
+      store.writer.put(Buffer.of(key), image, undefined)
+      store.writer.putLocal(index, Buffer.of(key), image, undefined)
+      store.writer.countLocal(index, 0, 0)
       store.writer.expiries.set(Buffer.of(key), json.length)
     }
   })
@@ -40,18 +35,18 @@ function write(store: Store, rows: Row[]): void {
 
 const row = fc.record({ key: fc.nat(20), json: fc.string({ minLength: 1, maxLength: 40 }), index: fc.nat(2) })
 
-test('files with the same rows have the same digests, whatever their history and layout', t => {
-  fc.assert(
-    fc.property(
+test('files with the same rows have the same digests, whatever their history', async t => {
+  await fc.assert(
+    fc.asyncProperty(
       fc.array(row, { maxLength: 30 }),
       fc.array(row, { maxLength: 5 }),
       fc.integer({ min: 1, max: 400 }),
-      (rows, more, maxBytes) => {
+      async (rows, more, maxBytes) => {
         const last = [...new Map(rows.map(row => [row.key, row])).values()]
-        const [a, b] = [new Store(':memory:', 'p', 0, 4), new Store(':memory:', 'p')]
+        const [a, b] = [memoryStore(), memoryStore()]
         write(a, last)
         write(b, last.toReversed())
-        b.writer.commit()
+        await b.commit()
         const same = digestsOf(a, maxBytes)
         const isSame = same.join() === digestsOf(b, maxBytes).join()
         write(b, more)
@@ -60,8 +55,6 @@ test('files with the same rows have the same digests, whatever their history and
           return before?.json === json && before.index === index
         })
         const isSameStill = same.join() === digestsOf(b, maxBytes).join()
-        a.close()
-        b.close()
         return isSame && isSameStill === isOther
       },
     ),
@@ -70,62 +63,65 @@ test('files with the same rows have the same digests, whatever their history and
   t.pass()
 })
 
-/** The applied state and the log tail are not part of a digest. */
-const LEFT_OUT = ['state', 'tail']
+/** These tables are not part of a digest. */
+type LeftOut = 'setting' | 'state' | 'tail' | 'tail_size'
 /** Row numbers only define the order. */
 const ORDER = ['decision.number', 'token.number']
 
-type Column = { name: string; type: string }
-
-async function filled(t: ExecutionContext) {
-  const path = join(await tempFolder(t), 'p.db')
-  // Format 4 has no checksums, so its columns can be changed one by one.
-  const store = new Store(path, 'p', 1000, 4)
-  t.teardown(() => store.close())
-  const database = new DatabaseSync(path)
-  t.teardown(() => database.close())
-  const tables = database
-    .prepare("SELECT name FROM sqlite_master WHERE type = 'table'")
-    .all()
-    .map(({ name }) => name as string)
-    .filter(table => !LEFT_OUT.includes(table))
-  const columnsOf = (table: string) =>
-    database.prepare(`SELECT name, type FROM pragma_table_info('${table}')`).all() as Column[]
-  for (const table of tables) {
-    const columns = columnsOf(table)
-    database
-      .prepare(`INSERT INTO ${table} VALUES (${columns.map(() => '?').join(', ')})`)
-      .run(...columns.map(({ type }) => sample(type, 1)))
-  }
-  return { store, database, tables, columnsOf }
+const BYTES = Buffer.of(1)
+const SAMPLES: Omit<Rows, LeftOut> = {
+  local_statistics: [1, 1, 1],
+  consumed: ['a', 1],
+  document: ['a', 'a'],
+  stream: ['a', 1n, 1n, 1],
+  prepared: ['a', 'a', 'a'],
+  lock: ['a', BYTES, 1, 'a', 1],
+  decision: [1, 'a', 'a', 1, 'a'],
+  token: [1, 'a', 'a', 1, 'a'],
+  change: [1n, 1, 1, BYTES, 1, 1, 'a', 'a'],
+  changed_entry: [1n, 1, 1, 1, BYTES],
+  expiry: [BYTES, 1],
+  stamp: [BYTES, 1, 'a', 1],
+  outbox: [1, 1, BYTES],
 }
 
-function sample(type: string, number: number) {
-  if (type === 'INTEGER') return number
-  return type === 'BLOB' ? Buffer.of(number) : String(number)
+function othersThan(value: Value): Value[] {
+  if (typeof value === 'number') return [2, 2 ** 40]
+  if (typeof value === 'bigint') return [2n, 2n ** 60n]
+  return typeof value === 'string' ? ['b'] : [Buffer.of(2)]
 }
 
-test('every column of every table affects the digest', async t => {
-  const { store, database, tables, columnsOf } = await filled(t)
-  t.true(tables.length > 10)
+test('every column of every table affects the digest', t => {
   for (const maxBytes of [1, 1_000_000]) {
-    const before = (await seen(store, maxBytes)).join()
-    for (const table of tables) {
-      for (const { name, type } of columnsOf(table)) {
-        if (ORDER.includes(`${table}.${name}`)) continue
-        for (const value of [sample(type, 2), ...(type === 'INTEGER' ? [2 ** 40] : [])]) {
-          database.prepare(`UPDATE ${table} SET ${name} = ?`).run(value)
-          t.not((await seen(store, maxBytes)).join(), before, `${table}.${name}`)
-        }
-        database.prepare(`UPDATE ${table} SET ${name} = ?`).run(sample(type, 1))
-        t.is((await seen(store, maxBytes)).join(), before)
-      }
+    const digestWith = (put: (store: Store) => void) => {
+      const store = memoryStore()
+      store.tables.settings.set(STAMPS_SETTING, true)
+      put(store)
+      return digestsOf(store, maxBytes).join()
     }
+    for (const [table, sample] of Object.entries(SAMPLES) as [TableName, Value[]][]) {
+      const digestOf = (row: Value[]) => digestWith(({ tables }) => tables.any(table).put(row))
+      for (const [at, column] of DEFINITIONS[table].columns.entries())
+        for (const other of othersThan(sample[at]!)) {
+          const name = `${table}.${column}`
+          t.is(digestOf(sample.with(at, other)) === digestOf(sample), ORDER.includes(name), name)
+        }
+    }
+    const items = [undefined, 0, 1].flatMap(table =>
+      [[1, 'a', 1] as const, [2, 'a', 1] as const, [1, 'b', 1] as const, [1, 'a', 2] as const].map(
+        ([key, json, size]) =>
+          digestWith(({ writer, tables }) => {
+            for (const index of [0, 1]) writer.countLocal(index, 0, 0)
+            tables.items(table).put(Buffer.of(key), json, size, undefined)
+          }),
+      ),
+    )
+    t.is(new Set(items).size, items.length)
   }
 })
 
 test('a page has about the requested size', t => {
-  const store = new Store(':memory:', 'p')
+  const store = memoryStore()
   const json = 'x'.repeat(1000)
   write(
     store,
@@ -135,22 +131,4 @@ test('a page has about the requested size', t => {
   t.true(bytes >= 10_000 && bytes < 11_100, `${bytes}`)
   t.regex(next!, /^\["item",/)
   t.is(digestsOf(store, 10_000).length, 21)
-  store.close()
-})
-
-test('reading a digest does not prevent a WAL restart', async t => {
-  const checkpointer = new ThreadCheckpointer()
-  t.teardown(() => checkpointer.close())
-  const store = new Store(join(await tempFolder(t), 'p.db'), 'p')
-  t.teardown(() => store.close())
-  write(
-    store,
-    [1, 2, 3].map(key => ({ key, json: 'x', index: 0 })),
-  )
-  store.writer.commit()
-  t.is(typeof store.digests.page('', undefined, 1).next, 'string')
-  await new Promise(resolve => setImmediate(resolve))
-  t.true(await checkpointer.checkpoint(store.path))
-  await checkpointer.restartWal(store.path, true)
-  t.is(store.unsaved().bytes, 8192, 'only the first frame is in the WAL')
 })

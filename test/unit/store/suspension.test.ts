@@ -1,5 +1,7 @@
 /** The file of an idle replica is closed, and is opened again without its callers noticing. */
-import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+
+import { existsSync, readdirSync } from 'node:fs'
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
@@ -8,12 +10,14 @@ import { hashRange } from '../../../server/data/codec/range.ts'
 import type { TableSchema } from '../../../server/data/model/schema.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
-import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
+import type { Engine } from '../../../server/engine/store/engines/engine.ts'
 import { isDiskFailure } from '../../../server/engine/store/failure.ts'
 import { FORMAT } from '../../../server/engine/store/format.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { filesIn } from '../../encryption/helpers.ts'
+import { rocksEngine } from '../../helpers/stores.ts'
+import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, clock, endless, NotedIndexes } from '../replica/fakes.ts'
@@ -27,35 +31,35 @@ const FULL_FEATURED: TableSchema = {
   stream: { label: 's', viewType: 'NEW_AND_OLD_IMAGES' },
 }
 
-/** Opens a leader that has one item. `waits` counts the times that the file thread has opened a file. */
+/** Opens a leader that has one item. `waits` counts the times that a thread has opened closed files. */
 async function given(t: ExecutionContext, table = PLAIN) {
   const folder = await tempFolder(t)
-  const path = join(folder, 'p.db')
-  const checkpointer = new ThreadCheckpointer()
+  const path = join(folder, 'p')
+  const engine = rocksEngine(t)
   const seen = { waits: 0, now: 0, failures: [] as Error[] }
-  const whileOpen = checkpointer.whileOpen.bind(checkpointer)
-  checkpointer.whileOpen = (...parameters) => {
-    seen.waits += 1
-    return whileOpen(...parameters)
-  }
-  const stores: Store[] = []
-  const openStore = (path: string) => stores[stores.push(new Store(path, 'p', 1e6)) - 1]!
   const others = { indexes: new NotedIndexes(), peers: alone, tracer: untraced, logger: silent }
   const clocks = { ...clock, now: () => clock.now() + seen.now }
-  const deps = { ...others, clock: clocks, node: 'n', logs: new MemoryLogStore(), checkpointer, openStore }
+  const deps = { ...others, clock: clocks, node: 'n', logs: new MemoryLogStore(), engine }
   const replicas: Replica[] = []
   const open = async (at: string) =>
-    replicas[replicas.push(await Replica.open('p', at, deps, { followers: () => 0 })) - 1]!
-  t.teardown(() => Promise.all(replicas.map(each => each.close('done'))).then(() => checkpointer.close()))
+    replicas[replicas.push(await Replica.open('p', at, deps, { followers: () => 0, tailBytes: 1e6 })) - 1]!
+  t.teardown(() => Promise.all(replicas.map(each => each.close('done'))))
   const replica = await open(path)
   const leader = await replica.lead(endless, error => seen.failures.push(error))
   await leader.adopt(partitionSchema(table))
   await leader.write(FIRST)
-  return { folder, path, replica, leader, store: stores[0]!, seen, open }
+  const store = (await replica.maintain(async store => () => store))!
+  const { database } = store.keyspace
+  const resume = database.resume.bind(database)
+  database.resume = () => {
+    seen.waits += 1
+    return resume()
+  }
+  return { folder, path, replica, leader, store, seen, open, engine }
 }
 
 async function suspend(replica: Replica): Promise<void> {
-  // The end of a read transaction counts as a use, and so does a checkpoint that is slow.
+  // The last changes before a checkpoint count as a use.
   for (let attempt = 0; attempt < 5 && !replica.suspension.isSuspended; attempt++) {
     replica.suspension.unusedMs(0)
     await replica.suspend()
@@ -63,41 +67,42 @@ async function suspend(replica: Replica): Promise<void> {
   if (!replica.suspension.isSuspended) throw new Error('the file is still open')
 }
 
-test('a closed file is durable and has no WAL, and its leader goes on reading and writing', async t => {
-  const { folder, replica, leader, seen } = await given(t)
+test('a closed file is durable, and its leader goes on reading and writing', async t => {
+  const { replica, leader, seen } = await given(t)
   const requests = [
     async () => t.truthy(await leader.get(FIRST.key)),
     async () => t.truthy(await leader.write(SECOND)),
     async () => t.is((await leader.range({ ...hashRange(0, 2 ** 32), maxBytes: 1e6 })).rows.length, 2),
     async () => t.is((await leader.history.rows(undefined)).rows.length, 2),
     async () => t.is((await replica.digest({ position: replica.progress.applied, maxBytes: 1e6 })).kind, 'rows'),
-    async () => t.notThrowsAsync(leader.repeatEpoch('n')),
   ]
   for (const request of requests) {
     await suspend(replica)
-    t.deepEqual(readdirSync(folder), ['p.db'])
     t.is(replica.progress.durable, replica.progress.applied)
     const { waits } = seen
     await request()
-    t.is(seen.waits, waits + 1, 'the file thread opens the file first')
+    t.is(seen.waits, waits + 1, 'a thread opens the file first')
     t.false(replica.suspension.isSuspended)
   }
+  await suspend(replica)
+  await leader.repeatEpoch('n')
+  await replica.checkpoint()
+  t.is(replica.progress.durable, replica.progress.applied)
   t.is(replica.leader, leader)
   t.deepEqual(seen.failures, [])
 })
 
-test('concurrent requests share one reopening', async t => {
-  const { replica, leader, seen } = await given(t)
+test('concurrent requests wait for the reopening', async t => {
+  const { replica, leader } = await given(t)
   await suspend(replica)
-  const { waits } = seen
   const [image] = await Promise.all([leader.get(FIRST.key), leader.write(SECOND), replica.get(FIRST.key)])
   t.truthy(image)
-  t.is(seen.waits, waits + 1)
+  t.truthy(await replica.get(SECOND.key))
 })
 
 test('a follower with a closed file applies new entries', async t => {
   const { folder, leader, replica, open } = await given(t)
-  const follower = await open(join(folder, 'follower.db'))
+  const follower = await open(join(folder, 'follower'))
   follower.follow('another one leads', error => t.fail(error.message))
   await suspend(follower)
   await leader.write(SECOND)
@@ -105,7 +110,7 @@ test('a follower with a closed file applies new entries', async t => {
   t.truthy(await follower.get(SECOND.key))
 })
 
-test('a statement that cannot wait opens the file itself', async t => {
+test('a read that cannot wait opens the file itself', async t => {
   const { replica } = await given(t)
   const chain = replica.chainAt(1)
   await suspend(replica)
@@ -114,12 +119,13 @@ test('a statement that cannot wait opens the file itself', async t => {
   t.false(replica.suspension.isSuspended)
 })
 
-test('a file that is used while it is being closed stays open', async t => {
+test('a write succeeds while the file is being closed', async t => {
   const { replica, leader } = await given(t)
   await replica.checkpoint()
   replica.suspension.unusedMs(0)
   const suspending = replica.suspend()
   await Promise.all([leader.write(SECOND), suspending])
+  await replica.checkpoint()
   t.false(replica.suspension.isSuspended)
   t.truthy(await leader.get(SECOND.key))
 })
@@ -131,13 +137,14 @@ test('periodic tasks neither keep a file open nor reopen it, until something is 
   await leader.write(put(item('too old', 1, { at: N(1) })))
   const ask = async () => {
     await leader.changes.trim(clock.now() - 3600_000)
-    await replica.flush()
+    await replica.checkpoints.flush()
     return [leader.statistics(), leader.format, leader.changes.shard('s'), leader.expiries.mayBeDue]
   }
   await replica.checkpoint()
   await leader.expiries.sweep(() => t.fail())
-  replica.suspension.unusedMs(1000)
   const before = await ask()
+  replica.suspension.unusedMs(1000)
+  t.deepEqual(await ask(), before)
   t.like(before, [{ items: 3, local: { byDate: { items: 1 } } }, FORMAT, { trimmed: 0n }, false])
   t.is(replica.suspension.unusedMs(3000), 2000)
   await suspend(replica)
@@ -177,54 +184,56 @@ test('the publisher, triggers, the archive and other regions do not open the fil
   t.like(await store.stamps.outbox(0, 10), [{ first: 2 }])
 })
 
-const MISHAPS: Record<string, (path: string) => void> = {
-  deleted: path => rmSync(path),
-  emptied: path => writeFileSync(path, ''),
-  'replaced with an older copy': path => renameSync(`${path}.old`, path),
-  "replaced with another partition's": path => {
-    new Store(`${path}.other`, 'other').close()
-    renameSync(`${path}.other`, path)
+const MISHAPS: Record<string, (path: string, engine: Engine) => Promise<void>> = {
+  deleted: path => rm(path, { recursive: true }),
+  async emptied(path) {
+    for (const file of await filesIn(path)) await writeFile(file, '')
+  },
+  'replaced with an older copy': path => replaceFolder(path, `${path}.old`),
+  async "replaced with another partition's"(path, engine) {
+    await (await Store.open(engine, `${path}.other`, 'other')).close()
+    await replaceFolder(path, `${path}.other`)
   },
 }
 
 for (const [name, happen] of Object.entries(MISHAPS)) {
   test(`a closed file that was ${name} is damage`, async t => {
-    const { path, replica, leader } = await given(t)
+    const { path, replica, leader, engine } = await given(t)
     await suspend(replica)
-    copyFileSync(path, `${path}.old`)
+    await replaceFolder(`${path}.old`, path)
     await leader.write(SECOND)
     await suspend(replica)
-    happen(path)
+    await happen(path, engine)
     await t.throwsAsync(async () => leader.get(SECOND.key), { instanceOf: NotLeading })
-    t.regex(replica.damage!.message, /while it was idle/)
+    t.regex(replica.damage!.message, name.startsWith('replaced') ? /while it was idle/ : /cannot be read/)
     await replica.close('it is damaged')
     t.is(existsSync(path), name !== 'deleted')
   })
 }
 
-test('a closed file is read although no WAL can be created, and is written when that works again', async t => {
-  const { path, replica, leader, store } = await given(t)
+test('a closed file is read although its disk takes no commit, and is written when that works again', async t => {
+  const { store, replica, leader } = await given(t)
   await suspend(replica)
-  mkdirSync(`${path}-wal`)
-  t.truthy(await leader.get(FIRST.key))
-  t.true(isDiskFailure(t.throws(() => store.writer.begin())))
-  t.truthy(await leader.get(FIRST.key))
-  rmSync(`${path}-wal`, { recursive: true })
+  const { database } = store.keyspace
+  database.write = () => Promise.reject(Object.assign(new Error('no room'), { code: 'ENOSPC' }))
   await leader.write(SECOND)
+  t.true(isDiskFailure(await t.throwsAsync(replica.checkpoint())))
+  for (const { key } of [FIRST, SECOND]) t.truthy(await leader.get(key))
+  Reflect.deleteProperty(database, 'write')
   await replica.checkpoint()
-  t.truthy(await leader.get(SECOND.key))
+  t.is(replica.progress.durable, replica.progress.applied)
   t.is(replica.damage, undefined)
 })
 
 test('a replica can be copied and closed while its file is closed or being reopened', async t => {
-  const { folder, replica, leader } = await given(t)
+  const { folder, replica, leader, engine } = await given(t)
   await suspend(replica)
-  await replica.copies.write(join(folder, 'copy'))
-  const copy = new Store(join(folder, 'copy'), 'p')
+  await replica.copyTo(join(folder, 'copy'))
+  const copy = await Store.open(engine, join(folder, 'copy'), 'p')
   t.is(copy.reader.state().position, replica.progress.applied)
-  copy.close()
+  await suspend(replica)
   const refused = t.throwsAsync(async () => leader.get(FIRST.key), { instanceOf: NotLeading })
   await replica.close('done')
   await refused
-  t.deepEqual(readdirSync(folder).sort(), ['copy', 'p.db'])
+  t.deepEqual(readdirSync(folder).sort(), ['copy', 'p'])
 })

@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava'
 import type { DynamoError } from '../../../server/data/model/errors.ts'
 import { LeaderError, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { readPage } from '../../helpers/stores.ts'
 import { until } from '../../helpers/wait.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
@@ -186,7 +187,7 @@ test('an index added while items are locked receives those results that fit its 
   await town.of('other').resolve({ transaction: 't1', ticket: vote.ticket! }, { committed: 1 })
   await building
   await other.leader.indexCaughtUp(BY_OWNER.id)
-  const page = other.store.reader.range(undefined, { from: Buffer.of(0), to: Buffer.alloc(9, 255), maxBytes: 1e9 })
+  const page = readPage(other.store)
   const items = page.rows.map(({ json }) => JSON.parse(json))
   t.is(items.length, 4)
   t.deepEqual(texts(other.indexes.rows('all').values()), texts(expectedRows(BY_OWNER, items)))

@@ -3,8 +3,9 @@ import { judge, type View } from '../../../server/cluster/recovery/judge.ts'
 import type { Action } from '../../../server/engine/partition/transaction.ts'
 import { Applier } from '../../../server/engine/replica/applier.ts'
 import { Salvager } from '../../../server/engine/replica/salvager.ts'
-import { Store } from '../../../server/engine/store/store.ts'
+import type { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { memoryStore, replay, storeOn } from '../../helpers/stores.ts'
 import { item, key, N, put, remove, S, update } from '../partition/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 import { commitOf, PartitionGroup } from './partition-group.ts'
@@ -43,11 +44,13 @@ async function begin(t: ExecutionContext, ...first: ReturnType<typeof put>[]) {
     const files = new Map<string, { store: Store; applier: Applier; salvager: Salvager }>()
     const views = new Map<string, View>()
     for (const [name, end] of Object.entries({ ...ends(), ...left })) {
-      const store = new Store(':memory:', name, 1e6)
+      const entries = (await group.partitions.get(name)!.log.read(0, 1e9)).slice(0, end)
+      const withoutTail = memoryStore(name)
+      replay(new Applier(withoutTail), entries.slice(0, trimmed[name]))
+      await withoutTail.commit()
+      const store = storeOn(withoutTail.keyspace.database, name, { tailBytes: 1e6 })
       const applier = new Applier(store)
-      applier.replay((await group.partitions.get(name)!.log.read(0, 1e9)).slice(0, end))
-      store.connection.prepare('DELETE FROM tail WHERE position <= ?').run(trimmed[name]!)
-      store.tail!.reload()
+      replay(applier, entries.slice(trimmed[name]))
       const salvager = new Salvager(name, store, applier, clock)
       files.set(name, { store, applier, salvager })
       const decided = await salvager.committed(['t1', 't2'])
@@ -63,7 +66,7 @@ async function begin(t: ExecutionContext, ...first: ReturnType<typeof put>[]) {
       // An interrupted recovery repeats the call.
       for (const _ of [1, 2]) await salvager.refill(log, repair)
       t.is(log.end(), position + 1)
-      applier.replay(await log.read(position, 1e9))
+      replay(applier, await log.read(position, 1e9))
     }
     const read = (name: string, id: string) =>
       JSON.parse(files.get(name)!.store.reader.get(remove(key(id, 1)).key)?.json ?? 'null')

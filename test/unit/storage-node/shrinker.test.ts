@@ -1,0 +1,91 @@
+/** When a node compacts a partition. */
+import test, { type ExecutionContext } from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import type { HostedPartition } from '../../../server/cluster/storage-node/hosted-partition.ts'
+import type { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { type DiskLevel, Shrinker } from '../../../server/cluster/storage-node/space/shrinker.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
+
+const MIB = 1024 * 1024
+
+/** The sizes are in MiB. `tail` is the garbage of the log tail, and `room` what a compaction may write. */
+type Setup = { level?: DiskLevel; bytes: number; deleted?: number; tail?: number; room?: number; clearedPages?: number }
+
+function start(
+  t: ExecutionContext,
+  { level = 'roomy', bytes, deleted = 0, tail = 0, room = 1e6, clearedPages = 0 }: Setup,
+) {
+  const clock = new ManualClock()
+  const calls: string[] = []
+  const space = {
+    bytes: bytes * MIB,
+    deletedBytes: deleted * MIB,
+    reusableBytes: (deleted + tail) * MIB,
+    hasClearedRows: clearedPages > 0,
+    async sweep() {
+      space.hasClearedRows = calls.push('sweep') < clearedPages
+      space.deletedBytes += 5 * MIB
+    },
+    async compact(isThorough: boolean) {
+      calls.push(isThorough ? 'thorough' : 'light')
+      space.deletedBytes = space.reusableBytes = 0
+    },
+  }
+  const replica = { partition: 'p', space, closed: false }
+  const hosted = { id: 'p', replica, holds: () => true } as unknown as HostedPartition
+  const files = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
+  const shrinker = new Shrinker({
+    clock,
+    logger: { ...silent, warn: () => void calls.push('warning') },
+    files: files as unknown as PartitionFiles,
+    hosted: () => [hosted],
+    level: () => level,
+  })
+  shrinker.start()
+  t.teardown(() => shrinker.stop())
+  return { clock, calls, replica }
+}
+
+test('the less room a disk has, the less garbage is worth a compaction', async t => {
+  const cases: [Setup, string][] = [
+    [{ bytes: 100, deleted: 25 }, 'thorough'],
+    [{ bytes: 100, deleted: 24 }, ''],
+    [{ bytes: 8, deleted: 7 }, ''],
+    [{ bytes: 100, tail: 90 }, ''],
+    [{ level: 'tight', bytes: 4, tail: 1 }, 'thorough'],
+    [{ level: 'tight', bytes: 100, deleted: 24 }, ''],
+    [{ level: 'full', bytes: 100, deleted: 2 }, 'thorough'],
+    [{ level: 'full', bytes: 100, deleted: 1.5 }, ''],
+    [{ level: 'full', bytes: 1, deleted: 0.9 }, ''],
+    [{ bytes: 100, deleted: 40, room: 60 }, 'thorough'],
+    [{ bytes: 100, deleted: 40, room: 59 }, 'light'],
+    [{ bytes: 20, clearedPages: 1 }, 'sweep'],
+    [{ bytes: 20, clearedPages: 2 }, 'sweep,sweep,thorough'],
+  ]
+  for (const [setup, expected] of cases) {
+    const { clock, calls } = start(t, setup)
+    await clock.advance(10_000)
+    t.is(calls.join(), expected, JSON.stringify(setup))
+  }
+})
+
+test('a failed compaction is reported, and repeated after a minute', async t => {
+  const { clock, calls, replica } = start(t, { bytes: 100, deleted: 50 })
+  const { compact } = replica.space
+  replica.space.compact = () => Promise.reject(new Error('no room'))
+  await clock.advance(59_000)
+  t.deepEqual(calls, ['warning'])
+  replica.space.compact = compact
+  await clock.advance(10_000)
+  t.deepEqual(calls, ['warning', 'thorough'])
+})
+
+test('a compaction that ends because its replica closes is not reported', async t => {
+  const { clock, calls, replica } = start(t, { bytes: 100, deleted: 50 })
+  replica.space.compact = async () => {
+    replica.closed = true
+    throw new Error('closed')
+  }
+  await clock.advance(10_000)
+  t.deepEqual([replica.closed, calls], [true, []])
+})
