@@ -3,6 +3,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/state/placement.ts'
 import {
+  drainKey,
   type NodeRecord,
   nodeKey,
   parsePartition,
@@ -124,6 +125,26 @@ test('a schema change is sent only to the partitions that it affects', async t =
     others.map(async ({ id }) => parsePartition((await metadata.get(partitionKey(id)))!.value).schema!.version),
   )
   t.deepEqual(versions, [4, 4])
+  await metadata.close()
+})
+
+test('the children of a split have as many replicas as their parent, although nodes are away (INV-H4)', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const puts = ['a', 'b', 'c'].map(name => ({ key: nodeKey(name), value: JSON.stringify(node(name, name)) }))
+  await metadata.commit({ guards: [], puts })
+  const placement = overNodes(metadata, 3, 1)
+  const record = table({ partitions: cut(1) })
+  t.true(await metadata.commit(await partitionChanges(metadata, placement, record)))
+  await metadata.commit({ guards: [], deletes: [nodeKey('a')], puts: [{ key: drainKey('b'), value: '{"since":0}' }] })
+  const begun = beginResharding(record, { parents: record.partitions, cuts: [2 ** 31] }, systemRandom.uuid, 1)!
+  const children = (await partitionChanges(metadata, placement, begun, record)).puts
+  t.deepEqual(
+    children.map(({ value }) => parsePartition(value).replicas),
+    [
+      ['c', 'a', 'b'],
+      ['c', 'a', 'b'],
+    ],
+  )
   await metadata.close()
 })
 
