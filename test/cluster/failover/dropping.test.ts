@@ -33,7 +33,7 @@ test('a table is deleted although dropping its logs fails at first', async t => 
 test('a table deleted while a node starts leaves no file there', async t => {
   const { root, nodes } = await onDisk(t)
   const { partitions } = await nodes.table('T')
-  const files = partitions.map(({ id }) => join(root, 'n2', `${id}.db`))
+  const files = partitions.map(({ id }) => join(root, 'n2', id))
   await until(() => files.every(existsSync))
   await nodes.stop('n2')
   const { metadata } = nodes
@@ -60,7 +60,7 @@ test('metadata restored from an older backup does not cause newer tables to be r
   const { root, nodes } = await onDisk(t)
   const { partitions } = await nodes.table('T')
   const names = ['n0', 'n1', 'n2']
-  const files = partitions.flatMap(({ id }) => names.map(node => join(root, node, `${id}.db`)))
+  const files = partitions.flatMap(({ id }) => names.map(node => join(root, node, id)))
   await until(() => files.every(existsSync))
   await nodes.stop('n2')
   const { metadata, logs } = nodes

@@ -29,7 +29,7 @@ async function onDisk(t: ExecutionContext, options: NodesOptions = {}) {
     return join(root, node)
   }
   const nodes = await Nodes.start(t, { folder, keeping: { repairAfterMs: 600_000 }, ...options })
-  const hasFile = (node: string, partition: string) => existsSync(join(root, node, `${partition}.db`))
+  const hasFile = (node: string, partition: string) => existsSync(join(root, node, partition))
   return { nodes, hasFile }
 }
 

@@ -1,6 +1,6 @@
 /** Trimmed logs, replicas that fall behind them, and logs that lose entries. */
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
@@ -253,7 +253,7 @@ test.serial('a stopped replica stays stopped after a temporary failure', async t
 })
 
 function fileOf(node: string, root: string, id: string): string {
-  return join(root, node, `${id}.db`)
+  return join(root, node, id)
 }
 
 test.serial('a replica whose file is damaged is rebuilt from the leader, and its file is kept', async t => {
@@ -262,21 +262,21 @@ test.serial('a replica whose file is damaged is rebuilt from the leader, and its
   const { id } = table.partitions[0]!
   await fill(nodes, table, 40)
   await checkpointAll(nodes)
-  for (const how of ['head', 'middle']) {
+  for (const damaged of [/^checkpoint$/, /MANIFEST/, /\.sst$/]) {
     const away = followerOf(nodes, id)
     await nodes.kill(away)
     const path = fileOf(away, root, id)
-    const bytes = readFileSync(path)
-    bytes.fill(0xaa, how === 'head' ? 0 : 8192, how === 'head' ? 4096 : bytes.length)
-    writeFileSync(path, bytes)
+    const name = readdirSync(path, { recursive: true, encoding: 'utf8' }).find(name => damaged.test(name))!
+    const bytes = readFileSync(join(path, name))
+    bytes.fill(0xaa, bytes.length >> 1)
+    writeFileSync(join(path, name), bytes)
     await nodes.run(away)
-    // The damage is found either on opening or on the next write.
     for (let i = 0; i < 5; i++) await request(nodes, table, `k${i}`, { kind: 'put', value: `v${i}` })
     await until(() => existsSync(`${path}.stopped`))
     await allHave(t, nodes, table, 40)
     t.deepEqual(nodes.node(away).host.stopped(), [])
-    t.deepEqual(readFileSync(`${path}.stopped`).subarray(100, 200), bytes.subarray(100, 200))
-    rmSync(`${path}.stopped`)
+    t.deepEqual(readFileSync(join(`${path}.stopped`, name)), bytes)
+    rmSync(`${path}.stopped`, { recursive: true })
   }
 })
 
@@ -304,7 +304,7 @@ test.serial('a replica with the only copy of lost entries halts the partition, a
   await nodes.run(others[0]!)
   await isHalted(t, nodes, id)
   t.false(existsSync(`${path}.stopped`))
-  const rows = new Store(path, id)
+  const rows = await Store.open(nodes.engine, path, id)
   t.is(rows.reader.state().items, 20)
-  rows.close()
+  await rows.abandon()
 })

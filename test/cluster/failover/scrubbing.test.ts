@@ -1,8 +1,6 @@
 /** The scrubber finds and rebuilds replicas whose rows differ. */
-import { closeSync, existsSync, fstatSync, mkdirSync, openSync, writeSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
-import { setTimeout } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { NO_SCRUBBING } from '../../../server/cluster/storage-node/scrub/scrubber.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
@@ -33,7 +31,7 @@ async function onDisk(t: ExecutionContext, options: NodesOptions = {}) {
     return join(root, node)
   }
   const nodes = await Nodes.start(t, { folder, partitionsPerTable: 1, scrubbing: SCRUBBING, ...options })
-  return { nodes, path: (node: string, id: string) => join(root, node, `${id}.db`) }
+  return { nodes, path: (node: string, id: string) => join(root, node, id) }
 }
 
 async function filled(nodes: Nodes, count: number): Promise<TableRecord> {
@@ -45,14 +43,33 @@ async function filled(nodes: Nodes, count: number): Promise<TableRecord> {
 /** Gives a row another value with a valid checksum, as a faulty apply would. Only a comparison can find that. */
 async function diverge(nodes: Nodes, node: string, id: string): Promise<void> {
   await until(() => imagesOn(nodes, node, id)?.length === 30)
-  const change = ({ reader, writer }: Store) => {
-    const row = reader.range(undefined, ALL).rows.find(({ json }) => json.includes('"v7"'))!
+  const change = ({ reader, writer, keyspace, tables }: Store) => {
+    const stored = keyspace.range(tables.items().spanOf({}))
+    const row = reader.page(undefined, ALL, stored).rows.find(({ json }) => json.includes('"v7"'))!
     const key = rowKey(reader.document<PartitionSchema>(SCHEMA)!.table.key, JSON.parse(row.json))
-    writer.put(key, { ...row, json: row.json.replace('"v7"', '"w7"') })
-    return true
+    writer.put(key, { ...row, json: row.json.replace('"v7"', '"w7"') }, row.size)
   }
-  // The file is locked during a checkpoint.
-  await until(async () => await nodes.node(node).host.replica(id)!.maintain(change))
+  await nodes
+    .node(node)
+    .host.replica(id)!
+    .maintain(async store => () => change(store))
+}
+
+/** Changes a value in a replica's table files, without their checksums. It is suspended, so no cache has them. */
+async function damage(nodes: Nodes, node: string, id: string): Promise<void> {
+  const replica = nodes.node(node).host.replica(id)!
+  await until(async () => {
+    replica.suspension.unusedMs(0)
+    await replica.suspend()
+    if (!replica.suspension.isSuspended) return false
+    const folder = join(nodes.options.folder!(node), id, 'rows')
+    for (const name of readdirSync(folder).filter(name => name.endsWith('.sst'))) {
+      const bytes = readFileSync(join(folder, name))
+      for (let at = bytes.indexOf('"v7"'); at >= 0; at = bytes.indexOf('"v7"', at)) bytes.write('"w7"', at)
+      writeFileSync(join(folder, name), bytes)
+    }
+    return true
+  })
 }
 
 function imagesOn(nodes: Nodes, node: string, id: string): string[] | undefined {
@@ -116,11 +133,8 @@ test.serial('the scrubber finds an unreadable follower, which is rebuilt', async
   const { id } = partitions[0]!
   const leader = nodes.leading(id)!.name
   const wrong = [...nodes.running.keys()].find(name => name !== leader)!
-  await nodes.node(wrong).host.replica(id)!.checkpoint()
-  const file = openSync(path(wrong, id), 'r+')
-  const { size } = fstatSync(file)
-  for (let at = 8192; at < size; at += 8192) writeSync(file, Buffer.alloc(4096, 0xaa), 0, 4096, at)
-  closeSync(file)
+  await allRight(nodes, id, 200)
+  await damage(nodes, wrong, id)
   await until(() => existsSync(`${path(wrong, id)}.stopped`))
   await allRight(nodes, id, 200)
   t.deepEqual(
@@ -135,12 +149,7 @@ test.serial('a changed byte is never served, and is repaired even without a majo
   const { id } = table.partitions[0]!
   await allRight(nodes, id, 30)
   const wrong = nodes.leading(id)!.name
-  nodes.node(wrong).host.replica(id)!.commit()
-  const database = new DatabaseSync(path(wrong, id), { timeout: 30_000 })
-  database.exec(`UPDATE item SET image = replace(image, '"v7"', '"w7"')`)
-  database.close()
-  // The replica's read transaction ends with this turn.
-  await setTimeout(1)
+  await damage(nodes, wrong, id)
   t.deepEqual(await request(nodes, table, 'k7', { kind: 'get' }), { kind: 'value', value: 'v7' })
   await until(() => existsSync(`${path(wrong, id)}.stopped`))
   await allRight(nodes, id, 30)

@@ -1,5 +1,6 @@
 /** A file copy arrives complete and intact, or not at all. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -8,25 +9,31 @@ import { untraced } from '../../../server/base/tracer.ts'
 import { NoRoom, PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
 import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
-import { ThreadCheckpointer } from '../../../server/engine/store/checkpointer.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { item, PLAIN, partitionSchema, put, S } from '../../unit/partition/fixtures.ts'
 import { alone, clock, endless, NotedIndexes } from '../../unit/replica/fakes.ts'
 
 const ID = systemRandom.uuid()
 
-async function filesIn(t: ExecutionContext): Promise<{ files: PartitionFiles; folder: string }> {
+async function filesIn(t: ExecutionContext, fileSystem = systemFiles) {
   const folder = await tempFolder(t)
-  return { files: new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n'), folder }
+  const engine = rocksEngine(t)
+  const files = new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine, fileSystem)
+  t.teardown(() => files.converter.close())
+  return { files, folder, engine }
+}
+
+async function contentOf(folder: string): Promise<[name: string, bytes: Buffer][]> {
+  return (await systemFiles.filesIn(folder)).map(name => [name, readFileSync(join(folder, name))])
 }
 
 async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
-  const { files, folder } = await filesIn(t)
-  const checkpointer = new ThreadCheckpointer()
-  const shared = { clock, tracer: untraced, logger: silent, checkpointer }
+  const { files, folder, engine } = await filesIn(t)
+  const shared = { clock, tracer: untraced, logger: silent, engine }
   const deps = { node: 'n', logs: new MemoryLogStore(), indexes: new NotedIndexes(), peers: alone, ...shared }
   const replica = await Replica.open(ID, files.path(ID), deps)
   const leader = await replica.lead(endless, () => {})
@@ -35,8 +42,7 @@ async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = []
   for await (const chunk of sendSnapshot(replica, files)) chunks.push(chunk)
   await replica.close('done')
-  await checkpointer.close()
-  t.deepEqual(readdirSync(folder), [`${ID}.db`], 'the copy is gone')
+  t.deepEqual(readdirSync(folder), [ID], 'the copy is gone')
   return chunks
 }
 
@@ -49,21 +55,20 @@ test('a copy arrives intact for any chunk size', async t => {
   t.true(chunks.length > 2, 'it comes in pieces')
   const bytes = Buffer.concat(chunks)
   for (const size of [bytes.length, 1_000_003, 4096 * 3 + 1]) {
-    const { files, folder } = await filesIn(t)
+    const { files, folder, engine } = await filesIn(t)
     await receiveSnapshot(ID, stream(bytes, size), files)
-    t.deepEqual(readdirSync(folder), [`${ID}.db`])
-    const store = new Store(files.path(ID), ID)
+    t.deepEqual(readdirSync(folder), [ID])
+    const store = await Store.open(engine, files.path(ID), ID)
     t.deepEqual(store.reader.state().items, 40)
-    store.close()
+    await store.close()
   }
 })
 
 test('a copy that would use up the disk reserve is removed', async t => {
   const chunks = await sent(t)
-  const folder = await tempFolder(t)
   let free = reserveOf(100) + 1
   const space = async () => ({ size: 100, free: free-- })
-  const files = new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n', { ...systemFiles, space })
+  const { files, folder } = await filesIn(t, { ...systemFiles, space })
   await t.throwsAsync(receiveSnapshot(ID, stream(Buffer.concat(chunks), 65_536), files), { instanceOf: NoRoom })
   t.is(free, reserveOf(100) - 1, 'it was begun')
   t.deepEqual(readdirSync(folder), [])
@@ -71,9 +76,9 @@ test('a copy that would use up the disk reserve is removed', async t => {
 
 test('a truncated, altered or foreign copy replaces nothing', async t => {
   const bytes = Buffer.concat(await sent(t))
-  const { files, folder } = await filesIn(t)
-  new Store(files.path(ID), ID).close()
-  const before = readFileSync(files.path(ID))
+  const { files, folder, engine } = await filesIn(t)
+  await (await Store.open(engine, files.path(ID), ID)).close()
+  const before = await contentOf(files.path(ID))
   const changed = Buffer.from(bytes)
   changed[bytes.length >> 1]! ^= 1
   const damaged = { message: 'the file of another replica arrived damaged, or cut short' }
@@ -84,9 +89,9 @@ test('a truncated, altered or foreign copy replaces nothing', async t => {
     throw new Error('the connection was lost')
   }
   await t.throwsAsync(receiveSnapshot(ID, broken(), files), { message: 'the connection was lost' })
-  t.deepEqual(readFileSync(files.path(ID)), before)
+  t.deepEqual(await contentOf(files.path(ID)), before)
   const other = systemRandom.uuid()
   await t.throwsAsync(receiveSnapshot(other, stream(bytes, 65_536), files), { message: /belongs to partition/ })
   t.false(existsSync(files.path(other)))
-  t.deepEqual(readdirSync(folder), [`${ID}.db`])
+  t.deepEqual(readdirSync(folder), [ID])
 })

@@ -129,7 +129,7 @@ test.serial('a node downgraded too late stops with a reason and resumes after an
   await request(nodes, table, 'a', { kind: 'put', value: 'b' })
   await sleep(3500)
   t.is(host.stopped().length, ids.length)
-  t.false(ids.some(id => existsSync(join(nodes.options.folder!('n2'), `${id}.db.stopped`))))
+  t.false(ids.some(id => existsSync(join(nodes.options.folder!('n2'), `${id}.stopped`))))
   await restart('n2', NEXT)
   t.deepEqual(nodes.node('n2').host.stopped(), [])
 })
