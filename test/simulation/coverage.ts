@@ -28,7 +28,6 @@ export const STATES = [
   'moving',
   'snapshot',
   'checkpoint',
-  'converting',
   'leaving',
   'disk full',
   'cut off',

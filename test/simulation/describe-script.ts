@@ -17,7 +17,6 @@ export function say({ seed, setup, steps, faults }: Script): string {
     `Seed ${seed}: ${counted(nodes, 'node')}, ${counted(servers, 'server')}; a table of ${counted(partitions, 'partition')} with ${counted(replicas, 'replica')}${table && ` and ${table}`}.`,
     `Leases of ${seconds(leaseMs)}, logs that take ${counted(depth, 'append')} at once.`,
   ]
-  if (setup.convertsAt !== undefined) lines.push(`Files may be converted after ${seconds(setup.convertsAt)}.`)
   if (setup.consumers) lines.push(`Consumers read the streams every ${seconds(setup.consumers.pauseMs)}.`)
   const upgradedAt = setup.consumers?.upgradedAt
   if (upgradedAt !== undefined) lines.push(`After ${seconds(upgradedAt)} an upgrade is complete.`)

@@ -10,6 +10,7 @@ import { CREATED_FILES, FENCES, TABLES } from '../../server/ports/metadata/keys.
 import { Process } from './environment/process.ts'
 import { askerOf } from './environment/rpc.ts'
 import { metadataOf } from './roles/base.ts'
+import { storeOf } from './store-of.ts'
 import type { World } from './world.ts'
 
 export type DisasterSetup = {
@@ -93,10 +94,13 @@ function stall(world: World): void {
   world.settle('all')
   const { partitions } = JSON.parse(world.metadata.list(TABLES)[0]!.value) as TableRecord
   const stalled = partitions.flatMap(({ id }, i) => (i % 2 === 0 ? id : []))
-  world.time.after(1, () => {
-    for (const replica of [...world.nodes.values()].flatMap(({ host }) => host.replicas()))
-      if (stalled.includes(replica.partition)) Object.assign(replica, { commit() {}, async checkpoint() {} })
-  })
+  for (const replica of [...world.nodes.values()].flatMap(({ host }) => host.replicas())) {
+    if (!stalled.includes(replica.partition)) continue
+    const store = storeOf(replica)
+    Object.defineProperties(store.keyspace, { isFull: { value: false }, isOverfull: { value: false } })
+    Object.assign(store, { async commit() {} })
+    Object.assign(replica, { async checkpoint() {} })
+  }
 }
 
 function crash(world: World): void {

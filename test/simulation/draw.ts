@@ -88,8 +88,8 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const faults = drawFaults(choices, setup, size, spanOf(steps), often)
   const plain = { seed, setup, steps, faults }
   const script = seed % 5 === 0 ? withConsumers(plain, randomOf(seed, 2)) : plain
-  const converted = seed % 7 === 0 ? withConversion(script, randomOf(seed, 3)) : script
-  const whole = seed % 13 === 0 ? withVectors(converted, randomOf(seed, 13)) : converted
+  const padded = seed % 7 < 2 ? withLargeItems(script, randomOf(seed, 3)) : script
+  const whole = seed % 13 === 0 ? withVectors(padded, randomOf(seed, 13)) : padded
   return seed % 11 === 0 ? withDisaster(whole, randomOf(seed, 5)) : whole
 }
 
@@ -126,7 +126,7 @@ function withDisaster({ seed, setup, steps, faults }: Script, choices: Random): 
     killedMs: choices.below(choices.pick([50, 500, 3000])),
   }
   // Consumers would have seen the lost writes, and a crash during a change of tables or keys can lose whole files.
-  const isSteady = !setup.consumers && !setup.encryption?.isLate && setup.convertsAt === undefined
+  const isSteady = !setup.consumers && !setup.encryption?.isLate
   if (disaster.loses.includes('logs') && isSteady && choices.chance(0.4)) {
     const kept = steps.filter(step => !('name' in step))
     // The outage must be longer than the difference between clocks.
@@ -137,29 +137,14 @@ function withDisaster({ seed, setup, steps, faults }: Script, choices: Random): 
   return { seed, setup: { ...setup, disaster }, steps, faults: bearable }
 }
 
-/** Nodes look for work every few seconds, and the replicas of a partition convert one after the other. */
-const CONVERTING_MS = 8000
-
-/** Starts with files of the first format, and adds faults that interrupt their conversion. */
-function withConversion({ seed, setup, ...drawn }: Script, choices: Random): Script {
-  const stretch = Math.ceil(CONVERTING_MS / spanOf(drawn.steps))
-  const steps = drawn.steps.map(step => ({ ...step, pause: (step.pause + 5) * stretch }))
-  const faults = drawn.faults.map(fault => ({ ...fault, at: fault.at * stretch }))
-  const span = spanOf(steps)
-  const encryption = setup.encryption && {
-    ...setup.encryption,
-    newKeysAt: setup.encryption.newKeysAt.map(at => at * stretch),
-  }
-  const loses = faults.some(({ kind }) => kind === 'log loses its end')
-  const kinds = ['process ends', 'power cut', 'node leaves', 'lease lost', 'disk full', 'partition split'] as const
-  const possible = kinds.filter(kind => (faultOf(kind).bearable?.(setup) ?? true) && (!loses || WITH_A_LOSS.has(kind)))
-  const added = choices.some(0, 5, () => drawFault(choices, setup, choices.pick(possible), span / 1.5))
-  return {
-    seed,
-    setup: { ...setup, encryption, convertsAt: choices.below(Math.round(span / 2)) },
-    steps,
-    faults: [...faults, ...added].sort((a, b) => a.at - b.at),
-  }
+/** Makes some items so large that they are stored in two to five pieces. */
+function withLargeItems(script: Script, choices: Random): Script {
+  const steps = script.steps.map(step =>
+    (step.op === 'put' || step.op === 'putIf') && choices.chance(0.4)
+      ? { ...step, padding: choices.between(2000, 9000) }
+      : step,
+  )
+  return { ...script, steps }
 }
 
 const CONSUMING_MS = 3000

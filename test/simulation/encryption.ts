@@ -46,10 +46,7 @@ export class SimKeys {
   }
 }
 
-/**
- * Draws keys and salts from the seed, until the returned function is called. They decide the order of rows in a file,
- * and with it the number of steps of a conversion.
- */
+/** Draws keys and salts from the seed, until the returned function is called. */
 export function seedKeys(choices: Random): () => void {
   const { randomBytes } = crypto
   const replace = (by: unknown) => {
@@ -97,7 +94,8 @@ export function checkEncryption(world: World, { wait }: CheckContext): void {
       throw new Error(`the log of ${partition} contains an item in clear text`)
     for (const [node, { host }] of world.nodes) {
       const { folder } = world.disk(node)
-      const files = host.replica(partition) ? readdirSync(folder).filter(file => file.startsWith(partition)) : []
+      const all = host.replica(partition) ? readdirSync(folder, { recursive: true, encoding: 'utf8' }) : []
+      const files = all.filter(file => file.startsWith(partition) && file.includes('/'))
       const readable = files.find(file => readFileSync(`${folder}/${file}`).includes(ITEM_TEXT))
       if (readable) throw new Error(`${readable} on ${node} contains an item in clear text`)
     }

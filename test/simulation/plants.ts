@@ -10,6 +10,8 @@ import { LeaderLease } from '../../server/engine/replica/read-guard.ts'
 import { Locks } from '../../server/engine/replica/transactions/locks.ts'
 import { ReadValidation } from '../../server/engine/replica/transactions/read-validation.ts'
 import { ChangeWriter } from '../../server/engine/store/changes.ts'
+import { type Fetched, Keyspace } from '../../server/engine/store/keyspace/keyspace.ts'
+import { Store } from '../../server/engine/store/store.ts'
 import { TransactionReader } from '../../server/engine/store/transactions.ts'
 import { StoreWriter } from '../../server/engine/store/writer.ts'
 import type { FaultKind } from './faults.ts'
@@ -58,7 +60,7 @@ export const PLANTS: Record<string, Plant> = {
   'answer-before-durable': {
     does: 'writes are answered when they are evaluated (INV-R2, INV-R3)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 3,
+    firstSeed: 4,
     plant: () => instead(Batches.prototype, 'after', () => (_, answer) => Promise.resolve().then(answer)),
   },
   'skip-a-lock': {
@@ -94,8 +96,8 @@ export const PLANTS: Record<string, Plant> = {
   },
   'forget-a-decision': {
     does: 'a home does not remember what it has decided (INV-T1, INV-T3)',
-    caughtBy: /UNIQUE constraint failed: decision|the accounts hold|outcome \w+: it is in/,
-    firstSeed: 23,
+    caughtBy: /a transaction is decided twice|the accounts hold|outcome \w+: it is in/,
+    firstSeed: 25,
     plant: () => instead(TransactionReader.prototype, 'decision', () => () => undefined),
   },
   'forget-a-token': {
@@ -116,7 +118,7 @@ export const PLANTS: Record<string, Plant> = {
   'trim-unfed': {
     does: 'the log is trimmed before an index partition or a successor has what it needs of it (INV-R6)',
     caughtBy: /the index .* holds what the table says|nothing explains/,
-    firstSeed: 25,
+    firstSeed: 35,
     often: 'log of an index stands still',
     plant: () =>
       instead(
@@ -151,10 +153,31 @@ export const PLANTS: Record<string, Plant> = {
       }
     },
   },
+  'skip-the-sync': {
+    does: 'a checkpoint commits, but does not sync (INV-R6)',
+    caughtBy: /is not led.*this replica needs a newer file, and no other replica/,
+    firstSeed: 18,
+    often: 'power cut',
+    plant: () => instead(Store.prototype, 'checkpoint', () => Store.prototype.commit),
+  },
+  'miss-a-layer': {
+    does: 'a fetched value is used although a commit has replaced it since',
+    firstSeed: 6,
+    caughtBy: /nothing explains|no order explains|was seen as|outcome \w+: it is in|the accounts (hold|were read as)/,
+    plant: () =>
+      instead(
+        Keyspace.prototype,
+        'using',
+        original =>
+          function <T>(this: Keyspace, fetched: Fetched, work: () => T) {
+            return original.call(this, { ...fetched, since: this.oldest }, work) as T
+          },
+      ),
+  },
   'look-once': {
     does: 'a read of several partitions does not look whether anything has changed meanwhile',
     caughtBy: NOT_ATOMIC,
-    firstSeed: 28,
+    firstSeed: 48,
     often: 'slow way',
     plant: () => instead(ReadValidation.prototype, 'changed', () => () => []),
   },

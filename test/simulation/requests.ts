@@ -3,7 +3,7 @@
 import type { Item } from '../../server/data/model/item.ts'
 import type { Op, Value } from '../linearizability/history.ts'
 import type { Json } from './roles/server.ts'
-import type { Request, Setup } from './script.ts'
+import type { Request, Setup, Shape } from './script.ts'
 import { listOf, vectorIndex } from './vectors.ts'
 
 export const TABLE = 'items'
@@ -18,11 +18,7 @@ const N = (value: number) => ({ N: String(value) })
 export const keyOf = (name: string) => ({ p: S(name), s: N(1) })
 const CONDITION_TOLD = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' }
 
-export function itemRequest(
-  name: string,
-  op: Op,
-  { owner, rank, point }: { owner?: string; rank?: number; point?: number[] },
-): ApiRequest {
+export function itemRequest(name: string, op: Op, { owner, rank, point, padding }: Shape): ApiRequest {
   const Key = keyOf(name)
   if (op.kind === 'get') return { operation: 'GetItem', input: { TableName: TABLE, Key, ConsistentRead: true } }
   if (op.kind === 'delete') return { operation: 'DeleteItem', input: { TableName: TABLE, Key } }
@@ -36,7 +32,8 @@ export function itemRequest(
     }
   }
   const more = { ...(owner !== undefined && { owner: S(owner) }), ...(rank !== undefined && { rank: N(rank) }) }
-  const Item = { ...Key, v: S(String(op.value)), ...more, ...(point && { point: { L: listOf(point) } }) }
+  const large = padding && { padding: S(paddingOf(op.value, padding)) }
+  const Item = { ...Key, v: S(String(op.value)), ...more, ...large, ...(point && { point: { L: listOf(point) } }) }
   if (op.kind === 'put') return { operation: 'PutItem', input: { TableName: TABLE, Item } }
   const condition =
     op.expected === undefined
@@ -46,9 +43,15 @@ export function itemRequest(
 }
 
 export function valueIn(item: Json): Value {
-  const value = (item as Item | undefined)?.v
+  const { v: value, padding } = (item ?? {}) as Partial<Item>
   if (!value) return undefined
+  if (padding && padding.S !== paddingOf(value.S, padding.S!.length)) return `${value.S} with a piece of another item`
   return value.S ?? Number(value.N)
+}
+
+/** Each piece of a large item shows which value it belongs to. */
+function paddingOf(value: Value, length: number): string {
+  return ''.padEnd(length, `${value}.`)
 }
 
 function valueFor(value: Value) {

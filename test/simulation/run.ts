@@ -3,7 +3,6 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { FORMAT } from '../../server/engine/store/format.ts'
 import { randomOf } from '../helpers/random.ts'
 import { checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'
@@ -145,8 +144,6 @@ class Run {
     const clients = new Clients(this.#world, this.#history)
     const byClient = Map.groupBy(steps, ({ client }: Step) => client)
     for (const at of this.#script.setup.encryption?.newKeysAt ?? []) time.after(at, () => this.#world.keys!.add())
-    const { convertsAt } = this.#script.setup
-    if (convertsAt !== undefined) time.after(convertsAt, () => (this.#world.format = FORMAT))
     for (const fault of faults)
       time.after(fault.at, () => {
         trace.note(`fault: ${JSON.stringify(fault)}`)

@@ -28,21 +28,22 @@ export type Setup = {
   checkpointMs: number
   /** How long a node may be down before its replicas are rebuilt elsewhere. */
   repairAfterMs: number
-  /** Whether files are often cold, so that reads and commits wait for threads. */
+  /** Whether files are often cold, so that reads wait for threads, and whether all accesses take longer. */
   slowDisks?: boolean
   /** The file of a replica is closed when it has been idle for this long, instead of a minute. */
   idleMs?: number
   encryption?: EncryptionSetup
-  /** Files start in the first format. This long after the clients' start, the nodes begin to read the newest one. */
-  convertsAt?: number
   consumers?: ConsumerSetup
   vectors?: VectorSetup
   disaster?: DisasterSetup
 }
 
+/** The further attributes of an item. `padding` is the length of one that makes it large. */
+export type Shape = { owner?: string; rank?: number; point?: number[]; padding?: number }
+
 export type Request =
   | { op: 'get' | 'delete'; key: string }
-  | { op: 'put' | 'putIf'; key: string; value: string; owner?: string; rank?: number; point?: number[] }
+  | ({ op: 'put' | 'putIf'; key: string; value: string } & Shape)
   | ({ op: 'search' } & Search)
   | { op: 'addVectorIndex'; index: VectorSetup }
   | { op: 'add'; key: string; by: number }

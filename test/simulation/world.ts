@@ -9,7 +9,6 @@ import type { Regions } from '../../server/cluster/state/regions.ts'
 import type { Grace } from '../../server/cluster/storage-node/follower-progress.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
-import { FIRST_FORMAT } from '../../server/engine/store/format.ts'
 import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'
 import type { Timing } from '../../server/services/global-tables/timing.ts'
 import { type Random, randomOf } from '../helpers/random.ts'
@@ -27,6 +26,7 @@ import type { State } from './coverage.ts'
 import { INSTALLATION_ID } from './roles/base.ts'
 import { type Json, type ServerRole, startServer } from './roles/server.ts'
 import { type StorageRole, startStorage } from './roles/storage.ts'
+import { storeOf } from './store-of.ts'
 import { Trace } from './trace.ts'
 
 export type WorldOptions = {
@@ -51,7 +51,6 @@ export type WorldOptions = {
   slowDisks?: boolean
   idleMs?: number
   encryption?: EncryptionSetup
-  convertsAt?: number
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object
   /** The world is one of several regions. */
@@ -117,8 +116,6 @@ export class World {
   /** Whether the nodes have crashed in a disaster, and whether its plan has warned of incomplete transactions. */
   hasCrashed = false
   mayBeTorn = false
-  /** With `convertsAt`, no node uses a newer format than this. */
-  format = FIRST_FORMAT
 
   constructor(options: WorldOptions, folder: string) {
     this.options = options
@@ -275,15 +272,15 @@ export class World {
     log?.lose(Math.max(log.first - 1, log.end - count))
   }
 
-  /** Makes the node, or `all`, commit its applied entries to the file system. */
+  /** Makes the node, or `all`, begin to commit its applied entries. After a failure, the node repeats the commit. */
   settle(node: string): void {
-    this.#eachReplica(node, replica => {
-      try {
-        replica.commit()
-      } catch {
-        // The disk is full: its leader has stepped down.
-      }
-    })
+    this.#eachReplica(
+      node,
+      replica =>
+        void storeOf(replica)
+          .commit()
+          .catch(() => {}),
+    )
   }
 
   checkpoint(node: string): void {
@@ -313,8 +310,7 @@ export class World {
     if (!isUp()) yield 'opening'
     if (isLeaving()) yield 'leaving'
     if (this.disk(name).isFull) yield 'disk full'
-    if (this.disk(name).isWorking) yield 'checkpoint'
-    if (host.report().some(({ conversion }) => conversion?.share !== undefined)) yield 'converting'
+    if (this.disk(name).working > 0) yield 'checkpoint'
     if (this.network.isCutOff(name)) yield 'cut off'
     for (const method of this.asked.get(`sim://${name}`) ?? []) {
       const state = STATE_OF[method]
@@ -330,7 +326,8 @@ export class World {
       if (resharding) yield resharding.phase
     }
     for (const { value } of this.metadata.list(PARTITIONS)) if (parsePartition(value).move) yield 'moving'
-    if (this.disk(name).holdsPrepared()) yield 'prepared'
+    const isPrepared = (replica: Replica) => [...storeOf(replica).tables.get('prepared').rows()].length > 0
+    if (host.replicas().some(isPrepared)) yield 'prepared'
   }
 
   close(): void {

@@ -7,7 +7,6 @@ import type { Json } from '../roles/server.ts'
 import type { Setup } from '../script.ts'
 import type { World } from '../world.ts'
 import { checkAccounts } from './accounts.ts'
-import { checkConversion } from './conversion.ts'
 import { checkExpiries } from './expiries.ts'
 import { checkIndexes } from './indexes.ts'
 import { checkItems } from './items.ts'
@@ -42,7 +41,6 @@ export function checkAll(
   if (vectors) checkVectors(world, vectors, looking)
   checkStreams(looking, stream)
   checkTables(world, history, looking)
-  if (world.options.convertsAt !== undefined) checkConversion(world, looking)
   if (world.keys) checkEncryption(world, looking)
   checkReplicas(world, looking)
 }

@@ -1,32 +1,25 @@
 /** Checks that all replicas of a partition become identical. */
 
-import { readdirSync } from 'node:fs'
-import { DatabaseSync } from 'node:sqlite'
 import { parsePartition } from '../../../server/cluster/state/records.ts'
+import { RESIDENT } from '../../../server/engine/store/engines/engine.ts'
+import { MemoryDatabase } from '../../../server/engine/store/engines/memory.ts'
+import { Store } from '../../../server/engine/store/store.ts'
+import {
+  DEFINITIONS,
+  ITEM_PREFIX,
+  LOCAL_INDEX_PREFIX,
+  type TableName,
+} from '../../../server/engine/store/tables/definitions.ts'
+import { endOf } from '../../../server/engine/store/tables/keys.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
+import { commitsOf } from '../environment/engine.ts'
+import { storeOf } from '../store-of.ts'
 import type { World } from '../world.ts'
 import type { CheckContext } from './checks.ts'
 
-/** The SQLite tables whose content is a function of the log. */
-const TABLES = [
-  'item',
-  'local_index',
-  'local_statistics',
-  'consumed',
-  'state',
-  'stream',
-  'change',
-  'changed_entry',
-  'expiry',
-  'prepared',
-  'decision',
-  'token',
-  'stamp',
-  'outbox',
-]
-
-/** These columns depend on a file's layout and history. */
-const OF_THE_LAYOUT = ['id', 'checksum', 'key_checksum']
+/** The content of all other tables is a function of the log. */
+const OF_THE_REPLICA: TableName[] = ['setting', 'tail', 'tail_size']
+const TABLES = (Object.keys(DEFINITIONS) as TableName[]).filter(name => !OF_THE_REPLICA.includes(name))
 
 const NUDGE_MS = 10_000
 
@@ -59,58 +52,44 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
     due = world.time.now + NUDGE_MS
     for (const { id, node } of late()) if (world.nodes.get(node)?.host.leader(id)) world.doomLease(node)
   }
+  const stores = () => [...world.nodes.values()].flatMap(({ host }) => host.replicas().map(storeOf))
   try {
-    wait('all replicas have applied their logs', () => {
+    wait('all replicas have applied and committed their logs', () => {
       if (world.time.now >= due) nudge()
-      return behind().length === 0
+      world.settle('all')
+      return (
+        behind().length === 0 && stores().every(({ keyspace }) => !keyspace.hasChanges && !keyspace.database.isBusy)
+      )
     })
   } catch (error) {
     throw new Error(`${(error as Error).message}: ${behind().join()}`)
   }
-  world.settle('all')
-  // A file may outlive its replica for a moment.
-  const records = world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))
-  const holders = new Map(records.map(({ id, replicas }) => [`${id}.db`, replicas]))
-  const seen = new Map<string, { node: string; rows: string }>()
-  for (const node of world.nodes.keys()) {
-    const { folder } = world.disk(node)
-    for (const file of readdirSync(folder).filter(file => holders.get(file)?.includes(node))) {
+  for (const { id, replicas } of world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))) {
+    const [first, ...others] = replicas.map(node => {
+      const store = storeOf(world.nodes.get(node)!.host.replica(id)!)
       // Ciphertexts differ between replicas.
-      const rows = world.keys ? String(world.disk(node).digest(file)) : rowsOf(`${folder}/${file}`)
-      const first = seen.get(file)
-      if (!first) seen.set(file, { node, rows })
-      else if (first.rows !== rows)
-        throw new Error(`${file} differs: ${difference(first.rows, rows)} (${first.node}, ${node})`)
-    }
+      return { node, rows: world.keys ? digestOf(store) : rowsOf(store.path, id) }
+    })
+    for (const { node, rows } of others)
+      if (rows !== first!.rows)
+        throw new Error(`${id} differs: ${difference(first!.rows, rows)} (${first!.node}, ${node})`)
   }
 }
 
-function rowsOf(path: string): string {
-  const database = new DatabaseSync(path, { readOnly: true, timeout: 0 })
-  try {
-    const known = database.prepare("SELECT name FROM sqlite_master WHERE type = 'table'").all() as { name: string }[]
-    const tables = TABLES.filter(table => known.some(({ name }) => name === table))
-    return tables
-      .flatMap(table => {
-        const isSplit = known.some(({ name }) => name === `${table}_key`)
-        const statement = database.prepare(`SELECT * FROM ${isSplit ? `${table}_key JOIN ${table} USING (id)` : table}`)
-        statement.setReadBigInts(true)
-        return statement
-          .all()
-          .map(row =>
-            Object.entries(row)
-              .filter(([column]) => !OF_THE_LAYOUT.includes(column))
-              .sort(([a], [b]) => a.localeCompare(b)),
-          )
-          .map(
-            row => `${table} ${JSON.stringify(row, (_, value) => (typeof value === 'bigint' ? String(value) : value))}`,
-          )
-      })
-      .sort()
-      .join('\n')
-  } finally {
-    database.close()
-  }
+function digestOf({ digests, reader }: Store): string {
+  return digests.page(JSON.stringify(reader.state()), undefined, Number.POSITIVE_INFINITY).digest
+}
+
+/** Reads the rows from the file. Items are compared as they are stored, so that a stray piece is a difference. */
+function rowsOf(path: string, partition: string): string {
+  const database = new MemoryDatabase()
+  for (const { changes } of commitsOf(path)) void database.write(changes)
+  const { tables } = new Store(database, [...database.range(RESIDENT)], path, partition)
+  const items = [ITEM_PREFIX, LOCAL_INDEX_PREFIX].flatMap(from => [...database.range({ from, to: endOf(from) })])
+  const others = TABLES.flatMap(name => Array.from(tables.any(name).rows(), row => [name, ...row]))
+  const textOf = (value: unknown) =>
+    value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : String(value)
+  return [...items, ...others].map(row => JSON.stringify(row.map(textOf))).join('\n')
 }
 
 function difference(a: string, b: string): string {

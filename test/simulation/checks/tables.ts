@@ -1,6 +1,5 @@
 /** Checks that created tables exist and that deleted ones leave nothing behind. */
 
-import { readdirSync } from 'node:fs'
 import { holdersOf, madeKey, parsePartition } from '../../../server/cluster/state/records.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import type { History } from '../history.ts'
@@ -26,7 +25,10 @@ export function checkTables(world: World, { sides }: History, { ask, wait }: Che
       world.options.disaster && !world.metadata.entries.has(madeKey(id, node))
     const belongs = (node: string, id: string) => known(node).has(id) || isKept(node, id)
     return [...world.nodes.keys()].every(node =>
-      readdirSync(world.disk(node).folder).every(file => !file.endsWith('.db') || belongs(node, file.slice(0, -3))),
+      world
+        .disk(node)
+        .partitions()
+        .every(id => belongs(node, id)),
     )
   })
 }

@@ -1,6 +1,5 @@
 /** A simulated storage node, assembled like server/main/storage-node.ts. */
 
-import { readdirSync } from 'node:fs'
 import { Shutdown } from '../../../server/base/shutdown.ts'
 import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
@@ -11,6 +10,7 @@ import type { NodeFacts } from '../../../server/cluster/state/recovery-calls.ts'
 import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
 import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
 import { journalOf, NO_KEY } from '../disaster.ts'
+import { simulatedEngine } from '../environment/engine.ts'
 import { SimLogs } from '../environment/logs.ts'
 import type { Process } from '../environment/process.ts'
 import { answer, askerOf } from '../environment/rpc.ts'
@@ -43,25 +43,22 @@ export function startStorage(process: Process, world: World): StorageRole {
   const directory = new PartitionDirectory({ metadata, client, zone: `zone of ${name}`, here })
   const backend = {
     logs: new SimLogs(world.logs, lineOf(process, world, 'log'), world.options.depth),
-    checkpointer: disk.checkpointer(process),
+    engine: simulatedEngine(disk, process.clock, world.defects),
     folder: disk.folder,
     fileSystem: disk.files,
-    openStore: disk.openStore,
-    converter: disk.converter(process, world.defects),
     vectorThreads: inlineVectorThreads(base.clock),
     diskMetrics: undefined,
   }
   const nodeClient = remoteNodeClient(client, node => directory.addressOf(node))
   const find = (partition: string) => directory.find(partition)
-  const { grace, sweepMs, convertsAt, idleMs } = world.options
+  const { grace, sweepMs, idleMs } = world.options
   const idleLimits = idleMs === undefined ? undefined : { idleMs, maxOpen: 2, crowdedMs: idleMs / 2 }
-  const formats = () => new Map([...directory.formats().keys()].map(node => [node, world.format]))
-  const options = { node: name, find, nodeClient, sweepMs, grace, ...(convertsAt !== undefined && { formats }) }
+  const options = { node: name, find, nodeClient, sweepMs, grace }
   const watchPartitions = guard && copy.watchPartitions.bind(copy)
   shutdown.add(() => copy.stop())
   const storage = createStorageHost(base, backend, { ...options, idleLimits, watchPartitions }, shutdown)
   const facts = (): NodeFacts => {
-    const files = readdirSync(disk.folder).flatMap(file => (file.endsWith('.db') ? file.slice(0, -3) : []))
+    const files = disk.partitions()
     return { copy: copy.copy, files, logs: [...world.logs.logs.keys()], hasCrashed: world.hasCrashed }
   }
   const router = {
