@@ -44,6 +44,8 @@ test.serial('a copy has the rows of one commit, although writes continue', async
 
 test.serial('a thorough compaction leaves no byte of deleted and replaced rows', async t => {
   const { store, write } = await given(t, 300)
+  await store.compact(false)
+  t.is(readPage(store).rows.length, 300, 'a range that has ended holds no file')
   t.notDeepEqual(await filesWith(store.path, 'first version'), [])
   for (let n = 150; n < 300; n++) store.writer.delete(keyOf(n), sizeOf(n))
   await write('second', Array(150).keys())

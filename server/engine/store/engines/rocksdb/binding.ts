@@ -65,9 +65,16 @@ export function* rangeOf(database: RocksDatabase, { from, to, reverse }: Span, o
     ? { start: to.length <= LIMIT ? to : above(to.slice(0, LIMIT)), end: fits ? from : undefined }
     : { start: from.slice(0, LIMIT), end: fits ? to : undefined }
   const range = { ...bounds, ...options, reverse, exclusiveStart: false, inclusiveEnd: false, asyncIO: false }
-  for (const { key, value } of database.getRange(range) as Iterable<{ key: string; value: Buffer }>) {
-    if (fits || (key >= from && key < to)) yield [key, value]
-    else if (reverse ? key < from : key >= to) return
+  const rows = (database.getRange(range) as Iterable<{ key: string; value: Buffer }>)[Symbol.iterator]()
+  try {
+    for (let row = rows.next(); !row.done; row = rows.next()) {
+      const { key, value } = row.value
+      if (fits || (key >= from && key < to)) yield [key, value]
+      else if (reverse ? key < from : key >= to) return
+    }
+  } finally {
+    // Otherwise an iterator that has reached its end keeps old files and write buffers until it is garbage-collected.
+    rows.return!()
   }
 
   /** Returns the lowest key above all that begin with `prefix`. */
