@@ -29,7 +29,8 @@ async function opened(t: ExecutionContext) {
 
 const put = (database: Database, key: string, text: string) => database.write([[key, Buffer.from(text)]])
 const textOf = (database: Database, key: string) => database.get(key)?.toString()
-const refusal = (t: ExecutionContext, opening: Promise<unknown>) => t.throwsAsync(opening, { any: true })
+const refusal = (t: ExecutionContext, opening: Promise<unknown>) =>
+  t.throwsAsync(opening, { any: true }) as Promise<Error>
 
 engineContract('rocksdb', opened)
 
