@@ -169,7 +169,7 @@ test('each problem names its cause and the action', async t => {
   )
   t.true(
     (await sentences({ [nodeKey('a')]: { node: 'a', zone: 'z', role: 'storage', format: 5 } })).includes(
-      'note: b, d read only older formats than other nodes do: logs and files keep the older format until all nodes are upgraded',
+      'note: b, d read only older formats than other nodes do: logs keep the older format until all nodes are upgraded, and older nodes cannot copy the files of newer ones',
     ),
   )
   t.regex((await sentences({ [CONTROLLER]: undefined }))[1]!, /^risk: no server is running as controller/)
