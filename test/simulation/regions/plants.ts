@@ -82,8 +82,9 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
   },
   'ignore-pending-stamps': {
     does: 'a version is compared with the file, and not with the writes on their way to it',
-    caughtBy: WRONG_WINNER,
-    firstSeed: 78,
+    // The older version replaces the newer one in a single region, or in all of them.
+    caughtBy: new RegExp(`${DIVERGED.source}|${WRONG_WINNER.source}`),
+    firstSeed: 3,
     often: 'plain',
     plant: () => around(PendingRows.prototype, 'set', (_, set, key, image, batch) => set(key, image, batch)),
   },
@@ -123,7 +124,7 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
   'expire-with-a-fresh-stamp': {
     does: 'a TTL deletion beats an extension that is on its way',
     caughtBy: WRONG_WINNER,
-    firstSeed: 24,
+    firstSeed: 48,
     often: 'expire',
     plant: () =>
       beforeAdding(effect => {
