@@ -157,10 +157,10 @@ export class Store implements FileParts {
 
   /** Makes the changes durable, unless the files are damaged, and closes them. Errors: those of the disk. */
   async close(): Promise<void> {
-    const { isDamaged, hasChanges, committedBytes } = this.keyspace
     this.loader.close()
     try {
-      if (!isDamaged && (hasChanges || committedBytes > 0)) await this.checkpoint()
+      // A process that crashed may have left commits that are not synced, even if this one has changed nothing.
+      if (!this.keyspace.isDamaged) await this.checkpoint()
     } finally {
       await this.abandon()
     }

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import test from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
+import { openFolder } from '../../../server/engine/store/engines/rocksdb/folder.ts'
 import { FORMAT } from '../../../server/engine/store/format.ts'
 import type { Image } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
@@ -165,6 +166,19 @@ test('a store keeps its rows, and refuses another partition and a node that is t
   await t.throwsAsync(Store.open(engine, path, 'q'), { instanceOf: FatalError, message: /belongs to partition/ })
   await t.throwsAsync(Store.open(engine, path, 'p', { maxFormat: FORMAT - 1 }), { message: /of a newer Tavola/ })
   t.deepEqual((await Store.open(engine, path, 'p')).reader.get(Buffer.from('a')), image('a'))
+})
+
+test('closing a store makes the commits of an earlier process durable', async t => {
+  const path = join(await tempFolder(t), 'p')
+  const engine = rocksEngine(t)
+  const durableCommits = async () => (await openFolder(path, 'p')).commits
+  const store = await Store.open(engine, path, 'p')
+  store.writer.put(Buffer.from('a'), image('a'), undefined)
+  await store.commit()
+  await store.abandon()
+  t.is(await durableCommits(), 0)
+  await (await Store.open(engine, path, 'p')).close()
+  t.is(await durableCommits(), 1)
 })
 
 test('transactions share commits: reads see all of them, and a failed one takes back only its own changes', async t => {
