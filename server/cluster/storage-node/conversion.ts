@@ -14,8 +14,12 @@ import type { AppliedState } from '../../engine/store/rows.ts'
 import type { ConversionReport } from '../state/replica-reports.ts'
 import { NoRoom, type PartitionFiles } from './partition-files.ts'
 
-/** The free space that is needed, as a multiple of the file's size. A conversion may use half of the disk's reserve. */
-const SPACE = 1.25
+/**
+ * A conversion needs this multiple of the file's size, and room for a compaction of the new files up to the limit. It may
+ * use half of the disk's reserve.
+ */
+const SPACE = { files: 1.25, compaction: 0.75 }
+const MAX_COMPACTION_BYTES = 1024 ** 3
 /** The progress of a long conversion is logged this often. */
 const PROGRESS_MS = 10_000
 /** The delay after a failure doubles up to the limit, because an attempt may copy a whole file. */
@@ -92,7 +96,7 @@ export class Conversion {
     const old = await this.#converter.inspect(from, partition)
     if (await this.#keepsStore(partition, old)) return
     const bytes = (await files.fileSystem.size(from))! + ((await files.fileSystem.size(`${from}-wal`)) ?? 0)
-    await this.#checkRoom(Math.ceil(SPACE * bytes))
+    await this.#checkRoom(Math.ceil(SPACE.files * bytes + Math.min(SPACE.compaction * bytes, MAX_COMPACTION_BYTES)))
     const job = { partition, from, to: files.converting(partition) }
     const start = clock.monotonic()
     try {
