@@ -3,7 +3,10 @@ import { pathToFileURL } from 'node:url'
 import { waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import { launch } from '../../scripts/process.ts'
+import { connect, makeTable } from '../api/api.ts'
+import { ofCommit, VERSION_0_3 } from '../campaigns/upgrade/builds.ts'
 import { clientOf } from '../helpers/clients.ts'
+import { spawnTavola } from '../helpers/process.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
 import { CHECKOUT, Installer } from './installer.ts'
 
@@ -49,6 +52,23 @@ async function keepsAnItemAcrossARestart(t: ExecutionContext, project: string) {
   await second.stop()
 }
 
+/** The thread of a conversion loads compiled modules by their paths. */
+async function convertsReleasedFiles(t: ExecutionContext, project: string) {
+  const build = await ofCommit(VERSION_0_3)
+  t.teardown(build.remove)
+  const args = ['--data-dir', join(project, 'released')]
+  const released = await spawnTavola(args, build)
+  t.teardown(() => released.kill())
+  const { db } = connect(released.endpoint)
+  const TableName = await makeTable(db, { key: 'id:S' })
+  const Item = { id: { S: 'a' } }
+  await db.putItem({ TableName, Item })
+  await released.kill()
+  const { client, stop } = await start(t, project, ...args)
+  t.deepEqual((await client.getItem({ TableName, Key: Item })).Item, Item)
+  await stop()
+}
+
 test.serial('npm install from a git URL gives a working command', async t => {
   await keepsAnItemAcrossARestart(t, await installer.install('from-git', `git+${pathToFileURL(installer.clone)}`))
 })
@@ -56,6 +76,7 @@ test.serial('npm install from a git URL gives a working command', async t => {
 test.serial('npm pack in a clean clone gives a working command and kit', async t => {
   const project = await installer.install('from-archive', await installer.pack())
   await keepsAnItemAcrossARestart(t, project)
+  await convertsReleasedFiles(t, project)
   const seed = JSON.stringify(join(CHECKOUT, 'docs/examples/testing/seed'))
   const use = `startTavola({ seed: ${seed} }).then(tavola => tavola.reset().then(() => console.log(tavola.endpoint)))`
   for (const [type, load] of [
