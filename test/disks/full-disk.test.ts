@@ -1,9 +1,9 @@
-/** Disks and files that fail: full, truncated, locked by another program, stalled and slow. */
+/** Disks and files that fail: full, truncated and stalled. */
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
+import { setTimeout as sleep } from 'node:timers/promises'
 import {
   CreateTableCommand,
   DeleteTableCommand,
@@ -15,14 +15,13 @@ import {
 } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import type { TableRecord } from '../../server/data/model/table.ts'
+import type { Database } from '../../server/engine/store/engines/engine.ts'
 import { Clients, request } from '../cluster/failover/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { until } from '../helpers/wait.ts'
 
-/** The timeout is generous, because the machine may be busy. */
-const PATIENCE_MS = 30_000
 const SIZE = 24 * 1024 * 1024
 
 function mount(folder: string): void {
@@ -91,6 +90,12 @@ test.serial('on a full disk others lead, nothing is lost, and the node recovers 
 
 const LARGE = 'v'.repeat(20_000)
 
+function truncateLargest(folder: string): void {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => join(folder, name))
+  const [largest] = files.sort((a, b) => statSync(b).size - statSync(a).size)
+  truncateSync(largest!, Math.floor(statSync(largest!).size / 2))
+}
+
 /** Starts nodes with two tables of one partition each. The faults hit the leader of `table`. */
 async function twoTables(t: ExecutionContext, count: number) {
   const root = await tempFolder(t)
@@ -103,20 +108,29 @@ async function twoTables(t: ExecutionContext, count: number) {
   t.teardown(async () => {
     for (const name of [...nodes.running.keys()]) await nodes.stop(name)
   })
+  const databases = new Map<string, Database>()
+  const open = nodes.engine.open.bind(nodes.engine)
+  nodes.engine.open = async (path, partition) => {
+    const opened = await open(path, partition)
+    databases.set(path, opened.database)
+    return opened
+  }
   const [table, other] = [await nodes.table('T'), await nodes.table('Other')]
   const { id } = table.partitions[0]!
   const { name, host } = nodes.leading(id)!
   const put = (into: TableRecord, key: string, value: string) => request(nodes, into, key, { kind: 'put', value })
   const has = async (from: TableRecord, key: string, value: string) =>
     t.deepEqual(await request(nodes, from, key, { kind: 'get' }), { kind: 'value', value })
-  return { nodes, host, table, other, id, put, has, replica: host.replica(id)!, path: join(root, name, `${id}.db`) }
+  const path = join(root, name, id)
+  return { nodes, host, table, other, id, put, has, path, replica: host.replica(id)!, database: databases.get(path)! }
 }
 
 test('a truncated file stops one replica, another one answers, and the replica is rebuilt', async t => {
   const { host, table, other, id, put, has, replica, path } = await twoTables(t, 3)
   for (let i = 0; i < 40; i++) await put(table, `k${i}`, LARGE)
-  while (statSync(`${path}-wal`).size > 10_000) await replica.checkpoint()
-  truncateSync(path, statSync(path).size / 2)
+  await replica.checkpoint()
+  await replica.space.compact(true)
+  truncateLargest(path)
   for (let i = 0; i < 40; i++) await has(table, `k${i}`, LARGE)
   t.regex(replica.damage!.message, /cannot be read/)
   t.truthy(host.replica(other.partitions[0]!.id))
@@ -145,8 +159,7 @@ test('a truncated file of a single process stops one table, which can be deleted
   }
   for (let i = 0; i < 30; i++) await put('Damaged', i)
   await restart()
-  const files = readdirSync(join(dataDir, 'partitions')).map(name => join(dataDir, 'partitions', name))
-  truncateSync(files.find(path => statSync(path).size > 500_000)!, 300_000)
+  truncateLargest(join(dataDir, 'partitions'))
   await t.throwsAsync(node.client().send(new ScanCommand({ TableName: 'Damaged' })), { name: 'InternalServerError' })
   await put('Other', 1)
   await restart()
@@ -157,46 +170,50 @@ test('a truncated file of a single process stops one table, which can be deleted
   await waitUntilTableNotExists(waiter, { TableName: 'Damaged' })
 })
 
+/** Makes the calls of a method wait until `recover` is called. */
+function stall(t: ExecutionContext, database: Database, method: 'write' | 'checkpoint') {
+  const original = database[method].bind(database) as (...parameters: unknown[]) => Promise<void>
+  const [stalled, recovered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  t.teardown(() => recovered.resolve())
+  database[method] = async (...parameters: unknown[]) => {
+    stalled.resolve()
+    await recovered.promise
+    return original(...parameters)
+  }
+  return { stalled: stalled.promise, recover: recovered.resolve }
+}
+
 for (const count of [1, 3])
-  test(`a locked file delays only its own writes, and a logged write succeeds (${count} nodes)`, async t => {
-    const { table, other, put, has, replica, path } = await twoTables(t, count)
-    await put(table, 'k', 'before')
-    replica.commit()
-    // A checkpoint thread may hold the lock for a moment.
-    const external = new DatabaseSync(path, { timeout: PATIENCE_MS })
-    t.teardown(() => external.close())
-    external.exec('BEGIN IMMEDIATE')
-    let isAnswered = false
-    const write = put(table, 'k', 'locked').then(() => (isAnswered = true))
-    await until(() => replica.lag > 0)
-    await put(other, 'k', 'other')
-    await has(other, 'k', 'other')
-    t.false(isAnswered)
-    await write
-    // Another replica takes over while the lock lasts. A single one has to wait for its end.
-    if (count === 1) external.exec('ROLLBACK')
-    await has(table, 'k', 'locked')
+  test(`stalled commits delay only their own writes, and a logged write succeeds (${count} nodes)`, async t => {
+    const { table, other, put, has, replica, database } = await twoTables(t, count)
+    const { recover } = stall(t, database, 'write')
+    const value = 'v'.repeat(300_000)
+    let written = 0
+    // Writes wait when the changes in memory have reached their limit.
+    while (true) {
+      const write = put(table, `k${written++}`, value).then(() => true)
+      const isWaiting = () => replica.lag > 0 || replica.leader === undefined
+      if (await Promise.race([write, sleep(500).then(() => !isWaiting() && write)])) continue
+      await put(other, 'k', 'other')
+      await has(other, 'k', 'other')
+      await write
+      break
+    }
+    // Another replica takes over while the stall lasts. A single one has to wait for its end.
+    if (count === 1) recover()
+    for (let i = 0; i < written; i++) await has(table, `k${i}`, value)
   })
 
-for (const step of ['checkpoint', 'restartWal'] as const)
+for (const step of ['write', 'checkpoint'] as const)
   test(`a checkpoint that stalls in ${step} fails no write and leaves other tables alone`, async t => {
-    const { nodes, table, other, put, has, replica } = await twoTables(t, 1)
-    const original = nodes.checkpointer[step].bind(nodes.checkpointer)
-    const [stalled, recovered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    t.teardown(() => recovered.resolve())
-    const stall = async (path: string, truncate: boolean) => {
-      stalled.resolve()
-      await recovered.promise
-      return original(path, truncate)
-    }
-    Object.assign(nodes.checkpointer, { [step]: stall })
+    const { table, other, put, has, replica, database } = await twoTables(t, 1)
+    const { stalled, recover } = stall(t, database, step)
     const checkpoint = replica.checkpoint()
-    await stalled.promise
-    const write = put(table, 'k', 'stalled')
+    await stalled
+    await put(table, 'k', 'stalled')
     await put(other, 'k', 'other')
     await has(other, 'k', 'other')
-    await write
-    recovered.resolve()
+    recover()
     await checkpoint
     await has(table, 'k', 'stalled')
   })

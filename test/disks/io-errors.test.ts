@@ -17,8 +17,10 @@ const FAULTS = {
 
 /** `strides` has the distance between the failed calls for each fault. Some of them must hit each of the `files`. */
 const WORKLOADS = {
-  life: { strides: [3, 2, 17, 23], files: [/\.db$/m, /\.db-wal$/m, /\.log$/m] },
-  copies: { strides: [11, 13, 53, 59], files: [/\.outgoing/] },
+  life: { strides: [5, 3, 13, 17], files: [/checkpoint/, /MANIFEST/, /rows\/\d+\.log/, /\/log\//] },
+  compaction: { strides: [5, 4, 5, 7], files: [/\.sst/, /\.blob/, /MANIFEST/, /release/] },
+  copies: { strides: [5, 4, 5, 4], files: [/\.incoming/, /\.outgoing/] },
+  conversion: { strides: [3, 4, 5, 7], files: [/\.converting/] },
   metadata: { strides: [3, 4, 13, 17], files: [/metadata\.db/] },
 }
 

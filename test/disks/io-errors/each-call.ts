@@ -7,38 +7,46 @@
 import assert from 'node:assert/strict'
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { DatabaseSync } from 'node:sqlite'
-import { defineChecksum } from '../../../server/engine/store/layout/checksums.ts'
+import { SyncFailed } from '../../../server/engine/store/failure.ts'
 
 export const [root, kind, stride, errno, late, first = '1'] = process.argv.slice(2)
 export const folder = join(root!, 'faulty')
 
-/** The SQLite file at `path` must be intact after each run. */
-export async function failEachCall(path: string, run: () => Promise<void>): Promise<void> {
+type Options = { part?: string; check?(): unknown }
+
+let control = 0
+
+/** Drops the bytes that a failed sync has left in the cache. */
+export function evict(): void {
+  writeSync(control, 'evict', 0)
+}
+
+/** Only calls on paths with `part` fail. `check` follows each run, when no call fails any more. */
+export async function failEachCall(run: () => Promise<void>, { part = '/', check }: Options = {}): Promise<void> {
   const keepAlive = setInterval(() => {}, 1000)
   for (let count = Number(first); ; count += Number(stride)) {
     mkdirSync(folder)
-    const control = openSync(join(root!, 'fault'), 'w')
-    writeSync(control, `${kind} ${count} ${errno} ${late}`, 0)
+    control = openSync(join(root!, 'fault'), 'w')
+    writeSync(control, `${kind} ${count} ${errno} ${late} ${part}`, 0)
     const failedCall = () => readFileSync(join(root!, 'fault'), 'utf8')
     await run().finally(() => console.log(failedCall()))
     writeSync(control, '- 0 0 0', 0)
     closeSync(control)
-    const database = new DatabaseSync(path)
-    defineChecksum(database)
-    assert.equal(database.prepare('PRAGMA integrity_check').get()!.integrity_check, 'ok')
-    database.close()
+    await check?.()
     rmSync(folder, { recursive: true })
     if (failedCall() === '') return clearInterval(keepAlive)
   }
 }
 
-/** One step may fail, and is repeated. */
+/** One step may fail, and is repeated. It or a later one may then find that the files have lost their last commits. */
 export async function runSteps(steps: (() => Promise<unknown>)[]): Promise<void> {
-  let failures = 0
-  for (const step of steps)
-    await step().catch(error => {
-      if (error instanceof assert.AssertionError || ++failures > 1) throw error
-      return step()
+  const failures = new Set<boolean>()
+  const run = (step: () => Promise<unknown>): Promise<unknown> =>
+    step().catch(error => {
+      const isLoss = error instanceof SyncFailed || error.cause instanceof SyncFailed
+      if (error instanceof assert.AssertionError || failures.has(isLoss)) throw error
+      failures.add(isLoss)
+      return run(step)
     })
+  for (const step of steps) await run(step)
 }

@@ -1,13 +1,21 @@
 /** Commits to the metadata of a single process, and throws if an acknowledged commit is missing. See each-call.ts. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { MetadataFile } from '../../../server/ports/metadata/local/file.ts'
 import { failEachCall, folder, runSteps } from './each-call.ts'
 
 const path = join(folder, 'metadata.db')
 const value = 'v'.repeat(3000)
 
-await failEachCall(path, () => {
+await failEachCall(run, { check })
+
+function check(): void {
+  using database = new DatabaseSync(path)
+  assert.equal(database.prepare('PRAGMA integrity_check').get()!.integrity_check, 'ok')
+}
+
+function run(): Promise<void> {
   const acknowledged: string[] = []
   let file: MetadataFile
   let version = 0
@@ -23,4 +31,4 @@ await failEachCall(path, () => {
   }
   const close = () => file.close()
   return runSteps([open, commit, commit, close, open, commit, close, open, close])
-})
+}
