@@ -1,28 +1,29 @@
 /** Runs Tavola, and kills it at the step of a conversion that the variable `STEP` names. */
 
+import { systemFiles } from '../../server/base/filesystem.ts'
 import { PartitionFiles } from '../../server/cluster/storage-node/partition-files.ts'
-import { CompactedCopy } from '../../server/engine/replica/compaction.ts'
-import { ThreadConverter } from '../../server/engine/store/conversion/converter.ts'
+import { Converter } from '../../server/engine/store/conversion/converter.ts'
 
 type Method = (...parameters: unknown[]) => Promise<unknown>
+type Check = (result: { share: number }, firstParameter: string) => boolean
 
-/** Kills the process as soon as a call of the method has ended with a result that `isIt` accepts. */
-function killAfter<T extends object>(prototype: T, name: keyof T, isIt = (_: { share: number }) => true): void {
-  const original = prototype[name] as Method
+/** Kills the process as soon as a call of the method has ended that `isIt` accepts. */
+function killAfter<T extends object>(owner: T, name: keyof T, isIt: Check = () => true): void {
+  const original = owner[name] as Method
   const replacement: Method = async function (this: T, ...parameters) {
     const result = await original.apply(this, parameters)
-    if (isIt(result as { share: number })) process.kill(process.pid, 'SIGKILL')
+    if (isIt(result as { share: number }, parameters[0] as string)) process.kill(process.pid, 'SIGKILL')
     return result
   }
-  Object.assign(prototype, { [name]: replacement })
+  Object.assign(owner, { [name]: replacement })
 }
 
 const STEPS = {
-  copying: () => killAfter(ThreadConverter.prototype, 'step', ({ share }) => share < 0.5),
-  verifying: () => killAfter(ThreadConverter.prototype, 'step', ({ share }) => share > 0.5 && share < 1),
-  'catching up': () => killAfter(CompactedCopy.prototype, 'catchUp'),
-  closed: () => killAfter(CompactedCopy.prototype, 'finish'),
-  replaced: () => killAfter(PartitionFiles.prototype, 'replace'),
+  copying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0 && share < 0.75),
+  verifying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0.75 && share < 1),
+  verified: () => killAfter(Converter.prototype, 'step', ({ share }) => share === 1),
+  installed: () => killAfter(PartitionFiles.prototype, 'install'),
+  deleting: () => killAfter(systemFiles, 'remove', (_, path) => path.endsWith('.db-shm')),
 }
 
 export type Step = keyof typeof STEPS

@@ -1,25 +1,28 @@
 /** The released versions, which are taken from the git history, write data folders that this version converts. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { active, connect, create, fill, type Plain, tableRequest } from '../api/api.ts'
+import { connect, create, fill, type Plain, tableRequest } from '../api/api.ts'
 import { streamsClient, withStream } from '../api/streams.ts'
 import { type Build, ofCommit } from '../campaigns/upgrade/builds.ts'
 import { filesWith, MARKER, newKey, writeKeys } from '../encryption/helpers.ts'
 import { type LaunchOptions, launchTavola, spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually, untilSuccess } from '../helpers/wait.ts'
+import { eventually, until, untilSuccess } from '../helpers/wait.ts'
 import type { Step } from './killed-conversion.ts'
 
 const TableName = 'orders'
 const ITEMS = 120
+/** A released version takes a converted partition for a lost one, and tries to replay its log. */
+const REFUSED = /of a newer Tavola|partition file .* is missing|and its log disagree/
+const LARGE = 'v'.repeat(390_000)
 const KILLED = fileURLToPath(new URL('./killed-conversion.ts', import.meta.url))
 /** This program of a released version kills itself at a step of a transaction. */
 const TRANSACTIONS = 'test/campaigns/transactions'
 
 const builds = new Map<string, Build>()
-for (const commit of ['58eddbf', 'b98f5b0']) builds.set(commit, await ofCommit(commit, ['test']))
+for (const commit of ['58eddbf', 'b98f5b0', 'edcc1d84']) builds.set(commit, await ofCommit(commit, ['test']))
 test.after.always(() => Promise.all([...builds.values()].map(build => build.remove())))
 
 const keyOf = (n: number) => ({ pk: `key ${n % 10}`, sk: n })
@@ -55,11 +58,9 @@ async function start(t: ExecutionContext, args: string[], options?: LaunchOption
     }
     return found
   }
-  const metrics = async () => (await fetch(`${server.endpoint}/metrics`)).text()
   return {
     ...{ ...server, db, docs, scan },
     contents: async () => [await scan(), await scan('local'), await scan('global'), await records()],
-    converted: () => untilSuccess(async () => /^tavola_conversion_remaining_files 0$/m.test(await metrics())),
     async create(bytes: number) {
       const indexes = { local: { local: { key: 'pk:S | rank:N' } }, global: { global: { key: 'rank:N' } } }
       await create(db, tableRequest({ name: TableName, key: 'pk:S | sk:N', ...indexes, more: withStream() }))
@@ -86,10 +87,20 @@ async function start(t: ExecutionContext, args: string[], options?: LaunchOption
   }
 }
 
+/** Starts a released version, which must refuse to start or have all data. */
+async function goBack(t: ExecutionContext, args: string[], commit: string, contents: unknown[]): Promise<void> {
+  const released = await start(t, args, builds.get(commit)).catch((error: Error) => error)
+  if (released instanceof Error) return void t.regex(released.message, REFUSED)
+  t.deepEqual(await released.contents(), contents)
+  await released.kill()
+}
+
 for (const [commit, isEncrypted] of [
   ['58eddbf', false],
   ['b98f5b0', false],
   ['b98f5b0', true],
+  ['edcc1d84', false],
+  ['edcc1d84', true],
 ] as const)
   test(`${isEncrypted ? 'encrypted' : 'plain'} data of ${commit} is complete at all times`, async t => {
     const folder = await tempFolder(t)
@@ -103,19 +114,15 @@ for (const [commit, isEncrypted] of [
     await released.kill('SIGKILL')
 
     const server = await start(t, [...args, '--log-level', 'info'])
-    let isConverted = false
-    const converting = server.converted().finally(() => (isConverted = true))
-    // The clients do not retry, so a request that fails while a file is replaced fails the test.
-    while (!isConverted) t.deepEqual(await server.contents(), contents)
-    await converting
+    t.deepEqual(await server.contents(), contents)
     await server.count('token')
     t.deepEqual(await server.contents(), contents)
     t.true(server.stderr().split('a partition file was converted').length > 4)
-    t.notRegex(server.stderr(), /was not converted/)
+    t.notRegex(server.stderr(), /old file is kept/)
     await server.kill()
     if (isEncrypted) t.deepEqual(await filesWith(join(folder, 'data')), [])
 
-    await t.throwsAsync(spawnTavola(args, builds.get(commit)), { message: /of a newer Tavola/ })
+    await goBack(t, args, commit, contents)
     t.deepEqual(await (await start(t, args)).contents(), contents)
   })
 
@@ -131,36 +138,81 @@ for (const commit of builds.keys())
     await released.exit
 
     const server = await start(t, args)
-    await server.converted()
     t.deepEqual(await eventually(server.counters, Array(10).fill(1)), Array(10).fill(1))
     t.is(await eventually(async () => (await server.scan()).length, ITEMS - 1), ITEMS - 1)
   })
 
-test('a kill at any step of a conversion loses no write and leaves no copy', async t => {
+for (const commit of builds.keys())
+  test(`a kill at any step loses nothing, and ${commit} starts again until a file is deleted`, async t => {
+    const folder = await tempFolder(t)
+    const args = ['--data-dir', folder, '--partitions', '1']
+    const released = await start(t, args, builds.get(commit))
+    // The files take several steps to copy and to verify.
+    await released.create(20_000)
+    const contents = await released.contents()
+    await released.kill()
+    const killAt = async (STEP: Step) =>
+      t.is((await launchTavola(args, { main: KILLED, env: { STEP } }).exit).signal, 'SIGKILL', STEP)
+    for (const step of ['copying', 'verifying', 'verified', 'installed'] as const) await killAt(step)
+
+    const again = await start(t, args, builds.get(commit))
+    t.deepEqual(await again.contents(), contents)
+    await again.count()
+    await eventually(() => again.counters('global'), Array(10).fill(1))
+    const later = await again.contents()
+    await again.kill()
+
+    await killAt('deleting')
+    await goBack(t, args, commit, later)
+    const server = await start(t, args)
+    t.deepEqual(await server.contents(), later)
+    await server.kill()
+    const names = readdirSync(join(folder, 'partitions'))
+    t.deepEqual(
+      names.filter(name => !/^[0-9a-f-]{36}(\.replaced-\d+)?$/.test(name)),
+      [],
+    )
+  })
+
+for (const commit of builds.keys())
+  test(`${commit} refuses a converted folder whose log is trimmed, and does it no harm`, async t => {
+    const args = ['--data-dir', await tempFolder(t), '--partitions', '1']
+    const released = await start(t, args, builds.get(commit))
+    await create(released.db, tableRequest({ name: TableName, key: 'pk:S | sk:N' }))
+    // The log is trimmed when it exceeds 64 MiB.
+    for (let n = 0; n < 180; n++) await released.docs.put({ TableName, Item: { ...keyOf(0), n, text: LARGE } })
+    const untrimmed = async () =>
+      Number(/^tavola_log_untrimmed_bytes (\S+)/m.exec(await (await fetch(`${released.endpoint}/metrics`)).text())![1])
+    await until(async () => (await untrimmed()) < 60e6)
+    await released.kill()
+    for (let round = 0; round < 2; round++) {
+      const server = await start(t, args)
+      t.deepEqual(await server.counters(), [179])
+      await server.kill()
+      await t.throwsAsync(start(t, args, builds.get(commit)), { message: REFUSED })
+    }
+  })
+
+test('a damaged file of a single process is kept, and stops only its own partition', async t => {
   const folder = await tempFolder(t)
   const args = ['--data-dir', folder, '--partitions', '1']
-  const released = await start(t, args, builds.get('b98f5b0'))
-  // Both files take several steps to copy and to verify.
-  await released.create(20_000)
-  const items = await released.scan()
+  const released = await start(t, args, builds.get('edcc1d84'))
+  await released.create(100)
+  await create(released.db, tableRequest({ name: 'damaged', key: 'pk:S' }))
+  await released.docs.put({ TableName: 'damaged', Item: { pk: 'a', text: 'the only copy' } })
+  const contents = await released.contents()
   await released.kill()
-  const acknowledged: number[] = []
-  for (const STEP of ['copying', 'verifying', 'catching up', 'closed', 'replaced'] satisfies Step[]) {
-    const server = launchTavola(args, { main: KILLED, env: { STEP } })
-    const { docs } = connect(await server.ready)
-    const write = (sk: number) => docs.put({ TableName, Item: { pk: 'new', sk } }).then(() => acknowledged.push(sk))
-    while (await write(acknowledged.length).catch(() => false));
-    t.is((await server.exit).signal, 'SIGKILL', STEP)
-  }
+  const files = readdirSync(join(folder, 'partitions')).map(name => join(folder, 'partitions', name))
+  const path = files.find(file => statSync(file).isFile() && readFileSync(file).includes('the only copy'))!
+  const bytes = readFileSync(path)
+  bytes.write('T', bytes.indexOf('the only copy'))
+  writeFileSync(path, bytes)
+
   const server = await start(t, args)
-  await server.converted()
-  await active(server.db, TableName)
-  const found = await server.scan()
-  t.deepEqual(
-    found.filter(({ pk }) => pk !== 'new'),
-    items,
-  )
-  t.deepEqual(found.flatMap(({ pk, sk }) => (pk === 'new' ? sk : [])).slice(0, acknowledged.length), acknowledged)
-  await server.kill()
-  t.false(readdirSync(folder, { recursive: true }).some(name => name.includes('.outgoing')))
+  t.deepEqual(await server.contents(), contents)
+  await t.throwsAsync(server.docs.get({ TableName: 'damaged', Key: { pk: 'a' } }), { name: 'InternalServerError' })
+  t.regex(server.stderr(), /does not match its checksum/)
+  t.true(readFileSync(path).equals(bytes))
+  await server.db.deleteTable({ TableName: 'damaged' })
+  await eventually(() => readdirSync(join(folder, 'partitions')).filter(name => name.includes('.')), [])
 })
