@@ -1,0 +1,47 @@
+/** The folders that a crash leaves while the engine creates or releases a database. */
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { rocksEngine } from '../../helpers/stores.ts'
+import { tempFolder } from '../../helpers/temp.ts'
+
+const VALUE = Buffer.from('value')
+
+async function closedDatabase(t: ExecutionContext, isDurable: boolean) {
+  const path = join(await tempFolder(t), 'p')
+  const engine = rocksEngine(t)
+  const open = async () => (await engine.open(path, 'p')).database
+  const database = await open()
+  await database.write([['key', VALUE]])
+  if (isDurable) await database.checkpoint()
+  await database.close()
+  const rows = join(path, 'rows')
+  const deleteOptions = () => {
+    for (const name of readdirSync(rows)) if (name.startsWith('OPTIONS')) rmSync(join(rows, name))
+  }
+  return { open, rows, deleteOptions }
+}
+
+test('a database whose creation was interrupted is created anew', async t => {
+  const { open, deleteOptions } = await closedDatabase(t, false)
+  deleteOptions()
+  const database = await open()
+  await database.write([['other', VALUE]])
+  t.deepEqual([database.get('key'), database.get('other')], [undefined, VALUE])
+})
+
+test('a database with durable commits is never created anew', async t => {
+  const { open, rows, deleteOptions } = await closedDatabase(t, true)
+  deleteOptions()
+  const names = readdirSync(rows)
+  await t.throwsAsync(open(), { code: 'DAMAGED' })
+  t.deepEqual(readdirSync(rows), names)
+})
+
+test('files that were moved aside for a release are put back', async t => {
+  const { open, rows } = await closedDatabase(t, true)
+  renameSync(rows, `${rows}.releasing`)
+  mkdirSync(rows)
+  writeFileSync(join(rows, 'LOCK'), '')
+  t.deepEqual((await open()).get('key'), VALUE)
+})
