@@ -23,7 +23,6 @@ async function filesIn(t: ExecutionContext, fileSystem = systemFiles) {
   const folder = await tempFolder(t)
   const engine = rocksEngine(t)
   const files = new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine, fileSystem)
-  t.teardown(() => files.converter.close())
   return { files, folder, engine }
 }
 
