@@ -26,7 +26,7 @@ const LOAD_ALL = `
     readdirSync('/app/' + folder, { recursive: true }).map(name => '/app/' + folder + '/' + name))
     .filter(name => !name.includes('node_modules'))
   // The entry file of a worker cannot be loaded on the main thread.
-  const modules = files.filter(name => name.endsWith('.ts') && !name.endsWith('-thread.ts'))
+  const modules = files.filter(name => name.endsWith('.ts') && !name.endsWith('-main.ts'))
   for (const name of modules) await import(name)
   console.log(modules.length)
 `
