@@ -8,7 +8,7 @@ import { runModule } from './load.js'
 
 const require = createRequire(import.meta.url)
 
-// Uncached pages are read on Node's thread pool, and a network disk needs many reads at once. The pool takes its size
+// Uncached items are read on Node's thread pool, and a network disk needs many reads at once. The pool takes its size
 // from this variable when it is first used.
 process.env.UV_THREADPOOL_SIZE = String(Math.max(64, Number(process.env.UV_THREADPOOL_SIZE) || 0))
 

@@ -199,6 +199,14 @@ test('the heaps of etcd and NATS follow their memory limits', async t => {
   t.deepEqual(await limits('null', '500Mi'), [undefined, '400MiB'])
 })
 
+test('the threads of etcd and NATS follow their CPU limits', async t => {
+  const all = await render('nats.resources.limits.cpu=1500m')
+  const threads = (name: string) =>
+    podSpec(only(all, 'StatefulSet', name)).containers[0].env.find((v: { name: string }) => v.name === 'GOMAXPROCS')
+  t.deepEqual(threads('nats').valueFrom, { resourceFieldRef: { resource: 'limits.cpu', divisor: '1' } })
+  t.is(threads('etcd'), undefined)
+})
+
 test('the definitions match crds/ and are kept on uninstall', async t => {
   const files = readdirSync(CRDS).filter(name => name.endsWith('.yaml'))
   const wanted = files.map(name => parse(readFileSync(join(CRDS, name), 'utf8')) as Manifest)

@@ -111,12 +111,15 @@ imagePullSecrets: {{ include "tavola.pullSecrets" $root }}
 {{- end }}
 
 {{- /*
-The variable that limits the heap of a Go program, whose collector ignores the container's limit. A fifth of that limit
-remains for stacks and file buffers. The argument is the container's `resources`.
+The variables that fit a Go program's heap and threads to the container's limits. A fifth of the memory remains for stacks
+and file buffers. The argument is the container's `resources`.
 */ -}}
-{{- define "tavola.goMemoryLimit" -}}
+{{- define "tavola.goLimits" -}}
 {{- with ((.).limits).memory }}
 - { name: GOMEMLIMIT, value: {{ div (mul (include "tavola.mebibytes" .) 4) 5 }}MiB }
+{{- end }}
+{{- if ((.).limits).cpu }}
+- { name: GOMAXPROCS, valueFrom: { resourceFieldRef: { resource: limits.cpu, divisor: "1" } } }
 {{- end }}
 {{- end }}
 

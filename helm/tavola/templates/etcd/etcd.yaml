@@ -104,7 +104,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            {{- include "tavola.goMemoryLimit" .Values.etcd.resources | trim | nindent 12 }}
+            {{- include "tavola.goLimits" .Values.etcd.resources | trim | nindent 12 }}
           ports:
             - { name: client, containerPort: 2379, protocol: TCP }
             - { name: peer, containerPort: {{ $peerPort }}, protocol: TCP }

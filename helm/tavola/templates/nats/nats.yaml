@@ -62,7 +62,7 @@ spec:
             - name: ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: ZONE_TAG, value: 'az:$(ZONE)' }
-            {{- include "tavola.goMemoryLimit" .Values.nats.resources | trim | nindent 12 }}
+            {{- include "tavola.goLimits" .Values.nats.resources | trim | nindent 12 }}
           ports:
             - { name: client, containerPort: 4222, protocol: TCP }
             - { name: route, containerPort: {{ include "tavola.natsRoutePort" . }}, protocol: TCP }
