@@ -91,7 +91,11 @@ export const LOG_ENDS = key('log-ends/<partition>', 'A recent position of the lo
 })
 export const CREATED_FILES = key('made/<partition>/<node>', 'The node has created its file. A missing one is lost.')
 export const FILE_POSITIONS = key('file-positions/<partition>', 'A durable position of a file with a local log.')
-export const CONVERSIONS = key('conversions/<partition>', 'The node of version 0.3 that is converting its file.', LEASED)
+export const CONVERSIONS = key(
+  'conversions/<partition>',
+  'The node of version 0.3 that is converting its file.',
+  LEASED,
+)
 
 // Processes
 export const NODES = key('nodes/<node>', 'A live storage node.', LEASED)

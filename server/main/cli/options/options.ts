@@ -191,11 +191,9 @@ export const storageOptions = () => [
     processCount,
   ).default(1),
   option('--pool <name>', 'pool of this node; it holds only the tables of that pool', name).default('default'),
-  option(
-    '--copy-rate <n>',
-    'limit for copying replicas to this node, in MB per second',
-    integer(1, 10_000),
-  ).default(64),
+  option('--copy-rate <n>', 'limit for copying replicas to this node, in MB per second', integer(1, 10_000)).default(
+    64,
+  ),
   option(
     '--scrub-rate <n>',
     'limit for comparing replicas, in MB per second; 0 disables it',
