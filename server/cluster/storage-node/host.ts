@@ -142,7 +142,8 @@ export class PartitionHost {
         ? Math.min(maxFormat, this.formatUpgrade!.agreed(holders) ?? FIRST_FORMAT)
         : maxFormat
     const onClosed = (partition: string) => files.measure([partition])
-    const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), onClosed }, idleLimits)
+    const room = () => files.room
+    const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
     this.#idleFiles = folder === undefined ? undefined : idleFiles
     this.#ends = new EndJournal(clock)
     const own = {

@@ -21,9 +21,15 @@ export type IdleFilesDeps = {
   clock: Clock
   logger: Logger
   replicas(): IdleReplica[]
+  /** Returns the free bytes beyond the disk's reserve, if they are known. */
+  room(): number | undefined
   /** Is awaited after a file has been closed. */
   onClosed(partition: string): Promise<void>
 }
+
+/** A file that has been written reserves about 5 MiB until it is closed, so fewer stay open on a disk with little room. */
+const ROOM_PER_FILE = 20 * 1024 * 1024
+const ALWAYS_OPEN = 16
 
 const INTERVAL_MS = 1000
 /** A file that could not be closed is left alone for this long, because each attempt may be a checkpoint. */
@@ -47,7 +53,7 @@ export class IdleFiles extends Periodic {
   /** Await this before opening another file. Opening then cannot outpace closing while too many are open. */
   makeRoom(): Promise<void> | undefined {
     this.#open += 1
-    return this.#open > this.#limits.maxOpen ? this.#closeNext() : undefined
+    return this.#isCrowded ? this.#closeNext() : undefined
   }
 
   #round(): void {
@@ -64,8 +70,12 @@ export class IdleFiles extends Periodic {
   }
 
   get #limitMs(): number {
-    const { idleMs, maxOpen, crowdedMs } = this.#limits
-    return this.#open > maxOpen ? crowdedMs : idleMs
+    return this.#isCrowded ? this.#limits.crowdedMs : this.#limits.idleMs
+  }
+
+  get #isCrowded(): boolean {
+    const fitting = (this.#deps.room() ?? Infinity) / ROOM_PER_FILE
+    return this.#open > Math.min(this.#limits.maxOpen, Math.max(ALWAYS_OPEN, fitting))
   }
 
   /** Files are closed one at a time, because requests that reopen one wait for the same thread. */

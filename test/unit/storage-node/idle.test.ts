@@ -7,7 +7,7 @@ import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import type { ReplicaProgress } from '../../../server/engine/replica/replica-progress.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
-function files(usedAt: number[], maxOpen: number) {
+function files(usedAt: number[], maxOpen: number, room?: number) {
   const clock = new ManualClock()
   const closed: string[] = []
   const replicas = usedAt.map((_, i) => {
@@ -17,7 +17,7 @@ function files(usedAt: number[], maxOpen: number) {
   })
   const onClosed = async (partition: string) => void closed.push(partition)
   const limits = { idleMs: 60_000, maxOpen, crowdedMs: 5000 }
-  const task = new IdleFiles({ clock, logger: silent, replicas: () => replicas, onClosed }, limits)
+  const task = new IdleFiles({ clock, logger: silent, replicas: () => replicas, room: () => room, onClosed }, limits)
   task.start()
   return { clock, closed, replicas, task }
 }
@@ -38,6 +38,18 @@ test('above the limit, the longest idle files are closed early', async t => {
   t.deepEqual(closed, [])
   await clock.advance(20_000)
   t.deepEqual(closed, ['p1', 'p3'])
+})
+
+test('fewer files stay open on a disk with little room', async t => {
+  for (const [mebibytes, open] of [
+    [1000, 40],
+    [500, 25],
+    [0, 16],
+  ] as const) {
+    const { clock, closed } = files(Array(40).fill(0), 512, mebibytes * 2 ** 20)
+    await clock.advance(20_000)
+    t.is(40 - closed.length, open)
+  }
 })
 
 test('above the limit, opening a file first closes another', async t => {
