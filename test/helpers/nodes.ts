@@ -30,7 +30,6 @@ import { NotLeading } from '../../server/engine/replica/errors.ts'
 import type { Leader } from '../../server/engine/replica/leader.ts'
 import type { NodeClient } from '../../server/engine/replica/node-client.ts'
 import { memoryEngine } from '../../server/engine/store/engines/memory.ts'
-import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { FORMAT } from '../../server/engine/store/format.ts'
 import type { LogStore } from '../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../server/ports/log/memory.ts'
@@ -38,6 +37,7 @@ import { CONTROLLER_ELECTION, LEADERS } from '../../server/ports/metadata/keys.t
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { clock as realClock } from '../unit/replica/fakes.ts'
 import { GatedMetadata, gatedClock, gatedLogs, ProcessGate, type Reach } from './faults.ts'
+import { TidyEngine } from './stores.ts'
 import { until } from './wait.ts'
 import { WatchingCatalog } from './watching-catalog.ts'
 
@@ -154,7 +154,7 @@ export class Nodes {
   readonly options: NodesOptions
   readonly metadata = new LocalMetadata(':memory:', systemRandom)
   logs: LogStore = new MemoryLogStore()
-  readonly engine = new RocksEngine()
+  readonly engine = new TidyEngine()
   readonly reach: Reach = { down: false }
   /** The running nodes by name. */
   readonly running = new Map<string, StorageNode>()

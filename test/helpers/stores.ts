@@ -18,19 +18,25 @@ export function memoryStore(partition = 'p', options: StoreOptions = {}): Store 
  * so that it is removed after that.
  */
 export function rocksEngine(t: ExecutionContext): RocksEngine {
-  const engine = new RocksEngine()
-  const open = engine.open.bind(engine)
-  const opened: { close(): Promise<void> }[] = []
-  engine.open = async (path, partition) => {
-    const result = await open(path, partition)
-    opened.push(result.database)
+  const engine = new TidyEngine()
+  t.teardown(() => engine.close())
+  return engine
+}
+
+/** This engine also closes the databases that are still open. The binding would otherwise flush them at exit. */
+export class TidyEngine extends RocksEngine {
+  readonly #opened: Database[] = []
+
+  override async open(path: string, partition: string) {
+    const result = await super.open(path, partition)
+    this.#opened.push(result.database)
     return result
   }
-  t.teardown(async () => {
-    for (const database of opened) await database.close()
-    await engine.close()
-  })
-  return engine
+
+  override async close(): Promise<void> {
+    for (const database of this.#opened.splice(0)) await database.close()
+    await super.close()
+  }
 }
 
 /** Opens a store on what has been committed to a database in memory, as after a restart. */
