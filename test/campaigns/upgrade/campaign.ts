@@ -93,7 +93,7 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
 
 /** A node that is rolled back finds no file of its own. It replays the logs, or copies from a node that was not upgraded. */
 async function migrate(roll: Roll, { before, now, isVersion03, isShort }: UpgradeOptions): Promise<void> {
-  const { storage, nats } = roll.cluster
+  const { storage, servers, nats } = roll.cluster
   const [first, second, third] = storage as [Server, Server, Server]
   await roll.step('one storage node to this build, and back', [second], now, before)
   await roll.logged(CONVERTED)
@@ -107,8 +107,13 @@ async function migrate(roll: Roll, { before, now, isVersion03, isShort }: Upgrad
   }
   const migrated = () => roll.converted().then(() => (isVersion03 ? undefined : roll.moved()))
   await roll.stepUntil(migrated, 'the last one to this build, and the migrations', [first], now)
-  await roll.logged(RAISED)
+  // Format 6 also waits for the API servers, which decode entries.
+  if (isVersion03) roll.expectNone(RAISED)
+  else await roll.logged(RAISED)
   for (const text of [NOT_CONVERTED, NEWER]) roll.expectNone(text)
+  roll.forgetLogs()
+  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
+  await roll.logged(RAISED)
   await roll.stepTooLate(second)
   await roll.step('and again to this build', [second], now)
 }
@@ -119,7 +124,6 @@ async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
   const [first, second, third] = storage as [Server, Server, Server]
   await migrate(roll, options)
   roll.forgetLogs()
-  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
   if (options.isShort) return
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
   await roll.step('two storage nodes to the next build', [third, second], next)
