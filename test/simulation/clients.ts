@@ -37,6 +37,8 @@ export class Clients {
   readonly #history: History
   /** The last observed values, so that conditions usually hold. */
   readonly #seen = new Map<string, Value>()
+  /** A disaster that destroys the logs and crashes all nodes may lose these items, as its plan says. */
+  readonly #putBeforeCrash = new Set<string>()
 
   constructor(world: World, history: History) {
     this.#world = world
@@ -166,6 +168,7 @@ export class Clients {
 
   async #putExpiring(step: Step & { op: 'putExpiring' }): Promise<void> {
     const expires = Math.floor((EPOCH + this.#world.time.now + step.ms) / 1000)
+    if (!this.#world.hasCrashed) this.#putBeforeCrash.add(step.key)
     const answered = await this.#ask(step, 'PutItem', requests.expiring(step.key, expires))
     const put = answered.kind === 'answer' ? 'done' : answered.kind
     this.#history.expiring.set(step.key, { key: step.key, put, expires })
@@ -177,7 +180,8 @@ export class Clients {
     const left = (known?.expires ?? 0) * 1000 - EPOCH - this.#world.time.now
     // No clock is off by more than this.
     const isDue = left < 200_000
-    if (known?.put === 'done' && answered.kind === 'answer' && !answered.answer.Item && !isDue)
+    const mayBeLost = this.#world.hasCrashed && this.#putBeforeCrash.has(step.key)
+    if (known?.put === 'done' && answered.kind === 'answer' && !answered.answer.Item && !isDue && !mayBeLost)
       this.#history.complaints.push(`${step.key} is gone, and expires only in ${left} ms`)
   }
 
