@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { runFaultCampaign } from './faults/campaign.ts'
 import { FAULTS } from './faults/faults.ts'
-import { BUGS, plant, WRONG_DATA } from './faults/planted.ts'
+import { BUGS, plant } from './faults/planted.ts'
 import { etcdAway } from './faults/quorums.ts'
 import { inBox, isInBox } from './faults/sandbox.ts'
 
@@ -60,9 +60,9 @@ async function catchPlanted(which: string): Promise<boolean> {
     const { main, remove } = await plant(bug)
     const faults = Array.from({ length: PLANTED_ROUNDS }, () => possible(bug.faults)).flat()
     const options = { port: await freePorts(PORTS), log: 'jetstream' as const, main, seed, report, tidy: true }
-    const sights = await runFaultCampaign({ ...options, faults, untilWrong: WRONG_DATA })
+    const sights = await runFaultCampaign({ ...options, faults, untilWrong: bug.caughtBy })
     await remove()
-    const caught = sights.find(({ whom, wrong }) => whom !== undefined && WRONG_DATA.test(wrong ?? ''))
+    const caught = sights.find(({ whom, wrong }) => whom !== undefined && bug.caughtBy.test(wrong ?? ''))
     report(caught ? `${name} was caught by ${caught.fault}` : `${name} WAS NOT CAUGHT`)
     if (!caught) spared += 1
   }

@@ -10,13 +10,14 @@ export type Bug = {
   changes: Change[]
   /** The faults that usually expose the bug. */
   faults: string[]
+  /** The failed check that this bug causes. Any other one does not count as catching it. */
+  caughtBy: RegExp
 }
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** Each bug loses a write or serves a stale one. A stall, a timeout or a wrong diagnosis does not count as catching it. */
-export const WRONG_DATA =
-  /nothing explains|after its fault, and now|its stream makes|instead of \d|was applied \d+ times|touches;|was answered|of a pair|index differs/
+/** An acknowledged write is missing from a register's history, from the table, or from the bank's totals. */
+const LOST_WRITE = /a write was lost|after its fault, and now|instead of \d|touches;/
 
 export const BUGS: Record<string, Bug> = {
   /** A deposed leader's entries go into the log. */
@@ -29,6 +30,7 @@ export const BUGS: Record<string, Bug> = {
       },
     ],
     faults: ['freeze-busy'],
+    caughtBy: LOST_WRITE,
   },
   /** Writes are applied and acknowledged before the log has them. */
   'early-answer': {
@@ -45,6 +47,7 @@ export const BUGS: Record<string, Bug> = {
       },
     ],
     faults: ['kill-stuck', 'power-cut'],
+    caughtBy: LOST_WRITE,
   },
   /** Reads are served after the lease has expired on the local clock. */
   'no-lease': {
@@ -61,11 +64,12 @@ export const BUGS: Record<string, Bug> = {
       },
     ],
     faults: ['zone-cut', 'standstill'],
+    caughtBy: /a read was stale/,
   },
 }
 
 /** Copies the sources and injects the bug. It rejects if the bug no longer applies to them. */
-export async function plant({ changes }: Bug): Promise<{ main: string; remove(): Promise<void> }> {
+export async function plant({ changes }: Pick<Bug, 'changes'>): Promise<{ main: string; remove(): Promise<void> }> {
   const folder = await makeTempFolder()
   const copy = join(folder.path, 'tavola')
   await mkdir(copy)

@@ -105,13 +105,17 @@ function patient(api: Api): Api {
 /** Throws if the history is not linearizable. */
 function explain(operations: Operation[]): void {
   // A read without a response carries no information.
-  const verdict = check(operations.filter(({ op, result }) => result || op.kind !== 'get'))
+  const answered = operations.filter(({ op, result }) => result || op.kind !== 'get')
+  const verdict = check(answered)
   if (verdict.valid) return
   const { key, operation } = verdict
   const story = operations
     .filter(other => other.key === key && other.called <= operation.returned! && !isLongBefore(other, operation))
     .map(lineOf)
-  throw new Error(`nothing explains ${lineOf(operation)} of ${key}, after\n  ${story.join('\n  ')}`)
+  // A loss is proven only if the writes and the final reads contradict each other.
+  const isStale = check(answered.filter(({ op, client }) => op.kind !== 'get' || client === LAST)).valid
+  const what = isStale ? 'a read was stale' : 'a write was lost'
+  throw new Error(`${what}: nothing explains ${lineOf(operation)} of ${key}, after\n  ${story.join('\n  ')}`)
 }
 
 function isLongBefore({ returned }: Operation, { called }: Operation): boolean {

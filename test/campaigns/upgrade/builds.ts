@@ -31,5 +31,5 @@ export async function ofCommit(commit: string, more: string[] = []): Promise<Bui
 /** Returns a build that supports one more format version. */
 export function next(): Promise<Build> {
   const [from, to] = [FORMAT, FORMAT + 1].map(format => `export const FORMAT = ${format}`) as [string, string]
-  return plant({ changes: [{ file: 'server/engine/store/format.ts', from, to }], faults: [] })
+  return plant({ changes: [{ file: 'server/engine/store/format.ts', from, to }] })
 }
