@@ -6,10 +6,10 @@ import { SCALABLE_TARGETS, SCALING_ACTIVITIES, SCALING_REPORTED } from '../../se
 import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
 import { WatchedMap } from '../../server/ports/metadata/watched-map.ts'
 import {
-  type Activity,
   type ActivityLog,
   digestOf,
   type ScalableTarget,
+  type ScalingActivity,
   type TargetId,
   targetArn,
 } from '../../server/services/autoscaling/records.ts'
@@ -18,7 +18,7 @@ import { TargetStore } from '../../server/services/autoscaling/store.ts'
 /** Tables have their qualified names. */
 export type ScalingListener = {
   changed(table: string): void
-  acted(table: string, target: TargetId, activity: Activity): void
+  acted(table: string, target: TargetId, activity: ScalingActivity): void
 }
 
 export class ScalableTargets {
@@ -83,7 +83,7 @@ export class ScalableTargets {
   }
 
   /** Returns the activities that the log has gained, oldest first. */
-  #unseen(key: string, log: ActivityLog | undefined): Activity[] {
+  #unseen(key: string, log: ActivityLog | undefined): ScalingActivity[] {
     const last = this.#newest.get(key)
     this.#newest.delete(key)
     if (!log) return []

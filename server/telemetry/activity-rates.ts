@@ -32,13 +32,13 @@ export function kindOf(operation = '') {
 export type Figures = Record<string, number>
 
 /** The figures by qualified table name. */
-export type Activity = Map<string, Figures>
+export type FiguresByTable = Map<string, Figures>
 
 /** The totals of a server at a monotonic time. */
-export type Sample = { at: number; totals: Activity }
+export type Sample = { at: number; totals: FiguresByTable }
 
 export async function sampleOf(definitions: Definition[], at: number): Promise<Sample> {
-  const totals: Activity = new Map()
+  const totals: FiguresByTable = new Map()
   for (const { name, read } of definitions) {
     if (!(name in COUNTERS) && ![LATENCY, TRIGGER_LAG, THROTTLE_CAUSES].includes(name)) continue
     for (const { labels, value } of await read()) {
@@ -59,8 +59,8 @@ function figureName(metric: string, labels: Record<string, string | undefined>):
   return COUNTERS[metric] ?? (metric === THROTTLE_CAUSES ? `throttled:${labels.cause}` : LAG + labels.function)
 }
 
-export function ratesBetween(before: Sample, after: Sample): Activity {
-  const rates: Activity = new Map()
+export function ratesBetween(before: Sample, after: Sample): FiguresByTable {
+  const rates: FiguresByTable = new Map()
   const seconds = (after.at - before.at) / 1000
   for (const [table, figures] of after.totals)
     for (const [name, total] of Object.entries(figures)) {
@@ -71,8 +71,8 @@ export function ratesBetween(before: Sample, after: Sample): Activity {
   return rates
 }
 
-export function sumOf(reports: Activity[]): Activity {
-  const sum: Activity = new Map()
+export function sumOf(reports: FiguresByTable[]): FiguresByTable {
+  const sum: FiguresByTable = new Map()
   for (const report of reports)
     for (const [table, figures] of report)
       for (const [name, value] of Object.entries(figures)) add(sum, table, name, value)
@@ -80,7 +80,7 @@ export function sumOf(reports: Activity[]): Activity {
 }
 
 /** The lag of a trigger is that of its slowest shard. */
-function add(activity: Activity, table: string, name: string, value: number): void {
+function add(activity: FiguresByTable, table: string, name: string, value: number): void {
   const figures = activity.get(table) ?? {}
   const known = figures[name] ?? 0
   figures[name] = name.startsWith(LAG) ? Math.max(known, value) : known + value

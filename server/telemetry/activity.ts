@@ -6,7 +6,7 @@
 import type { Logger } from '../base/logger.ts'
 import { type ReporterDeps, rateReporter } from '../cluster/state/rate-reporter.ts'
 import { ACTIVITY_DEMAND, ACTIVITY_REPORTS } from '../ports/metadata/keys.ts'
-import { type Activity, ratesBetween, sampleOf, sumOf } from './activity-rates.ts'
+import { type FiguresByTable, ratesBetween, sampleOf, sumOf } from './activity-rates.ts'
 import type { Definition } from './definition.ts'
 
 const DEMAND_MS = 60_000
@@ -18,7 +18,7 @@ const BYTES_PER_MS = 2
 type Demand = { until: number }
 
 /** `servers` counts the API servers in the sum. It is 0 until the first reports have arrived. */
-export type ClusterActivity = { servers: number; tables: Activity }
+export type ClusterActivity = { servers: number; tables: FiguresByTable }
 
 /** Returns the latest rates and asks the servers to keep reporting. */
 export async function readActivity({ metadata, clock }: Omit<ReporterDeps, 'leaseKeeper'>): Promise<ClusterActivity> {

@@ -2,7 +2,7 @@
 
 import { parseQualifiedName } from '../../../server/data/model/account.ts'
 import { isGlobal } from '../../../server/data/model/replication-group.ts'
-import { type Activity, digestOf, type TargetId } from '../../../server/services/autoscaling/records.ts'
+import { digestOf, type ScalingActivity, type TargetId } from '../../../server/services/autoscaling/records.ts'
 import { isInvalid } from '../../dataplane/api.ts'
 import type { CapacityScaling } from '../../resources/scaling.ts'
 import { isManaged, scalingRequests } from '../../specs/capacity-scaling.ts'
@@ -52,7 +52,7 @@ export function scaledCapacities({ table, key }: ReconcileState, { targets }: Co
 }
 
 /** The note includes the time, because the recorder drops repeated notes. An idle table at its minimum is no news. */
-export function reportActivity(key: string, id: TargetId, activity: Activity, context: Context): void {
+export function reportActivity(key: string, id: TargetId, activity: ScalingActivity, context: Context): void {
   const { status, message, cause, notScaled, at } = activity
   const table = tablesNamed(key, context).find(table => holdsName(table, context.records))
   if (!table || (notScaled && notScaled.MaxCapacity === undefined)) return

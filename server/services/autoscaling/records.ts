@@ -44,7 +44,7 @@ export type ScalableTarget = TargetId & {
 
 export type NotScaledReason = { Code: string; MinCapacity?: number; MaxCapacity?: number }
 
-export type Activity = {
+export type ScalingActivity = {
   id: string
   at: number
   description: string
@@ -55,7 +55,7 @@ export type Activity = {
 }
 
 /** The activities of a target, newest first. They outlive the target. */
-export type ActivityLog = TargetId & { activities: Activity[] }
+export type ActivityLog = TargetId & { activities: ScalingActivity[] }
 
 export const ACTIVITY_LIFETIME_MS = 42 * 86_400_000
 

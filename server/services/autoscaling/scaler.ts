@@ -9,7 +9,7 @@ import type { Tables } from '../../cluster/state/database.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { type Activity, alarmName, type ScalableTarget, type TargetId } from './records.ts'
+import { alarmName, type ScalableTarget, type ScalingActivity, type TargetId } from './records.ts'
 import { isDue, runDueActions } from './schedule.ts'
 import { TargetStore } from './store.ts'
 import { type Decision, decideCapacity, SCALE_IN_PERIODS } from './target-tracking.ts'
@@ -156,7 +156,10 @@ function causeOf({ target, decision: { trigger, capacity } }: Step): string {
   return `monitor alarm ${alarmName(target, trigger)} in state ALARM triggered policy ${target.policy!.name}`
 }
 
-function outcomeOf({ target, decision }: Step, refusal: Error | undefined): Omit<Activity, 'id' | 'at' | 'cause'> {
+function outcomeOf(
+  { target, decision }: Step,
+  refusal: Error | undefined,
+): Omit<ScalingActivity, 'id' | 'at' | 'cause'> {
   const { notScaled, capacity } = decision
   if (notScaled) return { description: 'Attempting to scale due to alarm triggered', status: 'Failed', notScaled }
   const change = `${target.access} capacity units to ${capacity}.`

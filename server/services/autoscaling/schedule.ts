@@ -1,7 +1,7 @@
 /** Pure functions for the `at`, `rate` and `cron` schedules of scheduled actions. */
 import { Cron, CronDate } from 'croner'
 import { validation } from '../../data/model/errors.ts'
-import type { Activity, ScalableTarget, Schedule, ScheduledAction } from './records.ts'
+import type { ScalableTarget, ScalingActivity, Schedule, ScheduledAction } from './records.ts'
 
 type Times = { after(time: number): number | undefined; atOrBefore(time: number): number | undefined }
 
@@ -33,7 +33,7 @@ export function isDue({ nextRun }: ScheduledAction, now: number): boolean {
 export function runDueActions(
   target: ScalableTarget,
   now: number,
-  log: (activity: Omit<Activity, 'id'>) => void,
+  log: (activity: Omit<ScalingActivity, 'id'>) => void,
 ): ScalableTarget {
   const due = target.actions.filter(action => isDue(action, now) && !target.suspended.ScheduledScalingSuspended)
   const timed = due.map(action => ({
@@ -52,7 +52,7 @@ export function runDueActions(
   return { ...target, min, max, actions }
 }
 
-function activityOf({ name, min, max }: ScheduledAction, isValid: boolean, at: number): Omit<Activity, 'id'> {
+function activityOf({ name, min, max }: ScheduledAction, isValid: boolean, at: number): Omit<ScalingActivity, 'id'> {
   const change = [min && `min capacity to ${min}`, max && `max capacity to ${max}`].filter(Boolean).join(' and ')
   return {
     at,

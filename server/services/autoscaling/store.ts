@@ -4,10 +4,10 @@ import { SCALABLE_TARGETS, SCALING_ACTIVITIES } from '../../ports/metadata/keys.
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import {
   ACTIVITY_LIFETIME_MS,
-  type Activity,
   type ActivityLog,
   digestOf,
   type ScalableTarget,
+  type ScalingActivity,
   type TargetId,
 } from './records.ts'
 
@@ -16,7 +16,7 @@ type Store = Pick<Metadata, 'get' | 'list' | 'commit'>
 /** Returns the new target, or undefined to delete it. It runs again after a conflict. */
 export type TargetChange = (
   current: ScalableTarget | undefined,
-  log: (activity: Activity) => void,
+  log: (activity: ScalingActivity) => void,
 ) => ScalableTarget | undefined
 
 const MAX_ATTEMPTS = 20
@@ -52,7 +52,7 @@ export class TargetStore {
     const key = this.#targets + digestOf(id)
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const entry = await this.#metadata.get(key)
-      const added: Activity[] = []
+      const added: ScalingActivity[] = []
       const target = change(entry && JSON.parse(entry.value), activity => added.unshift(activity))
       const value = target && JSON.stringify(target)
       const logs = added.length > 0 ? await this.#logEntries(id, added) : []
@@ -68,7 +68,7 @@ export class TargetStore {
   }
 
   /** A failure that only repeats the previous activity is not logged again. */
-  async #logEntries({ account, table, index, access }: TargetId, added: Activity[]) {
+  async #logEntries({ account, table, index, access }: TargetId, added: ScalingActivity[]) {
     const id = { account, table, index, access }
     const key = this.#activities + digestOf(id)
     const entry = await this.#metadata.get(key)
@@ -87,8 +87,8 @@ export class TargetStore {
 }
 
 /** The capacity that was asked for is ignored, because it varies with the load while the obstacle stays the same. */
-function isSameFailure(activity: Activity, previous: Activity | undefined): boolean {
-  const obstacle = ({ cause, message, notScaled }: Activity) =>
+function isSameFailure(activity: ScalingActivity, previous: ScalingActivity | undefined): boolean {
+  const obstacle = ({ cause, message, notScaled }: ScalingActivity) =>
     JSON.stringify([cause, message?.split('Reason:')[1], notScaled])
   return activity.status === 'Failed' && previous?.status === 'Failed' && obstacle(activity) === obstacle(previous)
 }
