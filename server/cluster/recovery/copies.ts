@@ -87,18 +87,15 @@ export class CopyKey {
     if (requestedKey === undefined && !this.#wrapsWith(wrapped.master)) this.#mayBeOld = true
   }
 
-  /** Returns whether there is a new key. Errors: KeyUnavailable. */
-  async renew(): Promise<boolean> {
-    if (!this.isDue) return false
+  /** Returns the key if it is a new one. Errors: KeyUnavailable. */
+  async renew(): Promise<WrappedKeys | undefined> {
+    if (!this.isDue) return undefined
     const { wrapper } = this.#encryption
     const master = await wrapper.describe(undefined)
-    const isNew = !this.#wrapsWith(master)
-    if (isNew) {
-      const wrapped = await wrapper.addKey(COPY_CONTEXT, master, [])
-      this.current = { key: (await wrapper.unwrap(COPY_CONTEXT, wrapped))[0]!, wrapped }
-    }
+    const wrapped = this.#wrapsWith(master) ? undefined : await wrapper.addKey(COPY_CONTEXT, master, [])
+    if (wrapped) this.current = { key: (await wrapper.unwrap(COPY_CONTEXT, wrapped))[0]!, wrapped }
     this.#mayBeOld = false
-    return isNew
+    return wrapped
   }
 
   #wrapsWith({ provider, name, version }: WrappedKeys['master']): boolean {

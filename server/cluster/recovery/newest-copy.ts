@@ -62,7 +62,8 @@ async function decryptSecrets(copy: MetadataCopy, sources: Source[], { encryptio
       sealed && isNeeded(key, version) ? { key, bytes: Buffer.from(sealed, 'base64') } : [],
     )
     if (encrypted.length === 0 || other.generation !== copy.generation) continue
-    const [dataKey] = await encryption.wrapper.unwrap(COPY_CONTEXT, other.keys!).catch((error: Error) => {
+    if (!other.keys) throw new FatalError(`The copy in ${place} is damaged: it has encrypted secrets, but no key.`)
+    const [dataKey] = await encryption.wrapper.unwrap(COPY_CONTEXT, other.keys).catch((error: Error) => {
       throw new FatalError(`The copy in ${place} needs the servers' --encryption options: ${error.message}.`)
     })
     for (const { key, bytes } of encrypted) secrets.set(key, String(dataKey!.decrypt(bytes, key)))

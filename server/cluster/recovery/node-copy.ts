@@ -101,8 +101,9 @@ export class NodeCopy {
     let isFirst = true
     this.#unwatch = await metadata.watch('', (changes, revision) => {
       const copied = changes.filter(({ key }) => isCopied(key))
-      if (isFirst) this.#begin(copied, revision!)
-      else this.#take(copied, revision!)
+      invariant(revision !== undefined, 'metadata without revisions cannot be copied')
+      if (isFirst) this.#begin(copied, revision)
+      else this.#take(copied, revision)
       isFirst = false
     })
     await this.#suspending
@@ -218,13 +219,15 @@ export class NodeCopy {
   }
 
   async #encryptSecrets(): Promise<void> {
+    let keys: MetadataCopy['keys']
     try {
-      if (!(await this.#key.renew()) || this.#isStopped) return
+      keys = await this.#key.renew()
     } catch (error) {
       return this.#failed(error, 'cannot encrypt the secrets in the copy of the metadata; retrying')
     }
+    if (!keys || this.#isStopped) return
     const copy = this.#current
-    copy.keys = this.#key.current!.wrapped
+    copy.keys = keys
     for (const [key, { version, value }] of Object.entries(copy.records))
       copy.records[key] = this.#withSecret(key, { version, value })
     for (const key of this.#secrets.keys()) this.#unsaved.add(key)

@@ -138,8 +138,8 @@ export class PartitionHost {
     this.conversion = new Conversion({ ...deps, files })
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
-      formats && folder !== undefined
-        ? Math.min(maxFormat, this.formatUpgrade!.agreed(holders) ?? FIRST_FORMAT)
+      this.formatUpgrade && folder !== undefined
+        ? Math.min(maxFormat, this.formatUpgrade.agreed(holders) ?? FIRST_FORMAT)
         : maxFormat
     const onClosed = (partition: string) => files.measure([partition])
     const room = () => files.room
@@ -229,9 +229,9 @@ export class PartitionHost {
 
   /** Returns the replicas that have stopped because their file or log is damaged. */
   stopped(): { partition: string; reason: string }[] {
-    return [...this.#hosted]
-      .filter(({ isStopped }) => isStopped)
-      .map(({ id, failure }) => ({ partition: id, reason: failure!.message }))
+    return [...this.#hosted].flatMap(({ id, stoppedBy }) =>
+      stoppedBy ? { partition: id, reason: stoppedBy.message } : [],
+    )
   }
 
   /** Whether a file may lack applied entries although it has been closed without an error (INV-R9). */

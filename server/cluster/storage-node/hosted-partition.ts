@@ -6,6 +6,7 @@
  * only make it step down, which is safe at any moment.
  */
 
+import { invariant } from '../../base/invariant.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
@@ -93,6 +94,11 @@ export class HostedPartition {
   /** Whether the file or log is damaged, or the two disagree. `failure` has the details. */
   get isStopped(): boolean {
     return this.#condition === 'stopped' || this.#condition === 'rebuilding'
+  }
+
+  /** The failure that has stopped the replica, if it is stopped. */
+  get stoppedBy(): Error | undefined {
+    return this.isStopped ? this.#failure : undefined
   }
 
   get #hasEnded(): boolean {
@@ -427,10 +433,12 @@ export class HostedPartition {
   /** Tries to rebuild a stopped replica from the leader's file. */
   async #repair(): Promise<void> {
     const { lease } = this.#deps.leaseKeeper
+    const failure = this.stoppedBy
+    invariant(failure !== undefined, 'a replica is repaired although no failure has stopped it')
     if (!lease) return
-    const mayHalt = isDivergence(this.#failure) && this.#deps.logs.isShared
+    const mayHalt = isDivergence(failure) && this.#deps.logs.isShared
     if (mayHalt && (await haltUnlessConfirmed(this.#record, this.#replica, this.#deps))) return this.#later(REPAIR_MS)
-    if (this.isAlone && isUnreadable(this.#failure)) await this.#allowDeletion()
+    if (this.isAlone && isUnreadable(failure)) await this.#allowDeletion()
     if (this.isAlone) return
     this.#later(REPAIR_MS)
     const holder = await this.#leadership.key.holder(lease)
@@ -438,7 +446,7 @@ export class HostedPartition {
     if (holder.kind !== 'other') return
     await this.#discard(this.#replica, 'it is rebuilt')
     this.#setReplica(undefined)
-    if (!(await repair(this.id, holder.node, this.#failure!, this.#deps, this.#leaving.signal))) return
+    if (!(await repair(this.id, holder.node, failure, this.#deps, this.#leaving.signal))) return
     this.#condition = after(CONDITION, this.#condition, 'resume')
     this.#later(0)
   }

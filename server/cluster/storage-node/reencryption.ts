@@ -42,13 +42,14 @@ export class Reencryption extends Periodic {
   async #round(): Promise<void> {
     await this.#forEach(hasRowsOrFileToEncrypt, async replica => {
       await this.#rewriteRows(replica)
-      if (!this.#mayWorkOn(replica) || replica.encryption.state?.phase !== 'file') return
+      const { state } = replica.encryption
+      if (!this.#mayWorkOn(replica) || state?.phase !== 'file') return
       const { files } = this.#deps
       if (!(await files.hasRoomFor(replica.space.bytes)))
         throw new NoRoom('the disk has too little room for a new copy of a partition file')
       // The files that were kept for inspection have the old rows too.
       await files.deleteStopped(replica.partition)
-      await replica.encryption.rewriteFiles()
+      await replica.encryption.rewriteFiles(state)
     })
     let erasure: Promise<() => boolean> | undefined
     // The controller waits for the leader of the latest epoch (INV-E7).

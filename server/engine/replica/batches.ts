@@ -6,6 +6,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import { atEndOfTurn } from '../../base/end-of-turn.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { Span } from '../../base/tracer.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
 import { overloaded, type ShortageCause, type Throttled } from '../../data/model/throttling.ts'
@@ -87,7 +88,8 @@ export class Batches {
 
   /** Writes are evaluated with the last proposed schema, applied or not, because they follow it in the log. */
   get table(): TableSchema {
-    return this.#schema!.table
+    invariant(this.#schema !== undefined, 'a write is evaluated before the partition knows its table')
+    return this.#schema.table
   }
 
   /** The version of the last proposed schema, or 0. */
@@ -134,7 +136,7 @@ export class Batches {
   close(): void {
     this.#closed = true
     this.#reason = 'the partition is being handed over'
-    for (const batch of this.#queue.splice(0)) this.#fail(batch, this.refusal()!)
+    for (const batch of this.#queue.splice(0)) this.#fail(batch, new NotLeading(this.#reason))
   }
 
   /** Refuses new changes until `resume` or the next schema. Running ones continue. */
@@ -249,7 +251,10 @@ export class Batches {
 
   /** Returns the batch to add to. INV-G1: a sealed partition accepts decisions, but no `changes` of rows. */
   #filling(changes: boolean): Batch {
-    if (this.#closed || (changes && this.#schema?.sealed)) throw this.refusal()!
+    if (this.#closed || (changes && this.#schema?.sealed)) {
+      invariant(this.#reason !== undefined, 'INV-G1: a closed or sealed partition has no reason to refuse writes')
+      throw new NotLeading(this.#reason)
+    }
     const last = this.#queue.at(-1)
     if (last && last.bytes < BATCH_BYTES) return last
     const batch: Batch = { number: this.#nextBatch++, effects: [], steps: [], bytes: 0, settle: [] }

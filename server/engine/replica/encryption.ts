@@ -40,9 +40,8 @@ export class ReplicaEncryption {
     return this.#maintain(loadPageToReencrypt)
   }
 
-  /** Ends the phase `file` with a compaction, which leaves no byte of the rows that were rewritten. */
-  async rewriteFiles(): Promise<void> {
-    const state = this.state!
+  /** Ends the phase `file` of `state` with a compaction, which leaves no byte of the rows that were rewritten. */
+  async rewriteFiles(state: EncryptionState): Promise<void> {
     await this.#store.compact(true)
     await this.#maintain(
       async ({ encryption }) =>

@@ -1,4 +1,5 @@
 /** The controller task that keeps one run for each global table, and finishes the tables that have left their groups. */
+import { invariant } from '../../../base/invariant.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { Supervisor } from '../../../cluster/jobs/supervisor.ts'
 import { LeaderClient } from '../../../cluster/router/leader-client.ts'
@@ -79,7 +80,8 @@ export class Replicator {
 
   async #round(): Promise<void> {
     const { tables, metadata, clock } = this.#server
-    const signal = this.#signal!
+    const signal = this.#signal
+    invariant(signal !== undefined, 'the replicator runs before it was started')
     const grouped = tables.records().filter(hasGroup)
     const wanted = new Map(grouped.filter(isGlobal).map(table => [table.group.self, table]))
     for (const [member, table] of this.#supervisor.assign(wanted, () => true)) {
