@@ -30,7 +30,8 @@ export const BUGS: Record<string, Bug> = {
       },
     ],
     faults: ['freeze-busy'],
-    caughtBy: LOST_WRITE,
+    // The replicas find the entry by its hash, and halt the partition before a client reads wrong data.
+    caughtBy: /"BrokenChain"|The log of a partition is lost/,
   },
   /** Writes are applied and acknowledged before the log has them. */
   'early-answer': {

@@ -49,6 +49,8 @@ const NOT_CONVERTED = 'the old file is kept'
 const MOVED = 'a log was moved to a shared stream'
 const NEWER = 'of a newer Tavola'
 const TOO_LATE = 'has converted its files'
+/** Versions 0.1 and 0.2 stop even earlier, because they do not find the logs in the shared streams. */
+const NO_OWN_STREAM = 'is gone from NATS, and with it the log'
 const OWN_STREAM = /^tavola-[0-9a-f-]{36}$/
 
 /** Returns whether all checks passed. */
@@ -199,8 +201,9 @@ class Roll {
 
   /** Starts the earlier version after the format was raised. Its replicas stop or never open, and the others serve. */
   async stepTooLate(node: Server): Promise<void> {
-    const { before } = this.#options
-    const isRefused = () => this.#linesOf(node.name).some(line => line.includes(NEWER) || line.includes(TOO_LATE))
+    const { before, isVersion03 } = this.#options
+    const refusals = isVersion03 ? [NEWER, TOO_LATE] : [NEWER, TOO_LATE, NO_OWN_STREAM]
+    const isRefused = () => this.#linesOf(node.name).some(line => refusals.some(text => line.includes(text)))
     const goBack = async () => {
       this.#builds.set(node.name, before)
       await node.stop()
