@@ -36,6 +36,7 @@ test('by default, every component has a disruption budget and is spread over zon
     const zones = podSpec(workload).topologySpreadConstraints[0]
     t.is(zones.topologyKey, 'topology.kubernetes.io/zone')
     t.deepEqual(zones.labelSelector, workload.spec.selector)
+    t.deepEqual(zones.matchLabelKeys, workload.kind === 'Deployment' ? ['pod-template-hash'] : undefined, component)
   }
   t.is(all.filter(({ kind }) => kind === 'HorizontalPodAutoscaler').length, 1)
   t.false('replicas' in only(all, 'Deployment', 'server').spec, 'the autoscaler has them')

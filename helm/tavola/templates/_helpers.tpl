@@ -184,6 +184,8 @@ securityContext:
 
 {{- /* Spreads pods over zones and nodes: (list . "component" whenUnsatisfiable) */ -}}
 {{- define "tavola.spread" -}}
+{{- /* A rollout must not count the pods that it replaces, or a zone can end up without a server. */ -}}
+{{- $isDeployment := has (index . 1) (list "server" "operator") -}}
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone
@@ -194,6 +196,9 @@ topologySpreadConstraints:
     {{- end }}
     {{- end }}
     nodeTaintsPolicy: Honor
+    {{- if $isDeployment }}
+    matchLabelKeys: [pod-template-hash]
+    {{- end }}
     labelSelector: &selector
       matchLabels:
         {{- include "tavola.selector" . | nindent 8 }}
@@ -201,6 +206,9 @@ topologySpreadConstraints:
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
     labelSelector: *selector
+    {{- if $isDeployment }}
+    matchLabelKeys: [pod-template-hash]
+    {{- end }}
 {{- end }}
 
 {{- /* A PodDisruptionBudget: (list . "component" "name") */ -}}
