@@ -1,12 +1,12 @@
 /**
  * Provides what suites need beside Node.js, and says so before it fetches anything.
- * Usage: fetch.ts [NEED...]. Without names, it provides the programs of all suites but `kubelet`, which needs root.
+ * Usage: fetch.ts [NEED...]. Without names, it provides the programs of all suites but those on real kubelets.
  */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { cacheOf, type Fetch, fetched, present } from './cache.ts'
 import { ETCD, NATS } from './cluster/binaries.ts'
-import { BASE_SYSTEM, KUBECTL, MACHINE_SYSTEM, PROGRAMS } from './kubelet/binaries.ts'
+import { BASE_SYSTEM, KUBE_ROUTER, KUBECTL, MACHINE_SYSTEM, PROGRAMS } from './kubelet/binaries.ts'
 import { areAssets, HELM, KUBERNETES, OLDEST_KUBERNETES } from './kubernetes/binaries.ts'
 import { VERSITYGW } from './s3-server.ts'
 
@@ -82,6 +82,7 @@ const NEEDS: Record<string, Need[]> = {
     debian('bootstrap', 'mmdebstrap'),
     ...[...PROGRAMS, BASE_SYSTEM, MACHINE_SYSTEM].map(program => cached('kubelet', program)),
   ],
+  'kube-router': [cached('kubelet', KUBE_ROUTER)],
 }
 
 function fail(message: string): never {
@@ -97,7 +98,7 @@ function needsOf(name: string): Need[] {
 
 const names = process.argv.slice(2)
 const programs = Object.entries(NEEDS)
-  .flatMap(([name, needs]) => (name === 'kubelet' ? [] : needs))
+  .flatMap(([name, needs]) => (['kubelet', 'kube-router'].includes(name) ? [] : needs))
   .filter(need => need.provide)
 const needs = [...new Set(names.length > 0 ? names.flatMap(needsOf) : programs)]
 const missing = needs.filter(need => !need.isMet())

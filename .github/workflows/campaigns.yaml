@@ -34,6 +34,7 @@ jobs:
           - campaign -- logs
           - campaign -- slow-disk
           - campaign -- upgrade
+          - campaign -- trouble
           - campaign -- kcl
           - campaign -- growth
           - campaign -- soak
@@ -49,7 +50,8 @@ jobs:
           - suite -- disasters
           - suite -- regions
           - suite -- image
-          - suite -- kubelet
+          - suite -- three-zones
+          - suite -- limits
           - suite -- many-tables
           - suite -- ramp
           - simulate -- --seeds 10000 --jobs 4

@@ -25,6 +25,10 @@ export const CAMPAIGNS: Choices = {
   logs: [onCluster('logs.ts'), 'Both cluster logs fence deposed writers.'],
   'slow-disk': [run('slow-disk.ts'), 'The request thread does not wait for a throttled or frozen disk.'],
   upgrade: [onCluster('upgrade.ts'), 'Rolling upgrades and rollbacks fail no request.'],
+  trouble: [
+    `sh scripts/fetch kubectl kubelet s3 && ${run('trouble.ts')}`,
+    'Two teams work through an hour of upgrades, drains and failures on real kubelets.',
+  ],
   kcl: [run('kcl.ts'), 'The Kinesis Client Library gets every change once and in order.'],
   growth: [run('growth.ts'), 'A table grows and shrinks under load.'],
   soak: [run('soak.ts'), 'Memory, disk use and latency stay stable.'],

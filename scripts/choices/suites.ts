@@ -8,6 +8,8 @@ const ava = (args: string) => `npm run ava -- ${args}`
 const plan = (name: string) => `node scripts/suites/run.ts ${name}`
 /** Three clusters at a time are too many for two cores: etcd stalls, and leases expire. */
 const onKubernetes = (args: string) => fetching('kubernetes', ava(`--timeout=15m --concurrency=2 ${args}`))
+const onKubelets = (needs: string, files: string) =>
+  fetching(`kubectl kubelet ${needs}`.trim(), ava(`--timeout=30m --concurrency=1 --fail-fast ${files}`))
 
 const LOCAL = `${folders('unit', 'api', 'contract', 'linearizability', 'simulation/regions')} 'test/simulation/*.test.ts'`
 const NODES = folders('cluster', 'compatibility', 'encryption', 'growth', 'regions')
@@ -40,6 +42,7 @@ export const MAIN_SUITES: Choices = {
   ],
   console: [fetching('browser', ava(folders('console'))), 'The web console in Chromium.'],
   kubernetes: [fetching('kubernetes oldest-kubernetes', plan('kubernetes')), 'The operator and the chart.'],
+  kubelet: [onKubelets('', folders('kubelet')), 'The image and the chart on one real kubelet.'],
   campaigns: [fetching('cluster', ava("'test/campaigns/*.test.ts'")), 'Short runs of the campaigns.'],
   // Two clusters under load starve each other on two cores, which adds faults that no test has asked for.
   faults: [
@@ -88,11 +91,12 @@ export const LONG_SUITES: Choices = {
   rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   disasters: [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
   regions: [onKubernetes('test/long/regions.test.ts'), 'A Table with a replica in a second cluster.'],
-  image: [ava('--timeout=15m test/long/image.test.ts'), "Every role, started from the Dockerfile's result."],
-  kubelet: [
-    fetching('kubectl kubelet', ava(`--timeout=20m --concurrency=1 --fail-fast ${folders('long/kubelet')}`)),
-    'The image and the chart on real kubelets.',
+  image: [onKubelets('', 'test/long/kubelet/image.test.ts'), 'Every role starts from the image, also as another user.'],
+  'three-zones': [
+    onKubelets('kube-router', 'test/long/kubelet/three-zones.test.ts'),
+    'The defaults on three real kubelets, with NetworkPolicies, a drain and recoveries.',
   ],
+  limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
   'many-tables': [onKubernetes('test/long/many-tables.test.ts'), 'One pool with 1,000 Tables.'],
   ramp: [fetching('kubernetes', 'sh scripts/packages && node test/long/ramp.ts'), 'Scaling under a load ramp.'],
 }

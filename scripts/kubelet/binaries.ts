@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { type Fetch, run } from '../cache.ts'
 import { condaProgram } from '../conda-program.ts'
+import { goProgram } from '../go-program.ts'
 
 const VERSION = '1.34.3'
 const DEBIAN = 'bookworm'
@@ -30,13 +31,20 @@ export const KUBECTL = condaProgram('kubernetes-client', VERSION, {
   programs: ['kubectl'],
 })
 
+/** It enforces NetworkPolicies with iptables, as it does in k3s. */
+export const KUBE_ROUTER = goProgram(
+  'kube-router',
+  '2.1.0',
+  'github.com/cloudnativelabs/kube-router/v2/cmd/kube-router',
+)
+
 /** The base of the stand-in for Node's image. */
 export const BASE_SYSTEM = debianSystem('debian-base', [])
 
 /** The system of the cluster's machines. Installed on this system instead, containerd would start as a service. */
-export const MACHINE_SYSTEM = debianSystem('debian-machine', [
+export const MACHINE_SYSTEM = debianSystem('debian-node', [
   ...['buildah', 'busybox-static', 'catatonit', 'mount', 'openssl'],
-  ...['containerd', 'runc', 'containernetworking-plugins', 'conntrack', 'iproute2', 'iptables'],
+  ...['containerd', 'runc', 'containernetworking-plugins', 'conntrack', 'iproute2', 'ipset', 'iptables'],
 ])
 
 /** Creates `root.tar`. The release pins the versions of the programs, and apt verifies its signature. */

@@ -10,5 +10,5 @@ export const PLANS: Record<string, Plan> = {
   clients: [['tools'], ['package']],
   kubernetes: [['oldest-kubernetes'], ['operator+chart']],
   // CI runs this plan after `npm test`. The simulation uses the time in which the tests on Kubernetes wait.
-  ci: [['cluster'], ['clients'], ['console'], ['campaigns'], ['faults'], ['kubernetes', 'simulation']],
+  ci: [['cluster'], ['clients'], ['console'], ['campaigns'], ['faults'], ['kubelet'], ['kubernetes', 'simulation']],
 }

@@ -1,11 +1,10 @@
-/** Tests a first installation on one node, as on kind or minikube. Run it with `npm run suite -- chart`. */
+/** Tests the chart's advice for a cluster with one node. Run it with `npm run suite -- chart`. */
 import { join } from 'node:path'
-import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { waitFor } from '../helpers/wait.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 import { CHART } from './chart.ts'
-import { Installation, KEYS, NAMESPACE } from './installation.ts'
+import { Installation, NAMESPACE } from './installation.ts'
 
 const ONE_NODE = ['--values', join(CHART, 'values-one-node.yaml')]
 
@@ -25,7 +24,7 @@ test.serial('the defaults are refused with too few zones, and each way out is ac
   await t.notThrowsAsync(tavola.helm(['nats.uniqueZones=false'], ['--dry-run=server']))
 })
 
-test.serial('the advice of the notes starts pods that wait for zones, and a Table takes an item', async t => {
+test.serial('the advice of the notes starts pods that wait for zones', async t => {
   const notes = await tavola.helm(['nats.uniqueZones=true', 'minZones=3'], ONE_NODE)
   await waitFor('four pods wait for a zone', async () => {
     const reasons = await kubectl(`get pods -n ${NAMESPACE} -o jsonpath={.items[*].status.conditions[*].message}`)
@@ -33,12 +32,5 @@ test.serial('the advice of the notes starts pods that wait for zones, and a Tabl
   })
   await tavola.helm(['nats.uniqueZones=false'], ['--reset-then-reuse-values'])
   await kubectl(/kubectl (.* delete pod .*)/.exec(notes)![1]!)
-  await tavola.rolledOut()
-
-  await tavola.apply('Table', `${NAMESPACE}/orders`, { ...KEYS, replicas: 1 })
-  await tavola.condition('Table', `${NAMESPACE}/orders`)
-  const db = new DynamoDB(await tavola.clientConfig())
-  const Item = { id: { S: 'first' } }
-  await db.putItem({ TableName: 'orders', Item })
-  t.deepEqual((await db.getItem({ TableName: 'orders', Key: Item, ConsistentRead: true })).Item, Item)
+  await t.notThrowsAsync(tavola.rolledOut())
 })

@@ -2,79 +2,107 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
+import type { Launched } from '../../scripts/process.ts'
 import { KEYS } from '../chart/installation.ts'
 import type { Outcome } from '../chart/writer.ts'
 import { CHECKOUT, examplesOf, textOf } from '../helpers/manual.ts'
 import type { Terminal } from './terminal.ts'
 
 const PAGE = 'docs/use/access.md'
-const SOURCES = ['test/package.json', 'test/kubelet', 'test/chart/writer.ts', 'test/helpers/wait.ts']
+const SOURCES = [
+  'package.json',
+  ...['package.json', 'kubelet', 'campaigns', 'chart', 'helpers', 'linearizability'].map(name => `test/${name}`),
+]
+const PACKAGES = ['@aws-sdk/client-dynamodb', '@aws-sdk/client-dynamodb-streams']
 
-/** These two names are those of the manual's examples. */
-const TEAM = 'shop'
+/** This name is that of the manual's examples. */
 const POD = 'checkout'
-const EXEC = `kubectl exec --stdin --namespace ${TEAM} ${POD} --`
 
 const yamlExample = (text: string) =>
-  examplesOf(PAGE).find(({ language, code }) => language === 'yaml' && code.includes(text))!.code
+  parse(examplesOf(PAGE).find(({ language, code }) => language === 'yaml' && code.includes(text))!.code)
 
-/** Creates the team's namespace with the Table `orders` and an AccessKey, and waits until both are ready. */
-export async function createTeam(terminal: Terminal, replicas: number): Promise<void> {
-  const spec = { ...KEYS, replicas }
-  const table = { apiVersion: 'tavola.dev/v1beta1', kind: 'Table', metadata: { namespace: TEAM, name: 'orders' }, spec }
-  await terminal.run(`kubectl create namespace ${TEAM}`)
-  for (const manifest of [JSON.stringify(table), yamlExample('kind: AccessKey')])
-    await terminal.run('kubectl apply --filename -', manifest)
-  await terminal.run(
-    `kubectl wait --namespace ${TEAM} table/orders accesskey/${POD} --for=condition=Ready --timeout=5m`,
-  )
-}
+export class Application {
+  readonly team: string
+  readonly #terminal: Terminal
+  readonly #exec: string
 
-/** The pod takes Node.js from Tavola's image, and the SDK is copied into it. So no second image is needed. */
-export async function startApplication(terminal: Terminal, image: string, nodeName?: string): Promise<void> {
-  const { containers, volumes } = parse(yamlExample('envFrom'))
-  const container = {
-    ...containers[0],
-    image,
-    command: ['sleep', 'infinity'],
-    workingDir: '/tmp',
-    env: [{ name: 'AWS_EC2_METADATA_DISABLED', value: 'true' }],
-    resources: { requests: { cpu: '50m' } },
+  constructor(terminal: Terminal, team = 'shop') {
+    this.team = team
+    this.#terminal = terminal
+    this.#exec = `kubectl exec --stdin --namespace ${team} ${POD} --`
   }
-  const spec = { nodeName, containers: [container], volumes, terminationGracePeriodSeconds: 1 }
-  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: TEAM, name: POD }, spec }
-  await terminal.run('kubectl create --filename -', JSON.stringify(pod))
-  await terminal.run(`kubectl wait --namespace ${TEAM} pod/${POD} --for=condition=Ready --timeout=5m`)
-  const paths = [...SOURCES, ...packagesOf('@aws-sdk/client-dynamodb')].join('\n')
-  const pack = `tar -c -C '${CHECKOUT}' --exclude dist-types --exclude dist-es --files-from -`
-  await terminal.run(`${pack} | ${EXEC} tar -x`, paths)
-}
 
-/** Runs a module in the pod, and returns its output. */
-export function runInApplication(terminal: Terminal, code: string): Promise<string> {
-  return terminal.run(`${EXEC} env --chdir test node --input-type module`, code)
-}
-
-/** Writes from the pod during a disruption, and then looks for every acknowledged item. */
-export async function underWorkload(terminal: Terminal, disruption: () => Promise<unknown>): Promise<Outcome> {
-  const workload = terminal.start(`exec ${EXEC} node test/kubelet/workload.ts`)
-  try {
-    await workload.prints(/^writing$/m)
-    await disruption()
-  } finally {
-    workload.child.stdin!.end()
+  /** Creates the team's namespace and the manual's AccessKey, or one with another policy. */
+  async createTeam(policy?: object): Promise<void> {
+    const { spec, ...key } = yamlExample('kind: AccessKey')
+    await this.#terminal.run(`kubectl create namespace ${this.team}`)
+    await this.#create({ ...key, spec: { ...spec, policy: policy ?? spec.policy } }, POD)
   }
-  const [outcome] = await workload.prints(/^\{.*\}$/m, workload.stdout)
-  return JSON.parse(outcome)
+
+  /** Creates the Table `orders`. */
+  createTable(replicas: number): Promise<void> {
+    return this.#create({ apiVersion: 'tavola.dev/v1beta1', kind: 'Table', spec: { ...KEYS, replicas } }, 'orders')
+  }
+
+  /** The pod takes Node.js and the server's modules from Tavola's image. The SDK and the tests are copied into it. */
+  async start(image: string, nodeName?: string): Promise<void> {
+    const { containers, volumes } = yamlExample('envFrom')
+    const container = {
+      ...containers[0],
+      image,
+      command: ['sleep', 'infinity'],
+      workingDir: '/tmp',
+      env: [{ name: 'AWS_EC2_METADATA_DISABLED', value: 'true' }],
+      resources: { requests: { cpu: '50m' } },
+    }
+    const spec = { nodeName, containers: [container], volumes, terminationGracePeriodSeconds: 1 }
+    await this.#create({ apiVersion: 'v1', kind: 'Pod', spec }, POD)
+    const packages = new Set<string>()
+    for (const name of PACKAGES) addPackage(name, packages)
+    const pack = `tar -c -C '${CHECKOUT}' --exclude dist-types --exclude dist-es --files-from -`
+    const paths = [...SOURCES, ...packages].join('\n')
+    await this.#terminal.run(`${pack} | ${this.#exec} sh -c 'tar -x && ln -s /app/server server'`, paths)
+  }
+
+  /** Runs a module in the pod, and returns its output. */
+  run(code: string): Promise<string> {
+    return this.#terminal.run(`${this.#exec} env --chdir test node --input-type module`, code)
+  }
+
+  /** Starts a file of the checkout in the pod. Its input stays open. */
+  launch(path: string): Launched {
+    return this.#terminal.start(`exec ${this.#exec} node ${path}`)
+  }
+
+  /** Writes to `orders` during a disruption, and then looks for every acknowledged item. */
+  async underWorkload(disruption: () => Promise<unknown>): Promise<Outcome> {
+    const workload = this.launch('test/kubelet/workload.ts')
+    try {
+      await workload.prints(/^writing$/m)
+      await disruption()
+    } finally {
+      workload.child.stdin!.end()
+    }
+    const [outcome] = await workload.prints(/^\{.*\}$/m, workload.stdout)
+    return JSON.parse(outcome)
+  }
+
+  /** Creates a resource in the team's namespace, and waits until it is ready. */
+  async #create(resource: { kind: string; [field: string]: unknown }, name: string): Promise<void> {
+    const manifest = { ...resource, metadata: { namespace: this.team, name } }
+    await this.#terminal.run('kubectl create --filename -', JSON.stringify(manifest))
+    await this.#terminal.run(
+      `kubectl wait --namespace ${this.team} ${resource.kind}/${name} --for=condition=Ready --timeout=5m`,
+    )
+  }
 }
 
-/** Returns the folders of a package of the tests, and of all that it depends on. */
-function packagesOf(name: string, found = new Set<string>()): Set<string> {
+/** Adds the folders of a package of the tests, and of all that it depends on. */
+function addPackage(name: string, found: Set<string>): void {
   const folder = join('test/node_modules', name)
   // A package that is not at the top is inside the folder of the one that needs it.
-  if (found.has(folder) || !existsSync(join(CHECKOUT, folder))) return found
+  if (found.has(folder) || !existsSync(join(CHECKOUT, folder))) return
   found.add(folder)
   const { dependencies = {} } = JSON.parse(textOf(join(folder, 'package.json')))
-  for (const dependency of Object.keys(dependencies)) packagesOf(dependency, found)
-  return found
+  for (const dependency of Object.keys(dependencies)) addPackage(dependency, found)
 }

@@ -9,6 +9,7 @@ import { cacheOf, fetched, run } from '../../scripts/cache.ts'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { BASE_SYSTEM } from '../../scripts/kubelet/binaries.ts'
 import { CHECKOUT, textOf } from '../helpers/manual.ts'
+import { makeTempFolder } from '../helpers/temp.ts'
 import { contentsOf, readDockerfile } from '../image/dockerfile.ts'
 import { folderOf, SCRIPTS, startSandbox } from './sandbox.ts'
 
@@ -17,20 +18,41 @@ const MANIFESTS = ['package.json', 'package-lock.json', 'operator/package.json',
 const outputOf = (program: string, ...args: string[]) =>
   execFileSync(program, args, { cwd: CHECKOUT, encoding: 'utf8' }).trim()
 
-/** Returns the folder of the stand-ins, and the archive of Tavola's image. */
-export async function buildImages(logs: string): Promise<{ standIns: string; tavola: string }> {
-  const standIns = await buildStandIns(logs)
-  const packages = await cached('packages', MANIFESTS.map(textOf), fillNpmCache)
+/** Returns the archive of the image of this checkout. */
+export function buildImage(standIns: string, logs: string): Promise<string> {
   const sources = ['Dockerfile', '.dockerignore', ...contentsOf(readDockerfile())]
   const paths = outputOf('git', 'ls-files', '--cached', '--others', '--exclude-standard', ...sources).split('\n')
   const deleted = outputOf('git', 'ls-files', '--deleted').split('\n')
   const contents = paths.flatMap(path => (deleted.includes(path) ? [] : [path, textOf(path)]))
-  const files = { checkout: CHECKOUT, packages, 'node.tar': join(standIns, 'node.tar') }
-  const image = await cachedResult('image', ['build.sh'], files, contents, logs)
-  return { standIns, tavola: join(image, 'tavola.tar') }
+  return build('own', CHECKOUT, contents, standIns, logs)
 }
 
-function buildStandIns(logs: string): Promise<string> {
+/** Returns the archive of the image of a released commit. */
+export async function buildReleasedImage(commit: string, standIns: string, logs: string): Promise<string> {
+  const { path, remove } = await makeTempFolder()
+  try {
+    await run('bash', ['-o', 'pipefail', '-c', 'git archive "$0" | tar -x -C "$1"', commit, path], { cwd: CHECKOUT })
+    return await build('released', path, [commit], standIns, logs)
+  } finally {
+    await remove()
+  }
+}
+
+async function build(
+  name: string,
+  checkout: string,
+  inputs: string[],
+  standIns: string,
+  logs: string,
+): Promise<string> {
+  const manifests = MANIFESTS.map(path => readFileSync(join(checkout, path), 'utf8'))
+  const packages = await cached(`${name}-packages`, manifests, home => fillNpmCache(checkout, home))
+  const files = { checkout, packages, 'node.tar': join(standIns, 'node.tar') }
+  return join(await cachedResult(`${name}-image`, ['build.sh'], files, [standIns, ...inputs], logs), 'tavola.tar')
+}
+
+/** Returns the folder of the stand-ins. */
+export function buildStandIns(logs: string): Promise<string> {
   const values = parse(textOf('helm/tavola/values.yaml'))
   const names = [
     `docker.io/library/${readDockerfile().at(-1)!.base}`,
@@ -44,13 +66,13 @@ function buildStandIns(logs: string): Promise<string> {
     etcd,
     'nats-server': nats,
   }
-  return cachedResult('stand-ins', ['stand-ins.sh', ...names], files, [process.version], logs)
+  return cachedResult('stand-ins', ['stand-ins.sh', ...names], files, [process.version, etcd, nats], logs)
 }
 
 /** The build has no network, so this downloads what the Dockerfile installs. */
-async function fillNpmCache(home: string): Promise<void> {
+async function fillNpmCache(checkout: string, home: string): Promise<void> {
   const project = join(home, 'project')
-  for (const path of MANIFESTS) await cp(join(CHECKOUT, path), join(project, path))
+  for (const path of MANIFESTS) await cp(join(checkout, path), join(project, path))
   const registry = outputOf('npm', 'config', 'get', 'registry')
   const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', `--registry=${registry}`, `--cache=${home}/cache`]
   for (const cwd of [project, join(project, 'operator')]) await run('npm', ['install', ...flags], { cwd })
@@ -61,7 +83,7 @@ async function fillNpmCache(home: string): Promise<void> {
 /** Returns a folder with the files that a script leaves in /mnt/work/result. */
 function cachedResult(name: string, script: string[], files: Record<string, string>, inputs: string[], logs: string) {
   const text = readFileSync(join(SCRIPTS, script[0]!), 'utf8')
-  return cached(name, [text, ...script, ...Object.values(files), ...inputs], async home => {
+  return cached(name, [text, ...script, ...inputs], async home => {
     const { work, stop } = await startSandbox(script, files, logs)
     await rename(join(work, 'result'), home).finally(stop)
   })

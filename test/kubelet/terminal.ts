@@ -6,10 +6,8 @@ import { KUBECTL } from '../../scripts/kubelet/binaries.ts'
 import { helmBinaryHere } from '../../scripts/kubernetes/binaries.ts'
 import { type Launched, launch } from '../../scripts/process.ts'
 import { CHECKOUT, examplesOf } from '../helpers/manual.ts'
-import { type ClusterOptions, startCluster } from './cluster.ts'
+import { type Cluster, type ClusterOptions, startCluster } from './cluster.ts'
 import { folderOf } from './sandbox.ts'
-
-type Cluster = { kubeconfig: string; inNetwork: string[]; stop(): Promise<void> }
 
 const DIAGNOSTICS = `
 kubectl get nodes,pods,pvc,pdb,tables.tavola.dev --all-namespaces --output wide >overview.txt
@@ -37,7 +35,8 @@ export class Terminal {
     console.error(`The logs are in ${logs}.`)
     const given = process.env.TAVOLA_TEST_KUBECONFIG
     if (!given) return new Terminal(folder, await startCluster(options, logs))
-    const terminal = new Terminal(folder, { kubeconfig: resolve(given), inNetwork: [], stop: async () => {} })
+    const setPower = () => Promise.reject(new Error("Only the nodes of the test's own cluster can be switched off."))
+    const terminal = new Terminal(folder, { kubeconfig: resolve(given), inNetwork: [], setPower, stop: async () => {} })
     // Without a file or a context, kubectl and Helm would look for a cluster elsewhere.
     await access(given)
     await terminal.run('kubectl config current-context')
@@ -68,6 +67,11 @@ export class Terminal {
     const { code, signal } = await exit
     if (code !== 0) throw new Error(`This script failed (${signal ?? code}):\n${script}\n${stdout()}${stderr()}`)
     return stdout()
+  }
+
+  /** Kills all processes of a node without warning, or starts it again. */
+  setPower(node: string, power: 'on' | 'off'): Promise<void> {
+    return this.#cluster.setPower(node, power)
   }
 
   /** Returns the containers that have restarted, each with the reason of its last end. */

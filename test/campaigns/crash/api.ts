@@ -20,7 +20,7 @@ export class ApiError extends Error {
 export type Api = (operation: string, input: object) => Promise<Record<string, never>>
 
 /** Operations of the service of streams. */
-const STREAMS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords']
+export const STREAMS = ['ListStreams', 'DescribeStream', 'GetShardIterator', 'GetRecords']
 
 export const HEADERS = {
   'content-type': 'application/x-amz-json-1.0',

@@ -36,7 +36,9 @@ const SCHEMA: KeySchema = { hash: [{ name: 'pk', type: 'S' }], range: [{ name: '
 
 export const keyOf = (pk: string) => ({ pk: { S: pk }, sk: { N: '0' } })
 
+export const hashOf = (pk: string) => hashOfRow(rowKey(SCHEMA, keyOf(pk)))
+
 /** Returns the index of the partition that holds the register. */
 export function partitionOf(pk: string): number {
-  return Math.floor((hashOfRow(rowKey(SCHEMA, keyOf(pk))) * PARTITIONS) / 2 ** 32)
+  return Math.floor((hashOf(pk) * PARTITIONS) / 2 ** 32)
 }

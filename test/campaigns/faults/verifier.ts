@@ -27,10 +27,15 @@ export class Verifier {
   /** The final values of the registers of earlier faults, by key. */
   readonly #kept = new Map<string, Value>()
 
-  /** Creates the tables. */
-  static async open(endpoints: string[], tellers: Teller[]): Promise<Verifier> {
+  /** Creates the tables on servers that accept any key. */
+  static open(endpoints: string[], tellers: Teller[]): Promise<Verifier> {
     const clients = endpoints.map((endpoint, i) => connectTo(`server-${i + 1}`, endpoint))
-    const api = patient(apiOf(endpoints[0]!))
+    return Verifier.through(clients, apiOf(endpoints[0]!), tellers)
+  }
+
+  /** Creates the tables. The load uses `clients`, and the checks use `checking`. */
+  static async through(clients: Client[], checking: Api, tellers: Teller[]): Promise<Verifier> {
+    const api = patient(checking)
     const { TableDescription } = await clients[0]!.dynamodb.createTable(CREATE)
     await openBank(api)
     return new Verifier(clients, tellers, api, new Consumer(TableDescription!.LatestStreamArn!))

@@ -1,8 +1,11 @@
 #!/bin/bash
 # Starts the control plane, CoreDNS and the nodes, which share a bridge without a route out.
-# Usage: cluster.sh NODES IMAGE. Tavola's image gets the name IMAGE. Several nodes get a zone each.
+# Usage: cluster.sh NODES IMAGE... The archives /mnt/image-1.tar, /mnt/image-2.tar and so on get these names.
 set -euo pipefail
-nodes=$1 image=$2
+. /mnt/scripts/isolation.sh
+nodes=$1
+shift
+images=("$@")
 ADDRESS=10.99.0.1
 VOLUMES_PER_NODE=10
 export KUBECONFIG=/mnt/work/kubeconfig
@@ -38,14 +41,37 @@ start_control_plane() {
   start coredns -conf /mnt/scripts/Corefile
 }
 
+# A single node has no zone. Three nodes get one each, and a fourth is reserved for pods that name it.
 start_node() {
-  local zone=
-  if [ "$nodes" -gt 1 ]; then zone=zone-$1; fi
+  local option=--node-labels=
+  if [ "$nodes" -gt 1 ]; then option=--node-labels=topology.kubernetes.io/zone=zone-$1; fi
+  if [ "$1" = 4 ]; then option=--register-with-taints=reserved=true:NoSchedule; fi
   unshare --net --mount --pid --uts --ipc --fork --kill-child --propagation private \
-    bash /mnt/scripts/node.sh "$1" "$image" "$zone" >"/mnt/logs/node$1.log" 2>&1 &
+    bash /mnt/scripts/node.sh "$1" "$option" "${images[@]}" >>"/mnt/logs/node$1.log" 2>&1 &
   while [ "$(readlink /proc/$!/ns/net)" = "$(readlink /proc/self/ns/net)" ]; do sleep 0.1; done
-  ip link add "node$1" master lan up type veth peer name eth0 netns $!
-  ip route add "10.244.$1.0/24" via "10.99.0.1$1"
+  ip link add "node$1" master lan up type veth peer name eth0 address "02:00:00:00:00:0$1" netns $!
+  ip route replace "10.244.$1.0/24" via "10.99.0.1$1"
+}
+
+# Disconnects the node first, so that it closes no connection, and then kills all of its processes.
+kill_node() {
+  local cgroup
+  ip link delete "node$1"
+  kill -KILL "$2"
+  wait "$2" || true
+  for cgroup in $(hierarchies | awk -v name="node$1" '{ print $2 "/" name }'); do
+    until find "$cgroup" -depth -type d -exec rmdir {} + 2>/dev/null; do sleep 0.2; done
+  done
+}
+
+# A node runs while there is no file /mnt/work/nodeN.off. Its disk stays.
+power_node() {
+  while true; do
+    start_node "$1"
+    until [ -e "/mnt/work/node$1.off" ]; do sleep 1; done
+    kill_node "$1" $!
+    while [ -e "/mnt/work/node$1.off" ]; do sleep 1; done
+  done
 }
 
 # The kubelet applies fsGroup to `local` volumes. Like a new ext4 disk, each belongs to root and has a lost+found.
@@ -71,10 +97,10 @@ YAML
 }
 
 cd /run
-ip link add lan up type bridge
+ip link add lan address 02:00:00:00:00:ff up type bridge
 ip address add $ADDRESS/24 dev lan
 create_credentials
-for node in $(seq "$nodes"); do start_node "$node"; done
+for node in $(seq "$nodes"); do power_node "$node" & done
 start_control_plane
 kubectl create --validate=false --filename /mnt/scripts/storage-class.yaml
 for node in $(seq "$nodes"); do create_volumes "$node"; done

@@ -10,6 +10,11 @@ root=$work/root
 if [ ! -e "$work/cgroups" ]; then
   new_cgroups "$(basename "$work")" >"$work/cgroups"
   join_cgroups $(cat "$work/cgroups")
+  # A cgroup competes for the cores as one process does, which is too little for a cluster beside other work.
+  for cgroup in $(cat "$work/cgroups"); do
+    if [ -e "$cgroup/cpu.shares" ]; then echo 10240 >"$cgroup/cpu.shares"; fi
+    if [ -e "$cgroup/cpu.weight" ]; then echo 1000 >"$cgroup/cpu.weight"; fi
+  done
   exec unshare --cgroup bash "$0" "$@"
 fi
 shift 3

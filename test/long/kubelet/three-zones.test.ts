@@ -1,8 +1,8 @@
-/** Follows the README on real kubelets in three zones, with the chart's defaults. Run it with `npm run suite -- kubelet`. */
+/** Follows the README on real kubelets in three zones, with the chart's defaults. Run it with `npm run suite -- three-zones`. */
 import test from 'ava'
-import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { waitFor } from '../../helpers/wait.ts'
-import { createTeam, runInApplication, startApplication, underWorkload } from '../../kubelet/application.ts'
+import { Application } from '../../kubelet/application.ts'
+import { Installation, SLOWLY } from '../../kubelet/installation.ts'
 import { commandsOf, imageOf, stepOf, Terminal } from '../../kubelet/terminal.ts'
 
 const IMAGE = imageOf('README.md')
@@ -16,25 +16,45 @@ console.log((await db.getItem(request)).Item.id.S)
 const stranger = new DynamoDB({ credentials: { accessKeyId: 'unknown', secretAccessKey: 'unknown' } })
 console.log(await stranger.getItem(request).catch(error => error.name))`
 
+const COMPONENTS = ['etcd', 'nats', 'server', 'storage']
+const PUBLIC_PORTS = ['etcd metrics', 'server https', 'storage status']
+const INTERNAL_PORTS = ['etcd client', 'nats client', 'nats monitor', 'storage rpc']
+const SCAN = `
+import { DynamoDB, paginateScan } from '@aws-sdk/client-dynamodb'
+for await (const { Items } of paginateScan({ client: new DynamoDB() }, { TableName: 'orders', ConsistentRead: true }))
+  for (const { id } of Items) console.log(id.S)`
+
 let terminal: Terminal
+let tavola: Installation
+let application: Application
 /** This node runs the table's leader. */
 let leadingNode: string
 
 const kubectl = async (line: string) => (await terminal.run(`kubectl ${line}`)).trim()
-const nodeOf = (pod: string) => kubectl(`get pod --namespace tavola ${pod} --output jsonpath={.spec.nodeName}`)
-const readStatus = async (): Promise<ClusterStatus> => JSON.parse(await kubectl('tavola status --json'))
 
-async function untilHealthy(): Promise<ClusterStatus> {
-  await waitFor(
-    'all 14 pods are ready',
-    () => kubectl('get pods --namespace tavola --field-selector status.phase!=Succeeded --no-headers'),
-    pods => pods.match(/ (\d)\/\1 +Running /g)?.length === 14,
-  )
-  return waitFor('the status has no problem', readStatus, ({ problems }) => problems.length === 0)
+/** Returns a script that prints the names of the declared ports of Tavola's pods to which it can connect. */
+async function portProbe(): Promise<string> {
+  const targets = []
+  for (const component of COMPONENTS) {
+    const [pod] = await tavola.podsOf(component)
+    const { spec, status } = JSON.parse(await tavola.kubectl(`get pod ${pod} --output json`))
+    for (const { name, containerPort } of spec.containers[0].ports)
+      targets.push({ name: `${component} ${name}`, host: status.podIP, port: containerPort })
+  }
+  return `
+    import { once } from 'node:events'
+    import { connect } from 'node:net'
+    const signal = AbortSignal.timeout(5000)
+    const targets = ${JSON.stringify(targets)}
+    const results = await Promise.allSettled(targets.map(target => once(connect(target), 'connect', { signal })))
+    console.log(JSON.stringify(targets.filter((_, i) => results[i].status === 'fulfilled').map(({ name }) => name)))
+    process.exit()`
 }
 
 test.before(async () => {
-  terminal = await Terminal.open({ nodes: 3, image: IMAGE })
+  terminal = await Terminal.open({ nodes: 3, image: IMAGE, enforcesNetworkPolicies: true })
+  tavola = new Installation(terminal)
+  application = new Application(terminal)
 })
 
 test.after.always(() => terminal?.close())
@@ -47,33 +67,63 @@ test.serial("the README's command installs the chart, and the first steps of the
 })
 
 test.serial("a team's Table becomes ready, and kubectl tavola status shows it in three zones", async t => {
-  await createTeam(terminal, 3)
-  const { nodes, partitions, authentication } = await untilHealthy()
+  await application.createTeam()
+  await application.createTable(3)
+  const { nodes, partitions, authentication } = await tavola.untilHealthy()
   t.is(new Set(nodes.map(({ zone }) => zone)).size, 3)
   t.is(authentication, 'required')
   t.regex(await kubectl('tavola status'), /^Healthy.*storage nodes 2, etcd 1, NATS 1.*orders +ACTIVE.* 3 of 3/s)
   const { leader } = partitions.find(({ table }) => table?.endsWith('orders'))!
-  leadingNode = await nodeOf(leader!.replace('default-', 'default-pool-'))
+  leadingNode = await tavola.nodeOf(leader!)
 })
 
 test.serial('a pod writes and reads an item through the Service, and an unknown key is refused', async t => {
   const hosts = await kubectl(
     "get pods --namespace tavola --selector app.kubernetes.io/component=etcd --output 'jsonpath={..nodeName}'",
   )
-  await startApplication(terminal, IMAGE, hosts.split(' ').find(node => node !== leadingNode)!)
-  t.is(await runInApplication(terminal, FIRST_ITEM), 'first\nUnrecognizedClientException\n')
+  await application.start(IMAGE, hosts.split(' ').find(node => node !== leadingNode)!)
+  t.is(await application.run(FIRST_ITEM), 'first\nUnrecognizedClientException\n')
   t.deepEqual(await terminal.restarts(), [])
 })
 
+test.serial("a team's pod reaches only the public ports, and a pod of the installation also the others", async t => {
+  const probe = await portProbe()
+  t.deepEqual(JSON.parse(await application.run(probe)), PUBLIC_PORTS)
+  const inside = await tavola.kubectl(
+    'exec --stdin deployment/tavola-server --container server -- node --input-type module',
+    probe,
+  )
+  t.deepEqual(JSON.parse(inside).sort(), [...PUBLIC_PORTS, ...INTERNAL_PORTS].sort())
+})
+
 test.serial("draining the node of the table's leader fails no request and loses no write", async t => {
-  const outcome = await underWorkload(terminal, async () => {
+  const outcome = await application.underWorkload(async () => {
     await kubectl(`drain ${leadingNode} --ignore-daemonsets --delete-emptydir-data --timeout=5m`)
     t.regex(await kubectl('tavola status'), /^Degraded/)
     await kubectl(`uncordon ${leadingNode}`)
-    await untilHealthy()
+    await tavola.untilHealthy()
   })
   t.log(`${outcome.writes} writes, of which the slowest took ${outcome.slowestMs} ms`)
   t.deepEqual(outcome.failures, [])
   t.deepEqual(outcome.lost, [])
   t.deepEqual(await terminal.restarts(), [])
 })
+
+for (const [store, loss] of [
+  ['nats', /logs of \d+ partitions are lost/],
+  ['etcd', /metadata/],
+] as const)
+  test.serial(`kubectl tavola recover brings back every item after the loss of all volumes of ${store}`, async t => {
+    const items = await application.run(SCAN)
+    await tavola.kubectl(`scale statefulset/tavola-${store} --replicas 0`)
+    await tavola.kubectl(`delete pvc --selector app.kubernetes.io/component=${store} --timeout=5m`)
+    await tavola.kubectl(`scale statefulset/tavola-${store} --replicas 3`)
+    await tavola.kubectl(`wait statefulset/tavola-${store} --for=jsonpath={.status.readyReplicas}=3 --timeout=5m`)
+    // The processes need a moment to find the new pods, and the command says so.
+    const plan = () => kubectl('tavola recover').catch(String)
+    t.log(await waitFor('there is a plan', plan, text => loss.test(text) && text.includes('--yes'), SLOWLY))
+    t.regex(await kubectl('tavola recover --yes'), /The recovery is complete/)
+    await tavola.untilHealthy()
+    t.is(await application.run(SCAN), items)
+    t.is(await application.run(FIRST_ITEM), 'first\nUnrecognizedClientException\n')
+  })

@@ -1,6 +1,6 @@
 /** Follows docs/operate/one-node.md on a real kubelet. Run it with `npm run suite -- kubelet`. */
 import test from 'ava'
-import { commandsOf, imageOf, stepOf, Terminal } from '../../kubelet/terminal.ts'
+import { commandsOf, imageOf, stepOf, Terminal } from './terminal.ts'
 
 const PAGE = 'docs/operate/one-node.md'
 
