@@ -42,11 +42,10 @@ export async function runTrouble({ minutes, only, seed, report }: Trouble): Prom
     await take('upgrade', UPGRADE)
     for (const name of only ?? Object.keys(DISRUPTIONS)) await take(name, STEPS[name]!)
     const levels: Levels[] = [await measureLevels(scene)]
-    while (!only && elapsedMinutes() < minutes) {
-      for (const [name, step] of Object.entries(ROUTINE)) {
-        await take(name, step)
-        levels.push(await measureLevels(scene))
-      }
+    const routine = Object.entries(ROUTINE)
+    for (let i = 0; !only && elapsedMinutes() < minutes; i++) {
+      await take(...routine[i % routine.length]!)
+      levels.push(await measureLevels(scene))
     }
     for (const team of scene.teams) await team.ask('restore')
     report('The last backups were restored, and equal their tables.')

@@ -7,7 +7,7 @@ nodes=$1
 shift
 images=("$@")
 ADDRESS=10.99.0.1
-VOLUMES_PER_NODE=10
+VOLUMES_PER_NODE=30
 export KUBECONFIG=/mnt/work/kubeconfig
 
 start() {
