@@ -13,6 +13,7 @@ import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts
 import type { Items } from '../store/items.ts'
 import type { Image } from '../store/rows.ts'
 import type { Applier } from './applier.ts'
+import { BackgroundPages, type BackgroundPagesDeps, type PageSize } from './background-pages.ts'
 
 /** The archive's holder name. The log of an archived table is not trimmed until the archive has called `retain`. */
 export const ARCHIVE = 'archive'
@@ -23,7 +24,9 @@ export const HOLD_MS = 10 * 60_000
 export const ARCHIVE_PATIENCE_MS = 6 * 3600_000
 
 const REVOKED = Number.NEGATIVE_INFINITY
-const PAGE_BYTES = 256 * 1024
+const FULL_PAGE: PageSize = { limit: Number.POSITIVE_INFINITY, maxBytes: 256 * 1024 }
+/** This is less than a backfill's, because a backup reads all partitions of its table in turn. */
+const REST_FACTOR = 2
 const ALL = hashRange(0, 2 ** 32)
 
 export type HistoryPage = {
@@ -39,23 +42,28 @@ export type HistoryDeps = {
   log: PartitionLog
   applier: Applier
   clock: Clock
+  pacing: BackgroundPagesDeps
   /** Resolves once every write evaluated so far is applied, and every transaction prepared so far is resolved. */
   drained(): Promise<void>
 }
 
 export class History {
+  /** While this is set, pages do not yield to requests, because a backup fails if the log that it holds gets too long. */
+  isUrgent = false
   readonly #deps: HistoryDeps
+  readonly #pages: BackgroundPages
   /** The holds by holder. `until` is a monotonic time. */
   readonly #held = new Map<string, { position: Position; until: number }>()
 
   constructor(deps: HistoryDeps) {
     this.#deps = deps
+    this.#pages = new BackgroundPages(FULL_PAGE, REST_FACTOR, deps.pacing)
   }
 
   async rows(after: Buffer | undefined): Promise<HistoryPage> {
     const { items, applier } = this.#deps
-    const range = { ...ALL, after, maxBytes: PAGE_BYTES }
-    const read = await items.scan(range)
+    const { maxBytes } = this.isUrgent ? FULL_PAGE : await this.#pages.next()
+    const read = await items.scan({ ...ALL, after, maxBytes })
     const page = read()
     const last = page.rows.at(-1)
     const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined

@@ -151,6 +151,7 @@ export class Leader {
     const senders = this.#senders
     const receiver = this.#receiver
     this.replication = new Replication({ ...shared, pipeline, load: this.#load, grown: ms => this.changes.grown(ms) })
+    const pacing = { clock, requests, size: () => applier.state }
     this.#buildDeps = {
       ...shared,
       reader: store.reader,
@@ -160,11 +161,11 @@ export class Leader {
       senders,
       receiver,
       expiries,
-      pacing: { clock, requests, size: () => applier.state },
+      pacing,
       signal,
     }
     this.#sealDeps = { ...shared, reader: store.reader, senders }
-    this.history = new History({ items: store.items, log, applier, clock, drained: () => this.#drained() })
+    this.history = new History({ items: store.items, log, applier, clock, pacing, drained: () => this.#drained() })
   }
 
   /** The table's UUID. It is undefined for an index partition and before the first schema. */

@@ -1,6 +1,7 @@
 import test from 'ava'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { ARCHIVE, ARCHIVE_PATIENCE_MS, HOLD_MS } from '../../../server/engine/replica/history.ts'
+import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 import { item, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
 import { clock, lead } from './fakes.ts'
 
@@ -87,6 +88,29 @@ test('pages of rows follow one another, whatever is written in between', async t
     seen,
     Array.from({ length: 12 }, (_, i) => String(i)),
   )
+})
+
+test('while there are requests, pages are small and followed by a rest, unless the backup is urgent', async t => {
+  const manual = new ManualClock()
+  const { leader } = await lead({ clock: manual })
+  const { history } = leader
+  const pad = { S: 'x'.repeat(10_000) }
+  for (let i = 0; i < 80; i++) await leader.write(put(item('a', i, { pad })))
+  const first = await history.rows(undefined)
+  t.true(first.rows.length <= 6, `${first.rows.length} rows`)
+
+  await manual.advance(10)
+  let isRead = false
+  const second = history.rows(first.next).finally(() => (isRead = true))
+  await manual.advance(19)
+  await flushTasks()
+  t.false(isRead)
+  await manual.advance(1)
+  const { next } = await second
+
+  await manual.advance(10)
+  history.isUrgent = true
+  t.true((await history.rows(next)).rows.length > 20)
 })
 
 test('a time is settled when it is over and its writes are applied', async t => {

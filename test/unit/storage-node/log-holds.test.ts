@@ -64,6 +64,21 @@ test('a stuck archive is given up for the table that is over the limit, and for 
   t.deepEqual([a.kept(), b.kept(), small.kept() > 60_000], [0, 0, true])
 })
 
+test('a backup is urgent in all partitions of a table while their logs exceed a quarter of the limit', async t => {
+  const { partition, round } = world(t)
+  const all = [await partition('hog'), await partition('hog'), await partition('small')]
+  const urgent = () => round().then(() => all.map(({ leader }) => leader.history.isUrgent))
+  const { leader, write } = all[0]!
+  leader.history.retain('backup')
+  await write(LIMIT / 5)
+  t.deepEqual(await urgent(), [false, false, false])
+  await write(LIMIT / 5)
+  t.deepEqual(await urgent(), [true, true, false])
+  leader.history.release('backup')
+  await round()
+  t.deepEqual(await urgent(), [false, false, false])
+})
+
 test('a slow archive slows its table and loses nothing', async t => {
   const { partition, round } = world(t)
   const { leader, write } = await partition('hog', true)

@@ -14,6 +14,8 @@ import type { FollowerProgress } from '../follower-progress.ts'
 
 /** Healthy followers and archives move their holds more often than this. */
 export const STUCK_MS = 75_000
+/** Backups stop yielding to requests when their table's logs exceed this share of the limit. */
+const URGENT_SHARE = 0.25
 
 /** `durable` is the position up to which the leader's own file needs no log. */
 export type LedLog = { tableId: string; leader: Leader; durable: Position }
@@ -37,10 +39,12 @@ export class LogHolds {
     const now = this.#deps.clock.monotonic()
     this.#since = new Map()
     const over = new Map<string, string>()
-    const untrimmed = logs.filter(({ leader }) => bytesAfter(leader, 0) > 0)
-    for (const [table, own] of Map.groupBy(untrimmed, ({ tableId }) => tableId)) {
-      const isOver = own.reduce((sum, { leader }) => sum + bytesAfter(leader, 0), 0) > limit
-      const largest = own.map(log => {
+    for (const [table, own] of Map.groupBy(logs, ({ tableId }) => tableId)) {
+      const total = own.reduce((sum, { leader }) => sum + bytesAfter(leader, 0), 0)
+      for (const { leader } of own) leader.history.isUrgent = total > URGENT_SHARE * limit
+      const isOver = total > limit
+      const untrimmed = own.filter(({ leader }) => bytesAfter(leader, 0) > 0)
+      const largest = untrimmed.map(log => {
         let most = { holder: '', bytes: 0 }
         for (const hold of this.#holdsOf(log)) {
           const bytes = bytesAfter(log.leader, hold.position)

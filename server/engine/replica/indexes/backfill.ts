@@ -20,15 +20,16 @@ import { boundsOf } from '../../store/ranges.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image, Page, RowRange, Stamp } from '../../store/rows.ts'
 import type { StampReader } from '../../store/stamps.ts'
-import { BackfillPages, type BackfillPagesDeps, type PageSize } from './backfill-pages.ts'
+import { BackgroundPages, type BackgroundPagesDeps, type PageSize } from '../background-pages.ts'
 
 const PAUSE_MS = 1
 const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
+const REST_FACTOR = 5
 
 export type BackfillDeps = {
   reader: StoreReader
   items: Items
-  pacing: BackfillPagesDeps
+  pacing: BackgroundPagesDeps
   /** Proposes the evaluated writes, so that a page never contains a row whose write could be lost without it. */
   proposeWrites(): void
   /** Returns a row's image as the next write would see it. */
@@ -71,7 +72,7 @@ export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefin
 
 /** Resolves when the rows are all logged, or when stopped. */
 export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<void> {
-  const pages = new BackfillPages(FULL_PAGE, deps.pacing)
+  const pages = new BackgroundPages(FULL_PAGE, REST_FACTOR, deps.pacing)
   while (!deps.signal.aborted) {
     const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
     if (state.done) return

@@ -12,7 +12,7 @@ import type { Batches } from '../batches.ts'
 import type { AppendPipeline } from '../pipeline.ts'
 import type { Expiries } from '../streams/ttl.ts'
 import { type Backfilled, backfill, indexBackfill, type LatestVersions, wholeBackfill } from './backfill.ts'
-import type { BackfillPagesDeps } from './backfill-pages.ts'
+import type { BackgroundPagesDeps } from '../background-pages.ts'
 import type { IndexReceiver } from './receiver.ts'
 import type { IndexSenders } from './senders.ts'
 
@@ -27,7 +27,7 @@ export type IndexBuildDeps = {
   senders: IndexSenders
   expiries: Expiries
   clock: Clock
-  pacing: BackfillPagesDeps
+  pacing: BackgroundPagesDeps
   signal: Signal
 }
 

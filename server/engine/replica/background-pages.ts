@@ -1,19 +1,19 @@
 /**
- * Chooses the size of a backfill's pages, and the time that each is charged to its pacer.
+ * Chooses the size of the pages in which a backfill or a backup reads a partition, and the rest after each.
  *
  * A request that arrives during a page waits for it, so pages are small while the process serves requests. A page uses
- * the same thread, disk and log as the requests, so its duration rises with their latency. The backfill rests for a
- * multiple of that duration. Under overload, it stops yielding before it would fall below a full page in SLOWEST_MS, or
- * behind the partition's growth.
+ * the same thread, disk and log as the requests, so its duration rises with their latency. The job rests for a multiple
+ * of that duration. Under overload, it stops yielding before it would fall below a full page in SLOWEST_MS, or behind
+ * the partition's growth.
  */
-import { type Clock, sleep } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/pacer.ts'
-import type { RowStatistics } from '../../store/rows.ts'
-import type { RecentRequests } from '../recent-requests.ts'
+import { type Clock, sleep } from '../../base/clock.ts'
+import { Pacer } from '../../base/pacer.ts'
+import type { RowStatistics } from '../store/rows.ts'
+import type { RecentRequests } from './recent-requests.ts'
 
 export type PageSize = { limit: number; maxBytes: number }
 
-export type BackfillPagesDeps = {
+export type BackgroundPagesDeps = {
   clock: Clock
   requests: RecentRequests
   /** Returns the current size of the partition. */
@@ -22,24 +22,24 @@ export type BackfillPagesDeps = {
 
 /** The smallest page, as a share of a full one. Each page also costs entries, whatever its size. */
 const LEAST_SHARE = 0.2
-/** The rest after a page, as a multiple of the page's duration. */
-const REST_FACTOR = 5
 const SLOWEST_MS = 500
-/** With this many rows for each new one, a partition grows by at most two thirds during the backfill. */
+/** With this many rows for each new one, a partition grows by at most two thirds during the job. */
 const ROWS_PER_NEW_ROW = 2
 
-export class BackfillPages {
+export class BackgroundPages {
   readonly #full: PageSize
-  readonly #deps: BackfillPagesDeps
+  readonly #restFactor: number
+  readonly #deps: BackgroundPagesDeps
   /** Its units are milliseconds. */
   readonly #pacer: Pacer
   #pageBegunAt: number | undefined
   /** The partition's size in full pages when it was last read. */
   #seen: { at: number; pages: number } | undefined
 
-  /** `full` is the size of a page while there are no requests. */
-  constructor(full: PageSize, deps: BackfillPagesDeps) {
+  /** `full` is the size of a page while there are no requests. A rest lasts `restFactor` times as long as its page. */
+  constructor(full: PageSize, restFactor: number, deps: BackgroundPagesDeps) {
     this.#full = full
+    this.#restFactor = restFactor
     this.#deps = deps
     this.#pacer = new Pacer(deps.clock, 1000)
   }
@@ -52,7 +52,7 @@ export class BackfillPages {
     let share = 1
     if (requests.exist) {
       const workedMs = now - (this.#pageBegunAt ?? now)
-      const costMs = Math.min((1 + REST_FACTOR) * workedMs, slowestMs)
+      const costMs = Math.min((1 + this.#restFactor) * workedMs, slowestMs)
       const restMs = this.#pacer.charge(costMs, workedMs)
       if (restMs > 0) await sleep(clock, restMs)
       share = Math.min(1, Math.max(LEAST_SHARE, (workedMs + restMs) / slowestMs))

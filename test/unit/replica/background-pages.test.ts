@@ -1,6 +1,6 @@
 /** A backfill yields to requests, and still finishes. */
 import test from 'ava'
-import { BackfillPages, type PageSize } from '../../../server/engine/replica/indexes/backfill-pages.ts'
+import { BackgroundPages, type PageSize } from '../../../server/engine/replica/background-pages.ts'
 import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
 import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
 
@@ -21,7 +21,7 @@ function given() {
   }
   const size = { items: 100_000, bytes: 0 }
   const requests = new RecentRequests(clock)
-  const pages = new BackfillPages(FULL, { clock, requests, size: () => size })
+  const pages = new BackgroundPages(FULL, 5, { clock, requests, size: () => size })
 
   /** Lets the previous page take `workMs`, and returns the rest and the size of the next one. */
   async function step(workMs: number, hasRequests = true) {
