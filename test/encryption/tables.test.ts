@@ -11,6 +11,8 @@ import { endOf } from '../../server/engine/store/tables/keys.ts'
 import { TABLE_KEYS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { active, connect, create, drop, fill, refusal, type TableSpec, tableRequest } from '../api/api.ts'
+import { protect } from '../api/backups.ts'
+import { shardsOf, streamsClient, withStream } from '../api/streams.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
 import { rocksEngine } from '../helpers/stores.ts'
@@ -40,7 +42,7 @@ async function start({ dataDir, keyFile, t }: Site, options: TestNodeOptions = {
   const { db, docs } = connect(node.endpoint)
   const describe = async () => (await db.describeTable({ TableName })).Table!
   return {
-    ...{ db, docs, errors, describe, close: node.close },
+    ...{ db, docs, endpoint: node.endpoint, errors, describe, close: node.close },
     create: (spec: Partial<TableSpec> = {}) =>
       create(db, tableRequest({ name: TableName, key: 'pk:S | sk:N', more: SSE, ...spec })),
     put: (n: number) => docs.put({ TableName, Item: itemOf(n) }),
@@ -125,6 +127,29 @@ test('after a rotation, the new key alone restores the backup of a deleted table
   await writeFile(rows, bytes)
   const restoring = after.db.restoreTableFromBackup({ BackupArn: backup, TargetTableName: 'again' })
   t.regex(await refusal(restoring), /is damaged: .*authentication failed/)
+})
+
+test('a rotation finishes while the archived parent of a split is kept for its stream', async t => {
+  const site = await newSite(t)
+  const before = await start(site, { splitBytes: 50_000 })
+  const streams = streamsClient(before.endpoint)
+  t.teardown(() => streams.destroy())
+  await before.create({ more: { ...SSE, ...withStream() } })
+  await protect(before.db, TableName)
+  const items = Array.from({ length: 20 }, (_, n) => ({ pk: `key ${n}`, sk: n, text: 'x'.repeat(3000) }))
+  await fill(before.docs, TableName, items)
+  const arn = (await before.describe()).LatestStreamArn!
+  await untilSuccess(async () => (await shardsOf(streams, arn)).length > 1)
+  // This waits for a round of the archive, which completes the parent.
+  await before.db.describeContinuousBackups({ TableName })
+  await before.close()
+
+  // The parent's new leader does not know what has been archived.
+  const after = await start(site)
+  await writeKeys(site.keyFile, newKey(), site.key)
+  await after.keyBecomes('UPDATING')
+  await after.keyBecomes('ENABLED')
+  t.is((await after.scan())!.length, items.length)
 })
 
 test('a lost or wrong key makes a table inaccessible, changes no file, and can be corrected', async t => {

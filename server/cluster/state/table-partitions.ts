@@ -6,7 +6,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isGlobal } from '../../data/model/replication-group.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
-import type { GlobalIndexRecord, PartitionSlice, Resharding, TableRecord } from '../../data/model/table.ts'
+import type {
+  GlobalIndexRecord,
+  PartitionSlice,
+  Resharding,
+  RetiredPartition,
+  TableRecord,
+} from '../../data/model/table.ts'
 import { schemaOf } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import type { LeaderRecord, PartitionRecord } from './records.ts'
@@ -193,11 +199,14 @@ function parentSchema(schema: PartitionSchema, { id, children, phase }: Reshardi
   return phase === 'filling' ? handing : { ...handing, table: withoutStreamAndTtl(table), sealed: true }
 }
 
-/** Returns the schema of a retired parent, which keeps its data but accepts no writes. */
-function retiredSchema(table: TableRecord, slice: PartitionSlice): PartitionSchema {
+/**
+ * Returns the schema of a retired parent, which keeps its data but accepts no writes. Once the archive has all of it,
+ * the archive no longer moves its hold, so the log must not wait for that.
+ */
+function retiredSchema(table: TableRecord, slice: RetiredPartition): PartitionSchema {
   const { version, table: keys, archived, base, closing } = partitionSchema(table, slice)
   const kept = {
-    ...(archived && { archived }),
+    ...(archived && !slice.archived && { archived }),
     ...(base !== undefined && { base }),
     ...(!closing && { retired: true }),
   }

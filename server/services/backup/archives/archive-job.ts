@@ -10,6 +10,7 @@ import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../cluster/state/schema-versions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVE } from '../../../engine/replica/history.ts'
@@ -184,16 +185,17 @@ export class ArchiveJob implements JobSource {
     this.#idle.offer({ table, record, dueAt })
   }
 
-  /** Marks retired partitions as fully archived, which allows their removal. */
+  /** Marks retired partitions as fully archived, which allows the trimming of their logs and their removal. */
   async #markRetiredArchived({ name, account, id, retired = [] }: TableRecord): Promise<void> {
     if (retired.every(({ archived }) => archived)) return
     const ids = new Set(retired.map(partition => partition.id))
-    await this.#deps.tables.change(qualifiedName({ name, account }), current => ({
-      ...current,
-      retired: current.retired?.map(partition =>
-        current.id === id && ids.has(partition.id) ? { ...partition, archived: true } : partition,
-      ),
-    }))
+    await this.#deps.tables.change(qualifiedName({ name, account }), current => {
+      if (current.id !== id) return current
+      const marked = current.retired?.map(each => (ids.has(each.id) ? { ...each, archived: true } : each))
+      // A split that is making its children waits until they have the table's latest version.
+      const withVersion = current.resharding?.phase === 'making' ? withVersionForAll : withVersionForAffected
+      return withVersion({ ...current, retired: marked })
+    })
   }
 
   /**
