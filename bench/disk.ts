@@ -96,7 +96,7 @@ async function measure(row: Row, common: Dataset): Promise<Result[]> {
   }
   // A job takes minutes, so one round has enough requests.
   for (let round = 0; round < (row.job ? 1 : rounds); round++)
-    for (const { contestant, image, result } of entries) {
+    for (const { contestant, image, result } of round % 2 === 0 ? entries : entries.toReversed()) {
       const turn = await takeTurn(contestant, image, dataset, row, settings)
       result.turns.push(turn)
       const speeds = Object.entries(turn.speeds).map(
