@@ -250,19 +250,20 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     const { leader } = await given(t)
     const { history } = leader
     for (let i = 1; i <= 3; i++) await leader.write(put(item('a', i, { x: S('ä'.repeat(90_000)) })))
-    const first = await history.rows(undefined)
-    const second = await history.rows(first.next)
+    const pages = [await history.rows(undefined)]
+    while (pages.at(-1)!.next) pages.push(await history.rows(pages.at(-1)!.next))
+    const rows = pages.flatMap(page => page.rows)
+    t.true(pages.length > 1)
     t.deepEqual(
-      [...first.rows, ...second.rows].map(({ json }) => JSON.parse(json).s.N),
+      rows.map(({ json }) => JSON.parse(json).s.N),
       ['1', '2', '3'],
     )
-    t.is(second.next, undefined)
     const end = await history.settled(Date.now())
-    t.is(end, second.position)
+    t.is(end, pages.at(-1)!.position)
     const entries = await history.entries(end - 2, 1)
     t.is(entries[0]!.position, end - 1)
     const entry = decodeEntry(entries[0]!.bytes)
-    t.is(entry.kind === 'write' && entry.effects[0]!.image!.size, first.rows[0]!.size)
+    t.is(entry.kind === 'write' && entry.effects[0]!.image!.size, rows[0]!.size)
     t.is(await history.retain('me'), end)
     t.is(await history.retain('me', 2), 2)
     t.is(await history.release('me'), undefined)
