@@ -12,6 +12,9 @@ RUN npm install --omit=dev --ignore-scripts --no-audit --no-fund && \
 FROM node:24.21-slim
 WORKDIR /app
 ENV NODE_ENV=production TAVOLA_HOST=:: TAVOLA_DATA_DIR=/data
+# By default, glibc keeps freed memory in an arena for each thread, and stops returning large blocks to the system.
+# A storage node has many threads and buffers, and then exceeds a small memory limit.
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072
 COPY package.json LICENSE ./
 COPY --from=dependencies /app/node_modules ./node_modules
 COPY bin ./bin
