@@ -1,5 +1,5 @@
 /** The folders that a crash leaves while the engine creates or releases a database. */
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { rocksEngine } from '../../helpers/stores.ts'
@@ -44,4 +44,18 @@ test('files that were moved aside for a release are put back', async t => {
   mkdirSync(rows)
   writeFileSync(join(rows, 'LOCK'), '')
   t.deepEqual((await open()).get('key'), VALUE)
+})
+
+test('a partition whose folder was deleted while it was open can be created again', async t => {
+  const path = join(await tempFolder(t), 'p')
+  const engine = rocksEngine(t)
+  const { database } = await engine.open(path, 'p')
+  await database.write([['key', VALUE]])
+  rmSync(path, { recursive: true })
+  await database.close()
+  t.false(existsSync(path))
+
+  const { database: again } = await engine.open(path, 'p')
+  await again.write([['other', VALUE]])
+  t.deepEqual([again.get('key'), again.get('other')], [undefined, VALUE])
 })

@@ -11,7 +11,7 @@ export type PackedRows = { rows: Uint8Array; isComplete: boolean; waitedMs: numb
 
 export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
   const fs = process.getBuiltinModule('node:fs')
-  const { join } = process.getBuiltinModule('node:path')
+  const { dirname, join } = process.getBuiltinModule('node:path')
   const handles = new Map<number, RocksDatabase>()
   const RELEASING = '.releasing'
 
@@ -56,10 +56,13 @@ export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
   function release(database: RocksDatabase, folder: string): void {
     const exists = fs.existsSync(folder)
     if (exists) fs.renameSync(folder, folder + RELEASING)
+    // Without the partition's folder, `destroy` would fail, and the binding would refuse this path for good.
+    const wasDeleted = !exists && fs.mkdirSync(dirname(folder), { recursive: true }) !== undefined
     try {
       database.destroy()
     } finally {
       if (exists) restore(folder)
+      if (wasDeleted) fs.rmdirSync(dirname(folder))
     }
   }
 
