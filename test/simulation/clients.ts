@@ -7,6 +7,7 @@ import { LeaderError } from '../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../server/ports/log/log.ts'
 import { LeaseLost, MetadataUnavailable } from '../../server/ports/metadata/metadata.ts'
 import type { Op, Result, Value } from '../linearizability/history.ts'
+import { balancesOf } from './checks/accounts.ts'
 import { EPOCH } from './environment/process.ts'
 import type { History, ListEvent } from './history.ts'
 import * as requests from './requests.ts'
@@ -160,7 +161,7 @@ export class Clients {
     const { operation, input } = requests.readAll(ACCOUNTS)
     const answered = await this.#ask(step, operation, input)
     if (answered.kind !== 'answer') return
-    const balances = ACCOUNTS.map((_, i) => Number(answered.answer.Responses[i].Item?.balance.N))
+    const balances = balancesOf(answered.answer, this.#world.hasCrashed)
     const sum = balances.reduce((a, b) => a + b, 0)
     if (sum !== ACCOUNTS.length * BALANCE || balances.some(balance => balance < 0))
       this.#history.complaints.push(`the accounts were read as ${balances.join(', ')}`)

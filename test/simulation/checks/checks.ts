@@ -35,8 +35,8 @@ export function checkAll(
   // Writes may be lost if the nodes have crashed without their logs.
   if (!world.hasCrashed) checkItems(history, looking)
   if (!world.mayBeTorn) checkLists(history, looking, world.hasCrashed)
-  if (!world.mayBeTorn) checkAccounts(looking)
-  if (timeToLive && !world.hasCrashed) checkExpiries(world, history, looking)
+  if (!world.mayBeTorn) checkAccounts(looking, world.hasCrashed)
+  if (timeToLive) checkExpiries(world, history, looking)
   checkIndexes(looking)
   if (vectors) checkVectors(world, vectors, looking)
   checkStreams(looking, stream)

@@ -14,7 +14,8 @@ export function checkExpiries(world: World, { expiring }: History, { ask, wait }
   for (const { key, put, expires } of expiring.values()) {
     const left = expires * 1000 - now
     if (left > DOUBT_MS) {
-      if (put === 'done' && !isThere(key)) throw new Error(`${key} is gone, and expires only in ${left} ms`)
+      if (put === 'done' && !world.hasCrashed && !isThere(key))
+        throw new Error(`${key} is gone, and expires only in ${left} ms`)
     } else if (left < 20_000) {
       wait(`${key}, which has expired, is gone`, () => !isThere(key))
     }

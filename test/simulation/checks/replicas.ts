@@ -38,7 +38,11 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
     const records = world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))
     return records.flatMap(({ id, replicas, log = id }) => {
       const end = world.logs.logs.get(log)?.end
-      const appliedOn = (node: string) => world.nodes.get(node)?.host.replica(id)?.progress.applied
+      // A node that learns late of its removal and its return deletes its replica, and then copies it again.
+      const appliedOn = (node: string) => {
+        const replica = world.nodes.get(node)?.host.replica(id)
+        return replica?.closed ? undefined : replica?.progress.applied
+      }
       return replicas.filter(node => appliedOn(node) !== end).map(node => ({ id, node, applied: appliedOn(node), end }))
     })
   }
