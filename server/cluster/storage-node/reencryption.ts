@@ -40,7 +40,7 @@ export class Reencryption extends Periodic {
   }
 
   async #round(): Promise<void> {
-    await this.#forEach(hasRowsOrFileToEncrypt, async replica => {
+    await this.#forEach(hasRowsOrFileToEncrypt, async (replica, hosted) => {
       await this.#rewriteRows(replica)
       const { state } = replica.encryption
       if (!this.#mayWorkOn(replica) || state?.phase !== 'file') return
@@ -49,7 +49,11 @@ export class Reencryption extends Periodic {
         throw new NoRoom('the disk has too little room for a new copy of a partition file')
       // The files that were kept for inspection have the old rows too.
       await files.deleteStopped(replica.partition)
-      await replica.encryption.rewriteFiles(state)
+      await replica.encryption.rewriteFiles(state, async () => {
+        // A copy for another node keeps the old files until it ends or is abandoned.
+        while (hosted.outgoingCopies > 0 && this.#mayWorkOn(replica)) await sleep(this.#deps.clock, INTERVAL_MS)
+        return hosted.outgoingCopies === 0
+      })
     })
     let erasure: Promise<() => boolean> | undefined
     // The controller waits for the leader of the latest epoch (INV-E7).
@@ -61,11 +65,14 @@ export class Reencryption extends Periodic {
     )
   }
 
-  async #forEach(isDue: (replica: Replica) => boolean, work: (replica: Replica) => Promise<void>): Promise<void> {
+  async #forEach(
+    isDue: (replica: Replica) => boolean,
+    work: (replica: Replica, hosted: HostedPartition) => Promise<void>,
+  ): Promise<void> {
     for (const hosted of filtered(this.#deps.hosted(), isDue)) {
       const { id: partition, replica, isStopped } = hosted
       if (!replica || isStopped || !this.#mayWorkOn(replica) || !isDue(replica)) continue
-      await work(replica).catch(error => {
+      await work(replica, hosted).catch(error => {
         if (!this.#mayWorkOn(replica) || !hosted.holds(replica)) return
         this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
         this.runAfter(RETRY_MS)

@@ -41,8 +41,9 @@ export class ReplicaEncryption {
   }
 
   /** Ends the phase `file` of `state` with a compaction, which leaves no byte of the rows that were rewritten. */
-  async rewriteFiles(state: EncryptionState): Promise<void> {
+  async rewriteFiles(state: EncryptionState, mayEnd: () => Promise<boolean>): Promise<void> {
     await this.#store.compact(true)
+    if (!(await mayEnd())) return
     await this.#maintain(
       async ({ encryption }) =>
         () =>
