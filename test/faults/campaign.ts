@@ -7,6 +7,7 @@ export async function passCampaign(t: ExecutionContext, name: string, ...args: s
   const file = join(import.meta.dirname, '../campaigns', `${name}.ts`)
   const { code, stdout, stderr } = await run(process.execPath, [file, '--seed=3', ...args])
   t.log(stdout + stderr)
-  t.is(code, 0, `npm run campaign -- ${name} --seed=3 ${args.join(' ')}`)
+  // A suite's summary shows only the end of its output, where the failures are but not their logs.
+  t.is(code, 0, `npm run campaign -- ${name} --seed=3 ${args.join(' ')}\n${stdout}${stderr}`)
   return stdout
 }

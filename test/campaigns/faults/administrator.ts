@@ -103,9 +103,10 @@ export class Administrator {
 }
 
 /** Whether a log line is a warning or an error about a disk or about lost data. */
-export function isAlarm(line: string): boolean {
+function isAlarm(line: string): boolean {
   return (
     /"level":([456]0|"warn|"error|"fatal)/.test(line) &&
+    !OF_THE_MACHINE.some(reason => line.includes(`"reason":"${reason}"`)) &&
     ALARMING_WORDS.test(line.replace(/"stack":"(\\.|[^"\\])*"/g, ''))
   )
 }
