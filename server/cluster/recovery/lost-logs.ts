@@ -8,7 +8,7 @@ import type { MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { report } from '../rpc/methods/replicas.ts'
 import type { Versioned } from '../state/cluster-state.ts'
 import { madeLogs } from '../state/made-logs.ts'
-import { listNodes, logOf, type PartitionRecord, parsePartition } from '../state/records.ts'
+import { listNodes, logOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import { partitionIds } from '../state/table-partitions.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivors, survey } from './survey.ts'
@@ -56,13 +56,16 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
     const lost = lostOf(answered)
     return lost && silentNodes(lost, answered)
   })
-  const lost = lostOf(survivors)
-  if (!lost)
+  const suspects = lostOf(survivors)
+  if (!suspects)
     throw new FatalError(
       'No storage node of this version can list the logs. Start the storage nodes, and see that NATS answers. If most ' +
         'of its servers are gone for good, replace it with an empty one.',
     )
 
+  // A log is dropped after its record is deleted, so this rules out the partitions that were deleted in the meantime.
+  const remaining = new Set((await metadata.list(keys.PARTITIONS)).map(({ key }) => key))
+  const lost = suspects.filter(({ id }) => remaining.has(partitionKey(id)))
   const partitions = new Map(records.map(each => [each.record.id, each]))
   const tables = await findTables(partitions, new Set(lost.map(({ id }) => id)), deps)
   return tables.length === 0 ? undefined : { survivors, silent: silentNodes(lost, survivors), tables, partitions }

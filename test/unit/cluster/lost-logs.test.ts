@@ -1,0 +1,37 @@
+import test from 'ava'
+import { systemClock } from '../../../server/base/clock.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { findDamage } from '../../../server/cluster/recovery/lost-logs.ts'
+import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
+import { FILE_MADE, madeKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { NODES, TABLES } from '../../../server/ports/metadata/keys.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+
+/** Examines a table whose index has no log. `meanwhile` runs just before the node lists the logs. */
+async function examine(meanwhile) {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const records = {
+    [`${NODES}a`]: { node: 'a', address: 'a' },
+    [`${TABLES}orders`]: { partitions: [{ id: 'items' }], globalIndexes: [{ partitions: [{ id: 'index' }] }] },
+    [partitionKey('items')]: { id: 'items', replicas: ['a'] },
+    [partitionKey('index')]: { id: 'index', replicas: ['a'] },
+  }
+  const puts = Object.entries(records).map(([key, record]) => ({ key, value: JSON.stringify(record) }))
+  await metadata.commit({ guards: [], puts: [...puts, { key: madeKey('index', 'a'), value: FILE_MADE }] })
+  const ask = async (_address, method) => {
+    if (method !== nodeFacts) return []
+    await meanwhile(metadata)
+    return { files: ['items'], logs: ['items'], hasCrashed: false }
+  }
+  return findDamage({ metadata, client: { ask }, clock: systemClock }, { without: [], patienceMs: 0 })
+}
+
+test('a log that no node lists is lost', async t => {
+  const { tables } = await examine(() => {})
+  const lost = tables[0].partitions.filter(({ isLost }) => isLost).map(({ record }) => record.id)
+  t.deepEqual(lost, ['index'])
+})
+
+test('the log of a partition that is deleted during the examination is not lost', async t => {
+  t.is(await examine(metadata => metadata.commit({ guards: [], deletes: [partitionKey('index')] })), undefined)
+})
