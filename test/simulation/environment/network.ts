@@ -60,7 +60,11 @@ export class Network {
       const link = new Link(this, from, there)
       this.#links.add(link)
       listener.accept(link.far as unknown as Socket)
-      back(() => link.isBroken || connected(link.near as unknown as Socket))
+      back(() => {
+        if (link.isBroken) return
+        connected(link.near as unknown as Socket)
+        for (const bytes of link.near.unread.splice(0)) link.near.receive(bytes)
+      })
     })
   }
 
@@ -149,7 +153,7 @@ class Link {
     to.due = due + TURN_MS
     this.#network.deliver(from.process.name, to.process.name, due - time.now, () => {
       if (this.isBroken || to.isClosed) return
-      to.process.event(() => to.isClosed || to.emit('data', bytes))
+      to.process.event(() => to.receive(bytes))
     })
   }
 
@@ -185,12 +189,18 @@ class End extends EventEmitter {
   isClosed = false
   /** The arrival time of the last message to this end. */
   due = 0
+  /** The data that has arrived before anybody reads it. */
+  readonly unread: Buffer[] = []
   readonly #link: Link
 
   constructor(link: Link, process: Process) {
     super()
     this.#link = link
     this.process = process
+  }
+
+  receive(bytes: Buffer): void {
+    if (!this.isClosed && !this.emit('data', bytes)) this.unread.push(bytes)
   }
 
   /** Like the kernel, it copies the bytes. The caller reuses its buffer. */
