@@ -25,8 +25,10 @@ const PACE_MS = 1000
 const RECOVERY_MS = 120_000
 const SLOWLY = { pauseMs: 1000 }
 const BALLAST_ITEMS = 8
-/** The ballast of a split lies in one of this many ranges of hashes, so that it fills one partition. */
-const RANGES = 64
+/** The ballast of a split lies in one of this many ranges of hashes. A wide range might belong to two partitions. */
+const RANGES = 16_384
+/** Consecutive splits are this many ranges apart. */
+const STRIDE = 10_125
 const TableName = TABLE
 
 if (!process.env.AWS_ENDPOINT_URL_DYNAMODB) throw new Error('The Secret of the AccessKey has no endpoint.')
@@ -86,7 +88,7 @@ const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } 
   },
 
   async split() {
-    const range = (37 * ++splits) % RANGES
+    const range = (STRIDE * ++splits) % RANGES
     const keys: string[] = []
     for (let i = 0; keys.length < BALLAST_ITEMS; i++)
       if (Math.floor((hashOf(`ballast ${i}`) * RANGES) / 2 ** 32) === range) keys.push(`ballast ${i}`)
