@@ -47,9 +47,9 @@ const START_MS = 120_000
 const LOOK_MS = 200
 /**
  * The sizes of the shared disk and of the last storage node's own disk. The small one must hold the partitions that splits
- * and merges leave behind, or it is full before its fault.
+ * and merges leave behind, or it is full before its fault. RocksDB allocates more than 4 MiB for each that is open.
  */
-const DISK_MB = { all: 4096, small: 512 }
+const DISK_MB = { all: 4096, small: 1024 }
 
 export class Site {
   readonly cluster: TavolaCluster
