@@ -27,6 +27,8 @@ export type EtcdOptions = Distance & {
 
 /** A log entry must fit in one request. */
 const MAX_REQUEST_BYTES = 16 * 1024 * 1024
+const TRANSFER_MS = 5000
+const TRANSFER_ATTEMPTS = 12
 
 type Place = { name: string; client: string; peer: string; host: string; enter: string[] }
 type Member = { ID: string; peerURLs: string[] }
@@ -73,9 +75,21 @@ export class EtcdCluster {
 
   /** Makes a member the leader. Its loss then takes longest, because a new leader renews all leases. */
   async leadFrom(index: number): Promise<void> {
+    // Raft abandons a transfer to a member that lags. etcd then never answers, so the transfer is repeated.
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#transferLeadership(index, AbortSignal.timeout(TRANSFER_MS))
+      } catch (error) {
+        if (attempt === TRANSFER_ATTEMPTS || (error as Error).name !== 'TimeoutError') throw error
+      }
+    }
+  }
+
+  async #transferLeadership(index: number, signal: AbortSignal): Promise<void> {
     const { urls } = this
     const ask = async (url: string, path: string, body = {}) => {
-      const response = await fetch(`${url}/v3/maintenance/${path}`, { method: 'POST', body: JSON.stringify(body) })
+      const options = { method: 'POST', body: JSON.stringify(body), signal }
+      const response = await fetch(`${url}/v3/maintenance/${path}`, options)
       if (!response.ok) throw new Error(`etcd refuses ${path}: ${await response.text()}`)
       return (await response.json()) as { header: { member_id: string }; leader: string }
     }

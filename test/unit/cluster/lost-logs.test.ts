@@ -2,13 +2,14 @@ import test from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { findDamage } from '../../../server/cluster/recovery/lost-logs.ts'
+import type { RecoveryDeps } from '../../../server/cluster/recovery/survey.ts'
 import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
 import { FILE_MADE, madeKey, partitionKey } from '../../../server/cluster/state/records.ts'
 import { NODES, TABLES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 
 /** Examines a table whose index has no log. `meanwhile` runs just before the node lists the logs. */
-async function examine(meanwhile) {
+async function examine(meanwhile: (metadata: LocalMetadata) => unknown) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const records = {
     [`${NODES}a`]: { node: 'a', address: 'a' },
@@ -18,17 +19,18 @@ async function examine(meanwhile) {
   }
   const puts = Object.entries(records).map(([key, record]) => ({ key, value: JSON.stringify(record) }))
   await metadata.commit({ guards: [], puts: [...puts, { key: madeKey('index', 'a'), value: FILE_MADE }] })
-  const ask = async (_address, method) => {
+  const ask = async (_address: string, method: unknown) => {
     if (method !== nodeFacts) return []
     await meanwhile(metadata)
     return { files: ['items'], logs: ['items'], hasCrashed: false }
   }
-  return findDamage({ metadata, client: { ask }, clock: systemClock }, { without: [], patienceMs: 0 })
+  const deps = { metadata, client: { ask }, clock: systemClock } as unknown as RecoveryDeps
+  return findDamage(deps, { without: [], patienceMs: 0 })
 }
 
 test('a log that no node lists is lost', async t => {
-  const { tables } = await examine(() => {})
-  const lost = tables[0].partitions.filter(({ isLost }) => isLost).map(({ record }) => record.id)
+  const damage = await examine(() => {})
+  const lost = damage!.tables[0]!.partitions.filter(({ isLost }) => isLost).map(({ record }) => record.id)
   t.deepEqual(lost, ['index'])
 })
 
