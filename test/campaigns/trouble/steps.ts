@@ -25,7 +25,10 @@ const socket = connect({ host: 'tavola.tavola.svc', port: 8443 }, () => {
 
 export const UPGRADE = planned(({ tavola }) => tavola.upgrade())
 
-/** These steps restart pods. */
+/**
+ * These steps are taken once. Most restart pods. The splits are among them, because a table with a stream never merges
+ * its partitions, and each partition needs memory and descriptors.
+ */
 export const DISRUPTIONS: Record<string, Step> = {
   'drain-1': planned(({ tavola }) => drain(tavola, 'node1')),
   'drain-2': planned(({ tavola }) => drain(tavola, 'node2')),
@@ -33,11 +36,13 @@ export const DISRUPTIONS: Record<string, Step> = {
   'dead-node': accident(killBusiestNode),
   'storage-volume': accident(({ tavola }) => deleteVolumeOf(tavola, 'default-pool-1')),
   'nats-volume': accident(({ tavola }) => deleteVolumeOf(tavola, 'tavola-nats-2')),
+  'split-1': planned(split),
+  'split-2': planned(split),
 }
 
-/** These steps leave the existing pods running. */
+/** These steps leave the existing pods running, and the tables as they were. */
 export const ROUTINE: Record<string, Step> = {
-  split: planned(({ teams }) => Promise.all(teams.map(team => team.ask('split')))),
+  'temporary-table': planned(({ tavola, teams }) => Promise.all(teams.map(team => splitAndDelete(tavola, team)))),
   certificates: planned(renewCertificates),
   pool: planned(growAndShrink),
   'encryption-key': planned(rotateEncryptionKey),
@@ -68,6 +73,20 @@ async function deleteVolumeOf(tavola: Installation, pod: string): Promise<void> 
   const old = await volumeOf()
   await tavola.kubectl(`delete pvc/${claim} pod/${pod} --timeout=5m`)
   await waitFor('the pod has a new volume', volumeOf, volume => volume !== '' && volume !== old, SLOWLY)
+}
+
+async function split({ teams }: Scene): Promise<void> {
+  await Promise.all(teams.map(team => team.ask('split')))
+}
+
+/** The team creates a table, and deletes it when it has split. */
+async function splitAndDelete(tavola: Installation, team: Team): Promise<void> {
+  const name = await team.ask('createTemporary')
+  const path = `{.items[?(@.status.tableName=="${name}")].status.partitions}`
+  const command = `kubectl get tables.tavola.dev --namespace ${team.application.team} --output 'jsonpath=${path}'`
+  const countPartitions = async () => Number(await tavola.terminal.run(command))
+  await waitFor(`${name} has split`, countPartitions, count => count > 1, SLOWLY)
+  await team.ask('deleteTemporary')
 }
 
 /** Replaces both certificates and the administrator's key. */

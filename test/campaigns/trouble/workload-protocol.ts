@@ -15,6 +15,9 @@ export type Answers = {
   end: Counts
   /** Fills a partition of the table under load until it has split. */
   split: null
+  /** Creates a table whose only partition is too large, and returns its name. */
+  createTemporary: string
+  deleteTemporary: null
   /** Takes a backup, restores it and compares the result with the table. */
   restore: null
 }

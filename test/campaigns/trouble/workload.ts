@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import { DynamoDB, paginateScan, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
+import { DynamoDB, paginateScan, waitUntilTableExists, waitUntilTableNotExists } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import { RETRYING } from '../../helpers/clients.ts'
 import { randomOf } from '../../helpers/random.ts'
@@ -13,7 +13,7 @@ import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, STREAMS, TABLE } from '../crash/api.ts'
 import { apiBy, type Client, TIMEOUTS } from '../faults/clients.ts'
 import { Load } from '../faults/load.ts'
-import { hashOf, keyOf } from '../faults/table.ts'
+import { CREATE, hashOf, keyOf } from '../faults/table.ts'
 import { Tally } from '../faults/tally.ts'
 import { Verifier } from '../faults/verifier.ts'
 import { shardsOf } from '../streams/consumer.ts'
@@ -36,6 +36,7 @@ const seed = Number(process.argv[2])
 // The Secret allows ten attempts, but a planned step must need no more than the SDK's own default.
 const settings = { ...RETRYING, requestHandler: { ...TIMEOUTS, throwOnRequestTimeout: true } }
 const db = new DynamoDB(settings)
+const WAITER = { client: db, minDelay: 1, maxDelay: 2, maxWaitTime: 300 }
 const client: Client = { server: 'the Service', dynamodb: db, once: new DynamoDB({ ...settings, maxAttempts: 1 }) }
 const streams = new DynamoDBStreams(settings) as unknown as DynamoDB
 const itemsApi = apiBy({ ...client, once: db }, new Tally())
@@ -51,6 +52,7 @@ await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification: 
 let steps = 0
 let splits = 0
 let running: { load: Load; backup: string } | undefined
+const temporaryName = () => `Temporary${steps}`
 
 const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } = {
   async begin() {
@@ -95,10 +97,27 @@ const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } 
     const stream = (await db.describeTable({ TableName })).Table!.LatestStreamArn!
     const countShards = async () => (await shardsOf(api, stream)).length
     const before = await countShards()
-    const data = { S: randomBytes((0.75 * SPLIT_BYTES) / BALLAST_ITEMS).toString('hex') }
-    for (const key of keys) await db.putItem({ TableName, Item: { ...keyOf(key), data } })
+    await putBallast(TableName, keys)
     await waitFor('the stream has new shards', countShards, count => count > before, SLOWLY)
     for (const key of keys) await db.deleteItem({ TableName, Key: keyOf(key) })
+    return null
+  },
+
+  async createTemporary() {
+    const TableName = temporaryName()
+    // The partitions of a table with a stream would remain for a day after its deletion.
+    await db.createTable({ ...CREATE, TableName, StreamSpecification: undefined })
+    await waitUntilTableExists(WAITER, { TableName })
+    await putBallast(
+      TableName,
+      Array.from({ length: BALLAST_ITEMS }, (_, i) => `ballast ${i}`),
+    )
+    return TableName
+  },
+
+  async deleteTemporary() {
+    await db.deleteTable({ TableName: temporaryName() })
+    await waitUntilTableNotExists(WAITER, { TableName: temporaryName() })
     return null
   },
 
@@ -106,7 +125,7 @@ const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } 
     const BackupArn = await startBackup()
     await untilAvailable(BackupArn)
     await db.restoreTableFromBackup({ BackupArn, TargetTableName: 'Restored' })
-    await waitUntilTableExists({ client: db, minDelay: 1, maxDelay: 2, maxWaitTime: 300 }, { TableName: 'Restored' })
+    await waitUntilTableExists(WAITER, { TableName: 'Restored' })
     assert.deepEqual(await itemsOf('Restored'), await itemsOf(TableName))
     return null
   },
@@ -121,6 +140,12 @@ for await (const command of createInterface({ input: process.stdin })) {
   )
 }
 process.exit()
+
+/** Together, the items are half as large again as a full partition. */
+async function putBallast(TableName: string, keys: string[]): Promise<void> {
+  const data = { S: randomBytes((0.75 * SPLIT_BYTES) / keys.length).toString('hex') }
+  for (const key of keys) await db.putItem({ TableName, Item: { ...keyOf(key), data } })
+}
 
 /** A table refuses a backup while it is being split. */
 async function startBackup(): Promise<string> {
