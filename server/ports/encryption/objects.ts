@@ -2,6 +2,7 @@
  * Encrypts the objects of backups and archives. Callers see the plaintext, so their checksums stay valid when an object
  * is encrypted again in place. A stored object is a line of JSON with the wrapped keys, followed by the ciphertext.
  */
+import { forEachAtOnce } from '../../base/concurrency.ts'
 import type { Signal } from '../../base/signal.ts'
 import { getWhole, type ObjectEntry, ObjectMissing, type ObjectStore } from '../objects/objects.ts'
 import { keyIdOf } from './data-key.ts'
@@ -12,6 +13,12 @@ import type { TableKeys } from './table-keys.ts'
 
 const MAGIC = '{"tavolaEncrypted":1,'
 const FOLDERS = ['backups', 'archives']
+/** An archive has many small objects. One at a time, the store's latency would decide how long a rotation takes. */
+const BATCH_OBJECTS = 16
+/** A batch is held in memory, so it ends with the object that reaches this size. */
+const BATCH_BYTES = 4 * 1024 * 1024
+
+export type Batch = { names: string[]; bytes: number }
 
 export class EncryptedObjects implements ObjectStore {
   readonly #store: ObjectStore
@@ -49,14 +56,16 @@ export class EncryptedObjects implements ObjectStore {
     return this.#inTurn(name, () => this.#store.delete(name))
   }
 
-  /** Rewrites a table's objects that do not use the key `keyId`, and yields the size of each object it has read. */
-  async *reencrypt(tableId: string, keyId: number, signal: Signal): AsyncIterable<number> {
+  /** Rewrites a table's objects that do not use the key `keyId`, and yields each batch that it has read. */
+  async *reencrypt(tableId: string, keyId: number, signal: Signal): AsyncIterable<Batch> {
     // Puts that began before the rotation must be in the list.
     await Promise.allSettled(this.#changes.values())
     for (const folder of FOLDERS)
-      for await (const { name, size } of this.#store.list(`${folder}/${tableId}/`)) {
-        await this.#inTurn(name, () => this.#rewrite(name, keyId, signal))
-        yield size
+      for await (const batch of batchesOf(this.#store.list(`${folder}/${tableId}/`))) {
+        await forEachAtOnce(batch.names, BATCH_OBJECTS, name =>
+          this.#inTurn(name, () => this.#rewrite(name, keyId, signal)),
+        )
+        yield batch
       }
   }
 
@@ -89,6 +98,18 @@ export class EncryptedObjects implements ObjectStore {
     this.#changes.set(name, done)
     await done.finally(() => this.#changes.get(name) === done && this.#changes.delete(name))
   }
+}
+
+async function* batchesOf(entries: AsyncIterable<ObjectEntry>): AsyncIterable<Batch> {
+  let batch: Batch = { names: [], bytes: 0 }
+  for await (const { name, size } of entries) {
+    batch.names.push(name)
+    batch.bytes += size
+    if (batch.names.length < BATCH_OBJECTS && batch.bytes < BATCH_BYTES) continue
+    yield batch
+    batch = { names: [], bytes: 0 }
+  }
+  if (batch.names.length > 0) yield batch
 }
 
 /** Object names begin with one of FOLDERS and the table's id (services/backup/records.ts). */

@@ -77,9 +77,9 @@ export class BackupEncryption {
     const signal = abortedWhen(() => this.#signal.aborted || this.#jobs.get(tableId) !== job)
     const run = async () => {
       const pacer = new Pacer(clock, encryption.settings.bytesPerSecond)
-      for await (const bytes of objects.reencrypt(tableId, keyId, signal)) {
+      for await (const { names, bytes } of objects.reencrypt(tableId, keyId, signal)) {
         signal.throwIfAborted()
-        job.objects += 1
+        job.objects += names.length
         await sleep(clock, pacer.charge(bytes))
       }
       job.isDone = true

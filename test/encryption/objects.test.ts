@@ -1,0 +1,71 @@
+/** How a rotation rewrites the objects of backups and archives. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import test from 'ava'
+import { silent } from '../../server/base/logger.ts'
+import { systemRandom } from '../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../server/base/signal.ts'
+import { DataKey } from '../../server/ports/encryption/data-key.ts'
+import { EncryptedObjects } from '../../server/ports/encryption/objects.ts'
+import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
+import { TableKeys } from '../../server/ports/encryption/table-keys.ts'
+import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
+import { MemoryObjectStore } from '../../server/ports/objects/memory.ts'
+import { getWhole } from '../../server/ports/objects/objects.ts'
+import { ManualClock } from '../helpers/manual-clock.ts'
+
+const MIB = 2 ** 20
+
+/** Each put takes a turn of the event loop. */
+class SlowStore extends MemoryObjectStore {
+  running = 0
+  mostRunning = 0
+  failing: string | undefined
+
+  override async put(name: string, bytes: Uint8Array): Promise<void> {
+    if (name === this.failing) throw new Error('The store is down.')
+    this.mostRunning = Math.max(this.mostRunning, ++this.running)
+    await nextTurn()
+    await super.put(name, bytes)
+    this.running -= 1
+  }
+}
+
+/** Stores objects, and then gives their table a new key. */
+async function rotated(count: number, size: number) {
+  const master = new DataKey()
+  const providers = [new FileKeyProvider(async () => [{ name: 'default', key: master }])]
+  const deps = { metadata: new LocalMetadata(':memory:', systemRandom), clock: new ManualClock(), logger: silent }
+  const keys = new TableKeys(deps, { providers, bytesPerSecond: 1, checkMs: 1 })
+  const store = new SlowStore()
+  const objects = new EncryptedObjects(store, keys)
+  const names = Array.from({ length: count }, (_, i) => `archives/id/${i}`)
+  await keys.rotate('id', undefined, { isComplete: true })
+  for (const name of names) await objects.put(name, Buffer.alloc(size, name))
+  await keys.rotate('id', await keys.read('id'), { isComplete: false })
+  const { keyId } = (await keys.read('id'))!.record.keys
+  return { store, objects, names, keyId, rewrite: () => Array.fromAsync(objects.reencrypt('id', keyId, NEVER_ABORTED)) }
+}
+
+for (const { count, size, atOnce } of [
+  { count: 40, size: 100, atOnce: 16 },
+  { count: 5, size: 2 * MIB, atOnce: 2 },
+])
+  test(`objects of ${size} bytes are rewritten ${atOnce} at a time`, async t => {
+    const { store, objects, names, keyId, rewrite } = await rotated(count, size)
+    const batches = await rewrite()
+    t.is(store.mostRunning, atOnce)
+    t.deepEqual(batches.flatMap(batch => batch.names).sort(), names.toSorted())
+    for (const name of names) {
+      const [header] = (await getWhole(store, name)).toString('latin1').split('\n', 1)
+      t.is(JSON.parse(header!).keys.keyId, keyId)
+      t.true((await getWhole(objects, name)).equals(Buffer.alloc(size, name)))
+    }
+  })
+
+test('a failed rewrite is reported when the others of its batch have ended', async t => {
+  const { store, names, rewrite } = await rotated(10, 100)
+  store.failing = names[5]
+  await t.throwsAsync(rewrite, { message: 'The store is down.' })
+  t.is(store.running, 0)
+})
