@@ -21,6 +21,11 @@ import {
 /** These errors are expected from conflicts or insufficient funds. */
 const REFUSALS = ['TransactionCanceledException', 'TransactionConflictException', 'TransactionInProgressException']
 
+/** A token lasts ten minutes. After that, a repeated transfer is a new one. This leaves a minute for the repetition. */
+const REPEATABLE_MS = 9 * 60_000
+
+type Transfer = { request: object; sentAt: number }
+
 export type Counts = { done: number; refused: number; audits: number; replays: number }
 
 export class Teller {
@@ -29,9 +34,9 @@ export class Teller {
   /** Counts acknowledged and interrupted single writes. */
   readonly touches: Touches = { sure: 0, unsure: 0 }
   /** Transfers without a response. */
-  #unsure: object[] = []
+  #unsure: Transfer[] = []
   /** A sample of acknowledged transfers to retry. */
-  #sure: object[] = []
+  #sure: Transfer[] = []
 
   constructor(choices: Random) {
     this.#choices = choices
@@ -48,8 +53,9 @@ export class Teller {
 
   /** Retries the interrupted transfers, and some acknowledged ones, which must have no effect. */
   async repeat(api: Api): Promise<void> {
-    for (const request of this.#unsure.splice(0)) await this.#repeatOne(api, request)
-    for (const request of this.#sure.splice(0)) {
+    const isRecent = ({ sentAt }: Transfer) => Date.now() - sentAt < REPEATABLE_MS
+    for (const { request } of this.#unsure.splice(0).filter(isRecent)) await this.#repeatOne(api, request)
+    for (const { request } of this.#sure.splice(0).filter(isRecent)) {
       if (!(await this.#repeatOne(api, request)))
         throw new Error('a transfer that was answered is refused when repeated')
     }
@@ -108,10 +114,11 @@ export class Teller {
     const actions = [update(0, givers * amount), ...Array.from({ length: givers }, (_, i) => give(i + 1))]
     const TransactItems = this.#choices.chance(0.5) ? [...actions, entry] : [entry, ...actions]
     const request = { ClientRequestToken: token, TransactItems }
+    const transfer = { request, sentAt: Date.now() }
     try {
-      if ((await this.#attempt(api, 'TransactWriteItems', request)) && this.#sure.length < 5) this.#sure.push(request)
+      if ((await this.#attempt(api, 'TransactWriteItems', request)) && this.#sure.length < 5) this.#sure.push(transfer)
     } catch (error) {
-      if (error instanceof CutOff) this.#unsure.push(request)
+      if (error instanceof CutOff) this.#unsure.push(transfer)
       throw error
     }
   }
