@@ -1,5 +1,5 @@
 /**
- * `npm run campaign -- trouble [--minutes 60] [--only drain-1,split] [--seed 1]` lets two teams work on real kubelets
+ * `npm run campaign -- trouble [--minutes 60] [--only drain-1,pool] [--seed 1]` lets two teams work on real kubelets
  * while the installation is upgraded, drained and damaged. It needs root. `--only` runs the upgrade and then these
  * steps once.
  */

@@ -141,7 +141,7 @@ for await (const command of createInterface({ input: process.stdin })) {
 }
 process.exit()
 
-/** Together, the items are half as large again as a full partition. */
+/** Together, the items have 1.5 times the size of a full partition. */
 async function putBallast(TableName: string, keys: string[]): Promise<void> {
   const data = { S: randomBytes((0.75 * SPLIT_BYTES) / keys.length).toString('hex') }
   for (const key of keys) await db.putItem({ TableName, Item: { ...keyOf(key), data } })
