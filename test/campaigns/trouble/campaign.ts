@@ -66,6 +66,8 @@ async function setUp(terminal: Terminal, seed: number): Promise<Scene> {
     ...(await startBuckets(terminal, IMAGE, RESERVED_NODE)),
     // With the default, nodes with two cores have no room for the additional server of a rollout.
     'server.resources.requests.cpu=200m',
+    // NATS keeps published changes for a day. They can level off within the hour only at their size limit.
+    'changes.size=6Mi',
     'extraEnv[0].name=TAVOLA_SPLIT_BYTES',
   ]
   await terminal.run(`

@@ -6,11 +6,12 @@ import type { Scene } from './steps.ts'
 /** The figures by name, such as `storage descriptors`. */
 export type Levels = Record<string, number>
 
+const KIB = 2 ** 10
 const MIB = 2 ** 20
 const COMPONENTS = ['server', 'storage', 'operator', 'nats']
 /** The last third may exceed the middle one by this factor and by the slack of its unit. */
 const GROWTH = 1.2
-const SLACK: Record<string, number> = { MiB: 16, descriptors: 20, keys: 50, streams: 2, consumers: 5 }
+const SLACK: Record<string, number> = { MiB: 16, KiB: 1024, descriptors: 20, keys: 50, streams: 2, consumers: 5 }
 const MIN_SAMPLES = 6
 
 /** Each component counts with its largest pod. */
@@ -30,11 +31,17 @@ export async function measureLevels({ tavola, teams }: Scene): Promise<Levels> {
   const metric = (name: string) => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(text)![1])
   levels['etcd memory, MiB'] = metric('process_resident_memory_bytes') / MIB
   levels['etcd, descriptors'] = metric('process_open_fds')
-  levels['etcd data, MiB'] = metric('etcd_mvcc_db_total_size_in_use_in_bytes') / MIB
+  levels['etcd data, KiB'] = metric('etcd_mvcc_db_total_size_in_use_in_bytes') / KIB
   levels['etcd, keys'] = metric('etcd_debugging_mvcc_keys_total')
 
-  const nats = JSON.parse(await tavola.kubectl('exec tavola-nats-0 -- wget -q -O - http://127.0.0.1:8222/jsz'))
-  levels['nats data, MiB'] = nats.bytes / MIB
+  const url = 'http://127.0.0.1:8222/jsz?streams=true'
+  const nats = JSON.parse(await tavola.kubectl(`exec tavola-nats-0 -- wget -q -O - '${url}'`))
+  const streams: { name: string; state: { bytes: number } }[] = nats.account_details.flatMap(
+    (account: { stream_detail?: object[] }) => account.stream_detail ?? [],
+  )
+  const kibibytesOf = (some: typeof streams) => some.reduce((sum, { state }) => sum + state.bytes, 0) / KIB
+  levels['nats changes, KiB'] = kibibytesOf(streams.filter(({ name }) => name.includes('-changes-')))
+  levels['nats logs, KiB'] = kibibytesOf(streams.filter(({ name }) => !name.includes('-changes-')))
   levels['nats, streams'] = nats.streams
   levels['nats, consumers'] = nats.consumers
   return levels
