@@ -9,6 +9,8 @@ export interface Clock {
   after(ms: number, task: () => void): () => void
   /** Runs `task` after the I/O events that are ready now, which is the natural end of a batch. */
   soon(task: () => void): void
+  /** Returns the milliseconds for which this thread has not been idle. It is absent where work takes no time. */
+  busyMs?(): number
 }
 
 export const systemClock: Clock = {
@@ -20,6 +22,7 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer)
   },
   soon: task => void setImmediate(task),
+  busyMs: () => performance.eventLoopUtilization().active,
 }
 
 /** The system clock for waits inside a call. Its timers keep the process alive, which may have nothing else to do. */

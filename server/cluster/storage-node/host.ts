@@ -4,6 +4,8 @@ import pLimit from 'p-limit'
 import type { FileSystem } from '../../base/filesystem.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
+import type { Job } from '../../base/scheduler/job.ts'
+import { Scheduler } from '../../base/scheduler/scheduler.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import { Differing, type DigestAnswer, type DigestQuestion, type Finding } from '../../engine/replica/digest.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
@@ -53,6 +55,7 @@ const DISK_USAGE_MS = 2000
 const USAGE_MS_PER_FILE = 20
 
 type OwnDeps =
+  | 'scheduler'
   | 'files'
   | 'followers'
   | 'disk'
@@ -86,6 +89,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
 }
 
 export class PartitionHost {
+  readonly scheduler: Scheduler
   readonly scrubber: Scrubber
   readonly space: SpaceGuard
   readonly shrinker: Shrinker
@@ -146,7 +150,9 @@ export class PartitionHost {
     const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
     this.#idleFiles = folder === undefined ? undefined : idleFiles
     this.#ends = new EndJournal(clock)
+    this.scheduler = new Scheduler(deps)
     const own = {
+      scheduler: this.scheduler,
       maxFormat,
       conversion: this.conversion,
       newFormat,
@@ -171,6 +177,13 @@ export class PartitionHost {
       this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, files, hosted })
     const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
     this.scrubber = new Scrubber({ ...deps, digest, hosted }, scrubbing)
+  }
+
+  /** Runs `job` on the replicas that are open and sound. Returns a function that wakes it for one of them. */
+  addJob(job: Job<Replica>): (replica: Replica) => void {
+    const has = (replica: Replica) =>
+      !replica.closed && !replica.damage && this.#hosted.get(replica.partition)?.holds(replica) === true
+    return this.scheduler.add(job, { all: () => this.replicas(), has })
   }
 
   /**

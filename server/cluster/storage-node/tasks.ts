@@ -14,6 +14,7 @@ export type ProcessTasks = {
 /** Returns the tasks in the order in which they start. They run while the host is open. */
 export function storageNodeTasks(host: PartitionHost, others?: ProcessTasks): BackgroundTask[] {
   return [
+    host.scheduler,
     host.followerProgress,
     host.logWatch,
     host.logEnds,

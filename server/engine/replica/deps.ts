@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { Scheduler } from '../../base/scheduler/scheduler.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../ports/encryption/records.ts'
@@ -24,7 +25,8 @@ export type ReplicaDeps = {
   peers: Peers
   /** Without them, vector indexes are stored but cannot be searched. */
   vectorThreads?: VectorThreads
-  /** The replicas of a process share this. Without it, a backfill yields only to its own leader's requests. */
+  /** The replicas of a process share these two. Without them, each leader schedules its own work. */
+  scheduler?: Scheduler
   requests?: RecentRequests
   clock: Clock
   tracer: Tracer

@@ -1,0 +1,69 @@
+/** Keeps the steps that are ready, and starts them one by one when the policy allows it. */
+import type { Clock } from '../clock.ts'
+import type { JobKind, PageSize, Task } from './job.ts'
+import { Policy } from './policy.ts'
+
+/** A step that lasts longer than this is waiting for something, so the next one starts beside it. */
+const HEAD_START_MS = 2
+
+type Ready = { kind: JobKind; isUrgent: boolean; start(page: PageSize): void }
+
+export class Dispatcher {
+  readonly #clock: Clock
+  readonly #hasRequests: () => boolean
+  readonly #policy = new Policy()
+  /** The ready steps of each job, oldest first. No queue is empty. */
+  readonly #queues = new Map<string, Ready[]>()
+  #cancelTimer = () => {}
+  #isDeciding = false
+  /** The step that was started last, while it has its head start. */
+  #latest: Ready | undefined
+
+  constructor(clock: Clock, hasRequests: () => boolean) {
+    this.#clock = clock
+    this.#hasRequests = hasRequests
+  }
+
+  /** Calls `step` when its turn has come, and settles like it. */
+  async inTurn<T>(kind: JobKind, task: Task, step: (page: PageSize) => Promise<T>): Promise<T> {
+    const turn = Promise.withResolvers<PageSize>()
+    const ready = { kind, isUrgent: task.isUrgent?.() ?? false, start: turn.resolve }
+    if (!this.#queues.get(kind.name)?.push(ready)) this.#queues.set(kind.name, [ready])
+    if (!this.#latest) this.#decideSoon()
+    try {
+      return await step(await turn.promise)
+    } finally {
+      if (this.#latest === ready) this.#decideSoon()
+    }
+  }
+
+  /** Requests that have arrived are served first, even if steps never wait for anything. */
+  #decideSoon(): void {
+    this.#cancelTimer()
+    this.#latest = undefined
+    if (this.#isDeciding) return
+    this.#isDeciding = true
+    this.#clock.soon(() => this.#decide())
+  }
+
+  #decide(): void {
+    this.#isDeciding = false
+    if (this.#queues.size === 0) return
+    const clock = this.#clock
+    const candidates = [...this.#queues].map(([name, queue]) => ({
+      name,
+      queue,
+      priority: queue[0]!.kind.priority,
+      isUrgent: queue.some(({ isUrgent }) => isUrgent),
+    }))
+    const load = { now: clock.monotonic(), busyMs: clock.busyMs?.() ?? 0, hasRequests: this.#hasRequests() }
+    const decision = this.#policy.decide(load, candidates)
+    this.#cancelTimer = clock.after(decision.kind === 'wait' ? decision.ms : HEAD_START_MS, () => this.#decideSoon())
+    if (decision.kind === 'wait') return
+    // The partitions of a job take turns, so those ahead of an urgent one are hurried with it.
+    const { name, queue } = decision.candidate
+    this.#latest = queue.shift()!
+    if (queue.length === 0) this.#queues.delete(name)
+    this.#latest.start(decision.page)
+  }
+}

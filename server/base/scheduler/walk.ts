@@ -1,0 +1,75 @@
+/** Finds the partitions on which a job is due, and runs a task for each. A partition that is not due costs one call. */
+import type { Clock } from '../clock.ts'
+import type { Logger } from '../logger.ts'
+import { Periodic } from '../periodic.ts'
+import type { Job, Target, Targets, Task } from './job.ts'
+
+/** A process with thousands of partitions walks less often. */
+const MS_PER_TARGET = 1
+
+export type WalkDeps = { clock: Clock; logger: Logger; run(task: Task): Promise<void> }
+
+export class Walk<T extends Target> extends Periodic {
+  readonly #job: Job<T>
+  readonly #targets: Targets<T>
+  readonly #deps: WalkDeps
+  /** The targets that have a task, and whether they were woken during it. */
+  readonly #running = new Map<T, boolean>()
+  readonly #retryAt = new WeakMap<T, number>()
+
+  constructor(job: Job<T>, targets: Targets<T>, deps: WalkDeps) {
+    const onError = (err: Error) => deps.logger.error({ err, job: job.name }, 'a background job cannot find its work')
+    super(deps.clock, job.everyMs, () => this.#walk(), onError)
+    this.#job = job
+    this.#targets = targets
+    this.#deps = deps
+  }
+
+  /** Begins the work on `target` now if it is due, unless it is pausing after a failure. */
+  wake(target: T): void {
+    if (this.#running.has(target)) this.#running.set(target, true)
+    else this.#consider(target)
+  }
+
+  #walk(): void {
+    let count = 0
+    for (const target of this.#targets.all()) {
+      count += 1
+      if (!this.#running.has(target)) this.#consider(target)
+    }
+    this.runAfter(Math.max(this.#job.everyMs, count * MS_PER_TARGET))
+  }
+
+  #consider(target: T): void {
+    if (this.#isDue(target) && (this.#retryAt.get(target) ?? 0) <= this.#deps.clock.monotonic()) void this.#work(target)
+  }
+
+  #isDue(target: T): boolean {
+    return this.isStarted && this.#targets.has(target) && this.#job.isDue(target)
+  }
+
+  async #work(target: T): Promise<void> {
+    const { clock, run } = this.#deps
+    const job = this.#job
+    const dueAt = clock.monotonic()
+    this.#running.set(target, false)
+    await run({
+      partition: target.partition,
+      step: async page => (this.#isDue(target) ? job.step(target, page) : { more: false }),
+      isUrgent: () => job.isUrgent?.(target, clock.monotonic() - dueAt) ?? false,
+    }).catch(error => this.#failed(target, error))
+    const isWoken = this.#running.get(target)
+    this.#running.delete(target)
+    if (isWoken) this.#consider(target)
+  }
+
+  #failed(target: T, err: Error): void {
+    const { clock, logger } = this.#deps
+    const { name: job, warning, retryMs = 0 } = this.#job
+    this.#retryAt.set(target, clock.monotonic() + retryMs)
+    const fields = { err, job, partition: target.partition }
+    // Closing a partition interrupts its steps.
+    if (warning && this.isStarted && this.#targets.has(target)) logger.warn(fields, warning)
+    else logger.debug(fields, 'a background job was interrupted')
+  }
+}

@@ -1,0 +1,143 @@
+import test from 'ava'
+import { sleep } from '../../../server/base/clock.ts'
+import { type Logger, silent } from '../../../server/base/logger.ts'
+import type { Job } from '../../../server/base/scheduler/job.ts'
+import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
+import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
+
+type Part = { partition: string; left: number }
+
+const FOREVER = new Promise<never>(() => {})
+
+/** `left` is the number of steps that each partition needs. */
+function given(...left: number[]) {
+  const clock = new ManualClock()
+  const warnings: unknown[] = []
+  const logger: Logger = { ...silent, warn: (_: unknown, message?: string) => void warnings.push(message) }
+  const scheduler = new Scheduler({ clock, logger })
+  const parts = left.map((left, i) => ({ partition: `p${i}`, left }))
+  const open = new Set(parts)
+  const steps: string[] = []
+  function add(name: string, job: Partial<Job<Part>> = {}, wait?: (part: Part) => Promise<void> | undefined) {
+    const step = async (part: Part) => {
+      steps.push(`${name} ${part.partition}`)
+      await wait?.(part)
+      return { more: --part.left > 0, bytes: 100 }
+    }
+    const whole: Job<Part> = { name, priority: 'normal', everyMs: 1000, isDue: ({ left }) => left > 0, step, ...job }
+    return scheduler.add(whole, { all: () => open, has: part => open.has(part) })
+  }
+  scheduler.start()
+  return { clock, scheduler, parts, open, steps, warnings, add }
+}
+
+test('the partitions that are due take turns until they are done', async t => {
+  const { clock, scheduler, steps, add } = given(2, 0, 3)
+  add('a')
+  await clock.advance(1000)
+  t.deepEqual(steps, ['a p0', 'a p2', 'a p0', 'a p2', 'a p2'])
+  t.deepEqual(scheduler.statistics.get('a'), { tasks: 0, steps: 5, failures: 0, bytes: 500, delayMs: 0 })
+})
+
+test('a step that waits delays no other partition, and is not started twice', async t => {
+  const { clock, steps, add } = given(1, 2)
+  add('a', {}, ({ partition }) => (partition === 'p0' ? FOREVER : undefined))
+  await clock.advance(1002)
+  t.deepEqual(steps, ['a p0', 'a p1', 'a p1'])
+  await clock.advance(5000)
+  t.is(steps.length, 3)
+})
+
+test('a lane runs one task at a time, its jobs take turns, and other jobs pass it', async t => {
+  const { clock, steps, add } = given(99, 99)
+  const step = (name: string) => async (part: Part) => {
+    steps.push(`${name} ${part.partition}`)
+    await sleep(clock, 100)
+    return { more: false }
+  }
+  for (const name of ['a', 'b']) add(name, { lane: 'disk', step: step(name) })
+  add('free', { step: step('free') })
+  await clock.advance(1099)
+  t.deepEqual(steps.splice(0), ['a p0', 'free p0', 'free p1'])
+  await clock.advance(400)
+  t.deepEqual(steps, ['b p0', 'a p1', 'b p1'])
+})
+
+test('a rate limits a job across its partitions', async t => {
+  const { clock, steps, add } = given(3, 100)
+  add('a', { lane: 'a', rate: 1000 })
+  await clock.advance(1450)
+  t.deepEqual(steps, ['a p0', 'a p0', 'a p0', 'a p1', 'a p1'])
+})
+
+test('a failure is logged, frees the lane, and pauses only its partition', async t => {
+  const { clock, scheduler, parts, steps, warnings, add } = given(1, 1)
+  const fail = ({ partition }: Part) => (partition === 'p0' ? Promise.reject(new Error('no room')) : undefined)
+  const wake = add('a', { lane: 'a', retryMs: 5000, warning: 'it failed' }, fail)
+  await clock.advance(5500)
+  wake(parts[0]!)
+  await flushTasks()
+  t.deepEqual([steps, warnings], [['a p0', 'a p1'], ['it failed']])
+  await clock.advance(500)
+  t.is(scheduler.statistics.get('a')!.failures, 2)
+})
+
+test('a job can be woken at once, also during its last step', async t => {
+  const { clock, parts, steps, add } = given(1)
+  const wake = add('a', { isDue: () => true }, () => sleep(clock, 10))
+  wake(parts[0]!)
+  await flushTasks()
+  t.is(steps.length, 1)
+  wake(parts[0]!)
+  await clock.advance(100)
+  t.is(steps.length, 2)
+})
+
+test('no step follows when a partition is closed or the scheduler is stopped', async t => {
+  const { clock, scheduler, parts, open, steps, add } = given(99, 99)
+  add('a', {}, () => sleep(clock, 100))
+  await clock.advance(1050)
+  open.delete(parts[0]!)
+  await clock.advance(100)
+  scheduler.stop()
+  await clock.advance(5000)
+  t.deepEqual(steps, ['a p0', 'a p1', 'a p1'])
+})
+
+test('steps wait while the thread is busy, and their own waits cost nothing', async t => {
+  const counts = []
+  for (const busyShare of [0, 1]) {
+    const clock = new ManualClock()
+    const busyClock = { ...clock, busyMs: () => busyShare * clock.monotonic() }
+    const scheduler = new Scheduler({ clock: busyClock, logger: silent, requests: { exist: true } })
+    const step = () => sleep(clock, 10).then(() => ({ more: true }))
+    void scheduler.run({ name: 'a', priority: 'high' }, { partition: 'p', step })
+    await clock.advance(995)
+    counts.push(scheduler.statistics.get('a')!.steps)
+  }
+  t.deepEqual(counts, [100, 25])
+})
+
+test('the caller of a task gets its error', async t => {
+  const task = { partition: 'p', step: () => Promise.reject(new Error('not leading')) }
+  await t.throwsAsync(given().scheduler.run({ name: 'a', priority: 'high' }, task), { message: 'not leading' })
+})
+
+test('a long task reports its progress and remaining time, also if each page is a task', async t => {
+  for (const isPaged of [false, true]) {
+    const { clock, scheduler } = given()
+    let done = 50
+    const step = () => sleep(clock, 500).then(() => ({ more: !isPaged && done < 99, progress: ++done / 100 }))
+    void (async () => {
+      while (done < 100) await scheduler.run({ name: 'a', priority: 'high' }, { partition: 'p', step })
+    })()
+    await clock.advance(500)
+    t.deepEqual(scheduler.reports(), [])
+    await clock.advance(4500)
+    t.deepEqual(scheduler.reports(), [
+      { job: 'a', partition: 'p', runningMs: 5000, progress: 0.6, remainingMs: 20_000 },
+    ])
+    await clock.advance(20_000)
+    t.deepEqual(scheduler.reports(), [])
+  }
+})
