@@ -34,7 +34,7 @@ export type Candidate = {
   /** Has the election run again after this time. */
   later(ms: number): void
   /** This node leads, and has adopted the record's schema. */
-  served(): void
+  served(): Promise<void>
 }
 
 export class Election {
@@ -93,6 +93,6 @@ export class Election {
     if (transfer === 'now') return
     if (transfer === 'later') candidate.later(RETRY_MS)
     await this.#leadership.serve(replica, lease)
-    candidate.served()
+    await candidate.served()
   }
 }

@@ -1,40 +1,41 @@
 /**
- * The reconcile loop of one partition on this node. Every event triggers it, and its tasks run one at a time. Its states
- * and their transitions are in partition-states.ts.
- *
- * Only tasks open or replace the replica, so it stays the same across the awaits of a task. Events outside a task
- * only make it step down, which is safe at any moment.
+ * One partition on this node. It turns calls and outcomes into the events of partition-transitions.ts, and performs the
+ * actions that result. Tasks run one at a time, and every change of the surroundings triggers a reconciliation.
  */
 
-import { invariant } from '../../base/invariant.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
-import { LeaderError, NotLeading } from '../../engine/replica/errors.ts'
+import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
-import { Behind } from '../../engine/replica/log-recovery.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { TransferState } from '../../engine/replica/replica-progress.ts'
 import { isUnreadable, SyncFailed } from '../../engine/store/failure.ts'
-import { KeyUnavailable } from '../../ports/encryption/errors.ts'
-import { LogLost, PositionConflict } from '../../ports/log/log.ts'
+import type { Lease } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
-import { NotConverted } from './conversion.ts'
 import type { HostedDeps } from './deps.ts'
-import { type Candidate, Election, RACE_RETRY_MS, RETRY_MS } from './election.ts'
+import { type Candidate, Election, RETRY_MS } from './election.ts'
 import { allowDeletion, isBeingDeleted } from './leaderless-deletion.ts'
 import { Leadership } from './leadership.ts'
 import { IncomingTransfer } from './leadership-transfer.ts'
-import { approveRepair, haltUnlessConfirmed, isDivergence } from './log-history.ts'
+import { approveRepair, haltUnlessConfirmed } from './log-history.ts'
 import { LogState } from './log-state.ts'
 import { openReplica } from './open-replica.ts'
 import { removePartition } from './orphan-cleanup.ts'
-import { NoRoom } from './partition-files.ts'
-import { after, CONDITION, type Condition, OWNERSHIP, type Ownership } from './partition-states.ts'
-import { isFinal, isUndecided, repair } from './scrub/rebuild.ts'
+import { classify } from './partition-failure.ts'
+import {
+  type Action,
+  type Facts,
+  type Failure,
+  hasEnded,
+  INITIAL,
+  isStopped,
+  type Notice,
+  replicaOf,
+  type Step,
+} from './partition-states.ts'
+import { afterNotice, afterStep, REPAIR_MS } from './partition-transitions.ts'
+import { isUndecided, repair } from './scrub/rebuild.ts'
 import { TaskQueue } from './task-queue.ts'
-
-/** The interval between attempts to rebuild a stopped replica. */
-const REPAIR_MS = 3000
 
 export class HostedPartition {
   readonly id: string
@@ -49,13 +50,7 @@ export class HostedPartition {
   /** This cancels copies when the ownership ends. */
   readonly #leaving = new AbortController()
   #record: PartitionRecord
-  #ownership: Ownership = 'hosting'
-  #condition: Condition = 'unopened'
-  /** This is set in the conditions `open` and `stopped`. */
-  #replica: Replica | undefined
-  #failure: Error | undefined
-  /** A removal is retried until `close`, so nothing that precedes `close` may wait behind it. */
-  #isDropping = false
+  #state = INITIAL
   /** Whether a reconciliation is queued. */
   #isDue = false
 
@@ -64,10 +59,15 @@ export class HostedPartition {
     this.#record = record
     this.log = new LogState(record, deps)
     this.#deps = deps
-    this.#tasks = new TaskQueue(deps.clock, error => this.#failed(error))
+    this.#tasks = new TaskQueue(deps.clock, error => this.#fail(error))
     this.#leadership = new Leadership(record, deps, {
-      onFailure: error => this.#leaderFailed(error),
-      lost: error => void this.#tasks.add(() => Promise.reject(error)),
+      onFailure: error =>
+        this.#notice({
+          kind: 'leader-failed',
+          failure: classify(error),
+          isDamaged: this.replica?.damage !== undefined,
+        }),
+      lost: error => this.#queueFailure(error),
       deposed: () => this.trigger(),
       interrupted: () => this.#later(RETRY_MS),
       approveRepair: () => approveRepair(this.#record, this.log, deps),
@@ -78,31 +78,27 @@ export class HostedPartition {
       isNonMember: () => this.#isNonMember,
       abstains: () => this.#abstains,
       later: ms => this.#later(ms),
-      served: () => (this.#failure = undefined),
+      served: () => this.#step({ kind: 'served' }),
     }
     this.#election = new Election(this.#leadership, candidate, deps)
   }
 
   get replica(): Replica | undefined {
-    return this.#replica
+    return replicaOf(this.#state)
   }
 
   get leader(): Leader | undefined {
-    return this.#replica?.leader
+    return this.replica?.leader
   }
 
   /** Whether the file or log is damaged, or the two disagree. `failure` has the details. */
   get isStopped(): boolean {
-    return this.#condition === 'stopped' || this.#condition === 'rebuilding'
+    return isStopped(this.#state)
   }
 
   /** The failure that has stopped the replica, if it is stopped. */
   get stoppedBy(): Error | undefined {
-    return this.isStopped ? this.#failure : undefined
-  }
-
-  get #hasEnded(): boolean {
-    return this.#ownership === 'dropped' || this.#ownership === 'closed'
+    return this.isStopped ? this.failure : undefined
   }
 
   /** Whether the partition has a known leader. */
@@ -112,18 +108,22 @@ export class HostedPartition {
 
   /** The current problem, if there is one. */
   get failure(): Error | undefined {
-    return this.#failure
+    return this.#state.condition.failure?.error
   }
 
   /** Whether the replica cannot open because its table's key is inaccessible to the whole cluster. */
   get isLockedOut(): boolean {
-    if (this.#replica || !(this.#failure instanceof KeyUnavailable)) return false
+    return !this.replica && this.#state.condition.failure?.kind === 'no-key' && this.#isKeyInaccessible
+  }
+
+  get #isKeyInaccessible(): boolean {
     return this.#deps.encryption?.records.get(this.#record.tableId)?.inaccessible !== undefined
   }
 
   /** Whether the partition's log is lost, as far as this process knows. */
   get lacksLog(): boolean {
-    return this.#replica ? this.#replica.log.isMissing || this.log.isRefused : this.#failure instanceof LogLost
+    const { replica } = this
+    return replica ? replica.log.isMissing || this.log.isRefused : this.#state.condition.failure?.kind === 'log-lost'
   }
 
   /** The nodes that may lead the partition. */
@@ -157,18 +157,18 @@ export class HostedPartition {
 
   /** Whether this node stays out of elections, because it is leaving or its disk is failing. */
   get #abstains(): boolean {
-    return this.#ownership !== 'hosting' || (this.#deps.disk.isFailing && !this.isAlone)
+    return this.#state.ownership !== 'hosting' || (this.#deps.disk.isFailing && !this.isAlone)
   }
 
   /** Whether this replica can accept a leadership transfer. */
   get isAble(): boolean {
-    const isWell = this.#condition === 'open' && !this.#replica?.isStale && !this.log.isHeld
+    const isWell = this.#state.condition.kind === 'open' && !this.replica?.isStale && !this.log.isHeld
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
   }
 
   /** Whether another process can take over without interrupting a copy, a transfer, a repair or re-encryption. */
   get isMovable(): boolean {
-    const isEncrypting = (this.#replica?.encryption.progress?.phase ?? 'done') !== 'done'
+    const isEncrypting = (this.replica?.encryption.progress?.phase ?? 'done') !== 'done'
     return this.isAble && this.isLed && this.outgoingCopies === 0 && !this.arrival.finished && !isEncrypting
   }
 
@@ -184,45 +184,42 @@ export class HostedPartition {
   }
 
   trigger(): void {
-    if (this.#isDue || this.#hasEnded) return
+    if (this.#isDue || hasEnded(this.#state)) return
     this.#isDue = true
     const reconcile = () => {
       this.#isDue = false
-      return this.#reconcile()
+      return this.#step({ kind: 'reconcile' })
     }
     void this.#tasks.add(() => this.#deps.turns.run(reconcile))
   }
 
   /** Steps down immediately, without waiting for queued tasks. */
   leaseLost(): void {
-    this.#replica?.stepDown('the lease has run out')
-    this.trigger()
+    this.#notice({ kind: 'lease-lost' })
   }
 
   /** Steps down and stays out of elections until the record names a new log. */
   hold(): Promise<void> {
-    this.log.hold()
-    this.#replica?.stepDown('the log is lost')
-    this.trigger()
+    this.#notice({ kind: 'hold' })
     return this.settled
   }
 
   /** Stops competing for leadership. A current leader serves until `handOver`. */
   leave(): void {
-    this.#ownership = after(OWNERSHIP, this.#ownership, 'leave')
-    this.#leaving.abort(new Error('this node is giving up the partition'))
+    this.#notice({ kind: 'leave' })
   }
 
   /** Transfers leadership if possible. It does not wait for a replica that is still opening, which can take hours. */
   async handOver(): Promise<void> {
-    if (this.#replica && !this.#isDropping) await this.#tasks.add(() => this.#handOver())
+    const isGoing = this.#state.ownership === 'dropping' || hasEnded(this.#state)
+    if (this.replica && !isGoing) await this.#tasks.add(() => this.#handOver())
   }
 
   /** Accepts a leadership transfer and resolves when this node leads. */
   succeed(transfer: TransferState): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     void this.#tasks.add(async () => {
-      const replica = this.#replica
+      const { replica } = this
       const { lease } = this.#deps.leaseKeeper
       if (!replica || !lease || !this.isAble) return reject(new NotLeading('this replica cannot lead'))
       resolve(this.#leadership.takeOver(replica, lease, transfer))
@@ -234,14 +231,14 @@ export class HostedPartition {
 
   /** Whether `replica` is the current one, is not stopped, and stays in this process. */
   holds(replica: Replica): boolean {
-    return this.#replica === replica && this.#condition === 'open' && this.#ownership === 'hosting'
+    return this.replica === replica && this.#state.condition.kind === 'open' && this.#state.ownership === 'hosting'
   }
 
   /** Stops a replica whose rows are wrong. A leader first transfers leadership, preferably to `to`. */
   distrust(error: Error, to?: string): Promise<void> {
     return this.#tasks.add(async () => {
       if (!isUndecided(error)) await this.#handOver(to)
-      throw error
+      await this.#fail(error)
     })
   }
 
@@ -249,24 +246,9 @@ export class HostedPartition {
    * Removes the replica, and with `isGone` the log too. It retries, because a table's deletion waits for the leader
    * key.
    */
-  async drop(isGone: boolean): Promise<void> {
-    this.#isDropping = true
-    this.leave()
-    await this.#tasks.add(async () => {
-      const { leaseKeeper, followers, clock } = this.#deps
-      this.#ownership = after(OWNERSHIP, this.#ownership, 'drop')
-      this.#tasks.cancel()
-      followers.forget(this.id)
-      const undo = async () => {
-        await removePartition(this.id, this.#replica, isGone, this.#deps)
-        if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
-      }
-      await retryUntilAborted(
-        clock,
-        { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#ownership === 'closed') },
-        undo,
-      )
-    })
+  drop(isGone: boolean): Promise<void> {
+    this.#notice({ kind: 'drop' })
+    return this.#tasks.add(() => this.#step({ kind: 'remove', isGone }))
   }
 
   /** Closes the replica for another process of this node, which also becomes the leader if this one is. */
@@ -274,8 +256,8 @@ export class HostedPartition {
     const { leaseKeeper, logger } = this.#deps
     this.leave()
     await this.#tasks.add(async () => {
-      this.#ownership = after(OWNERSHIP, this.#ownership, 'close')
-      const replica = this.#replica
+      this.#notice({ kind: 'close' })
+      const { replica } = this
       if (replica?.leader) await this.#leadership.stepDownForMove(replica, replica.leader)
     })
     // The key is released first, so that another node takes over if closing or opening the file is slow.
@@ -285,182 +267,194 @@ export class HostedPartition {
   }
 
   async close(): Promise<void> {
-    this.leave()
-    this.#ownership = after(OWNERSHIP, this.#ownership, 'close')
-    this.#tasks.cancel()
+    this.#notice({ kind: 'close' })
     await this.#tasks.settled
-    await this.#replica?.close('this node is closing')
+    await this.replica?.close('this node is closing')
   }
 
   async #handOver(to?: string): Promise<void> {
     const { lease } = this.#deps.leaseKeeper
-    const replica = this.#replica
+    const { replica } = this
     if (replica?.leader && lease && !this.isAlone) await this.#leadership.handOver(replica, replica.leader, lease, to)
-  }
-
-  #setReplica<R extends Replica | undefined>(replica: R): R {
-    this.#replica = replica
-    this.#condition = after(CONDITION, this.#condition, replica ? 'open' : 'close')
-    return replica
   }
 
   #later(ms: number): void {
     this.#tasks.later(ms, () => this.trigger())
   }
 
-  /** Each step returns if it cannot reach its goal now, and a later event or `#later` begins again at the top. */
-  async #reconcile(): Promise<void> {
-    if (this.#hasEnded || (this.#ownership === 'leaving' && (this.leader || !this.#replica))) return
-    this.#tasks.cancel()
-
-    // 1. Close a file that belongs to another log, or that must be recovered.
-    if (this.log.differsFrom(this.#record)) await this.#startOver()
-    if (this.#replica?.damage instanceof SyncFailed && !this.isStopped) {
-      // INV-F2: the file is recovered only when no copy has it open.
-      if (this.outgoingCopies > 0) return this.#later(RETRY_MS)
-      await this.#replica.close('its file could not be synced').finally(() => this.#setReplica(undefined))
-    }
-
-    // 2. Have a file that is open and can be trusted.
-    if (this.isStopped)
-      return this.#repair().catch(err => {
-        this.#deps.logger.debug({ err, partition: this.id }, 'a stopped replica was not rebuilt; retrying')
-        this.#later(REPAIR_MS)
-      })
-    if (this.isLockedOut && (await this.#allowDeletion())) return this.#later(REPAIR_MS)
-    const replica = this.#replica ?? this.#setReplica(await this.#open())
-
-    // 3. Have its log.
-    if (this.log.isHeld || replica.log.isDetached || (replica.log.isMissing && !replica.leader))
-      return this.#awaitLog(replica)
-
-    // 4. Lead or follow.
-    const { lease } = this.#deps.leaseKeeper
-    if (!lease) return this.#leadership.follow(replica, 'there is no lease')
-    if (this.#deps.disk.isFailing && !replica.leader && isBeingDeleted(this.#record)) {
-      this.#later(RETRY_MS)
-      if (await this.#allowDeletion(replica)) return
-    }
-    await this.#election.run(replica, lease)
+  #queueFailure(error: Error): void {
+    void this.#tasks.add(() => this.#fail(error))
   }
 
-  /** Without its log, a replica serves eventually consistent reads until the log is back or renewed. */
-  async #awaitLog(replica: Replica): Promise<void> {
-    this.#leadership.follow(replica, 'the log is lost')
-    this.#election.isLedElsewhere = false
-    await this.#leadership.giveUp()
-    if (!this.log.isHeld) await replica.log.find()
-    if (this.log.isHeld || replica.log.isMissing) return this.#later(this.log.searchPauseMs)
-    if (replica.log.isDetached) await this.#startOver()
-    this.#later(0)
+  /** Handles an error within a task. Damage of the file explains whatever else went wrong. */
+  #fail(thrown: Error): Promise<void> {
+    if (thrown === this.#leaving.signal.reason) return this.#step({ kind: 'cancelled' })
+    return this.#step({ kind: 'failed', failure: classify(this.replica?.damage ?? thrown) })
   }
 
-  /** Closes the file and forgets what was wrong with it, so that it is opened with the record's log. */
-  async #startOver(): Promise<void> {
-    const replica = this.#replica
-    this.#setReplica(undefined)
-    this.#condition = after(CONDITION, this.#condition, 'resume')
-    this.log.reset(this.#record)
-    this.#failure = undefined
-    await this.#discard(replica, 'it gets a log')
+  #notice(notice: Notice): void {
+    const { state, actions } = afterNotice(this.#state, notice)
+    this.#state = state
+    for (const effect of actions) this.#perform(effect)
+  }
+
+  /** Only tasks call this. Errors: InvariantViolation if the step is refused; those of the actions. */
+  async #step(step: Step): Promise<void> {
+    const { state, actions } = afterStep(this.#state, step, this.#facts(step))
+    this.#state = state
+    for (const action of actions) {
+      // Nothing may come between a decision and its effects, so only work is awaited.
+      const work = this.#perform(action)
+      if (work instanceof Promise) await work
+    }
+  }
+
+  #facts(step: Step): Facts {
+    const { log } = this
+    const replica = step.kind === 'opened' ? step.replica : this.replica
+    return {
+      lease: this.#deps.leaseKeeper.lease,
+      isAlone: this.isAlone,
+      isLeading: replica?.leader !== undefined,
+      isDiskFailing: this.#deps.disk.isFailing,
+      isBeingDeleted: isBeingDeleted(this.#record),
+      isKeyInaccessible: this.#isKeyInaccessible,
+      hasFailedSync: replica?.damage instanceof SyncFailed,
+      isBeingCopied: this.outgoingCopies > 0,
+      log: {
+        hasChanged: log.differsFrom(this.#record),
+        isHeld: log.isHeld,
+        isMissing: replica?.log.isMissing === true,
+        isDetached: replica?.log.isDetached === true,
+        isRefused: log.isRefused,
+        searchPauseMs: log.searchPauseMs,
+      },
+    }
+  }
+
+  /** Returns a promise if the action is work. */
+  #perform(action: Action): unknown {
+    switch (action.kind) {
+      case 'trigger':
+        return this.trigger()
+      case 'retry':
+        return this.#later(action.ms)
+      case 'cancel-retry':
+        return this.#tasks.cancel()
+      case 'cancel-copies':
+        return this.#leaving.abort(new Error('this node is giving up the partition'))
+      case 'step-down':
+        return this.replica?.stepDown(action.reason)
+      case 'follow':
+        return this.#leadership.follow(this.replica, action.reason)
+      case 'forget-leader':
+        return (this.#election.isLedElsewhere = false)
+      case 'back-off':
+        return this.#election.delay.backOff(action.ms)
+      case 'hold-log':
+        return this.log.hold()
+      case 'refuse-log':
+        return this.log.refuse()
+      case 'reset-log':
+        return this.log.reset(this.#record)
+      case 'queue-failure':
+        return this.#queueFailure(action.error)
+      case 'report-failure':
+        return this.#deps.reportFailure(this, action.error)
+      case 'report-disk':
+        return this.#deps.disk.reportError(action.error)
+      case 'log':
+        return this.#deps.logger[action.level]({ err: action.error, partition: this.id }, action.message)
+      case 'open':
+        return this.#open()
+      case 'close-file':
+        return this.#closeFile(action.replica)
+      case 'close-unsynced':
+        return this.#closeUnsynced(action.replica)
+      case 'discard':
+        return this.#discard(action.replica, 'it gets a log')
+      case 'give-up':
+        return this.#leadership.giveUp()
+      case 'seek-log':
+        return this.#seekLog(action.replica)
+      case 'consider-deletion':
+        return this.#allowDeletion(action.replica).then(isAllowed =>
+          this.#step({ kind: 'deletion-considered', isAllowed }),
+        )
+      case 'elect':
+        return this.#election.run(action.replica, action.lease)
+      case 'repair':
+        return this.#repair(action.failure, action.lease).catch(err => {
+          this.#deps.logger.debug({ err, partition: this.id }, 'a stopped replica was not rebuilt; retrying')
+          this.#later(REPAIR_MS)
+        })
+      case 'remove':
+        return this.#remove(action.isGone)
+      default:
+        return action satisfies never
+    }
+  }
+
+  async #open(): Promise<void> {
+    const room = this.#deps.idleFiles.makeRoom()
+    if (room) await room
+    const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
+    this.log.opened(replica)
+    replica.onDamage = error => this.#queueFailure(error)
+    if (replica.progress.applied > 0) this.#election.delay.opened()
+    await this.#step({ kind: 'opened', replica })
+  }
+
+  async #closeFile(replica: Replica): Promise<void> {
+    await this.#discard(replica, 'it is rebuilt')
+    await this.#step({ kind: 'file-closed' })
+  }
+
+  async #closeUnsynced(replica: Replica): Promise<void> {
+    await replica.close('its file could not be synced').finally(() => this.#step({ kind: 'file-closed' }))
+    await this.#step({ kind: 'reopen' })
   }
 
   /** Closes a replica whose file is about to be opened again or replaced. */
-  async #discard(replica: Replica | undefined, reason: string): Promise<void> {
-    await replica?.close(reason).catch(err => {
+  async #discard(replica: Replica, reason: string): Promise<void> {
+    await replica.close(reason).catch(err => {
       this.log.rolledBack()
       this.#deps.logger.warn({ err, partition: this.id }, 'a replica was not closed cleanly')
     })
   }
 
-  async #open(): Promise<Replica> {
-    // These failures stay visible to the controller during the retry, because they are likely to recur.
-    if (![NoRoom, NotConverted, KeyUnavailable, LogLost].some(kind => this.#failure instanceof kind))
-      this.#failure = undefined
-    const room = this.#deps.idleFiles.makeRoom()
-    if (room) await room
-    const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
-    this.#failure = undefined
-    this.log.opened(replica)
-    replica.onDamage = error => void this.#tasks.add(() => Promise.reject(error))
-    if (replica.progress.applied > 0) this.#election.delay.opened()
-    return replica
-  }
-
-  /** Handles a leader that stepped down because it could not append or apply. */
-  #leaderFailed(error: Error): void {
-    const { logger } = this.#deps
-    if (this.#replica?.damage) return
-    if (isDivergence(error)) {
-      void this.#tasks.add(() => Promise.reject(error))
-    } else if (error instanceof PositionConflict) {
-      logger.warn({ err: error, partition: this.id }, 'another leader has appended: this one has stepped down')
-    } else {
-      const message = 'a leader failed and stepped down; the next leader continues from the log'
-      if (!this.#deps.disk.reportError(error)) logger.error({ err: error, partition: this.id }, message)
-      this.#election.delay.backOff(RETRY_MS)
-    }
-    this.trigger()
-  }
-
-  /** Handles the error of a task. It runs before the next task. */
-  async #failed(thrown: Error): Promise<void> {
-    if (this.#hasEnded || thrown === this.#leaving.signal.reason) return
-    const error = this.#replica?.damage ?? thrown
-    // Only a repair ends the stop, because the rows may be wrong.
-    if (this.isStopped && !isFinal(error)) return this.#later(REPAIR_MS)
-    this.#failure = error
-    if (error instanceof Behind && !this.isAlone) return this.#rebuild(error)
-    const isDisk = this.#deps.disk.reportError(error)
-    if (isFinal(error) && !isDisk) this.#condition = after(CONDITION, this.#condition, 'stop')
-    this.#deps.reportFailure(this, error)
-    const hasLostRace = error instanceof PositionConflict || error instanceof LeaderError
-    if (this.isStopped) this.#replica?.stepDown(error.message)
-    // A leader keeps serving while its lease lasts.
-    if (!this.leader) {
-      if (this.#replica && !hasLostRace)
-        this.#election.delay.backOff(this.log.isRefused ? this.log.searchPauseMs : RETRY_MS)
-      if (error instanceof LogLost && this.#replica?.log.isMissing === false) this.log.refuse()
-      // On a failing disk, a follower would fail again immediately.
-      if (!this.isStopped && !isDisk) this.#leadership.follow(this.#replica, error.message)
-      if (!hasLostRace) await this.#leadership.giveUp()
-    }
-    if (isDivergence(error)) this.#later(0)
-    else if (this.isStopped || (!this.#replica && this.lacksLog)) this.#later(REPAIR_MS)
-    else this.#later(hasLostRace ? RACE_RETRY_MS : RETRY_MS)
+  async #seekLog(replica: Replica): Promise<void> {
+    if (!this.log.isHeld) await replica.log.find()
+    await this.#step({ kind: 'log-sought' })
   }
 
   /** Tries to rebuild a stopped replica from the leader's file. */
-  async #repair(): Promise<void> {
-    const { lease } = this.#deps.leaseKeeper
-    const failure = this.stoppedBy
-    invariant(failure !== undefined, 'a replica is repaired although no failure has stopped it')
-    if (!lease) return
-    const mayHalt = isDivergence(failure) && this.#deps.logs.isShared
-    if (mayHalt && (await haltUnlessConfirmed(this.#record, this.#replica, this.#deps))) return this.#later(REPAIR_MS)
-    if (this.isAlone && isUnreadable(failure)) await this.#allowDeletion()
+  async #repair({ kind, error }: Failure, lease: Lease): Promise<void> {
+    const { replica } = this
+    const mayHalt = kind === 'diverged' && this.#deps.logs.isShared
+    if (mayHalt && (await haltUnlessConfirmed(this.#record, replica, this.#deps))) return this.#later(REPAIR_MS)
+    if (this.isAlone && isUnreadable(error)) await this.#allowDeletion()
     if (this.isAlone) return
     this.#later(REPAIR_MS)
     const holder = await this.#leadership.key.holder(lease)
     if (holder.kind === 'own') await this.#leadership.giveUp()
     if (holder.kind !== 'other') return
-    await this.#discard(this.#replica, 'it is rebuilt')
-    this.#setReplica(undefined)
-    if (!(await repair(this.id, holder.node, failure, this.#deps, this.#leaving.signal))) return
-    this.#condition = after(CONDITION, this.#condition, 'resume')
-    this.#later(0)
+    if (replica) await this.#closeFile(replica)
+    const isRepaired = await repair(this.id, holder.node, error, this.#deps, this.#leaving.signal)
+    if (isRepaired) await this.#step({ kind: 'repaired' })
   }
 
   #allowDeletion(replica?: Replica): Promise<boolean> {
     return allowDeletion(this.#record, this.#leadership.key, this.#deps, replica)
   }
 
-  /** Closes a replica whose next entry is already trimmed. Reopening it copies another replica's file. */
-  async #rebuild(error: Behind): Promise<void> {
-    this.#deps.logger.warn({ err: error, partition: this.id }, 'a replica is too far behind its log: it is rebuilt')
-    await this.#discard(this.#replica, 'it is rebuilt')
-    this.#setReplica(undefined)
-    await this.#leadership.giveUp()
-    this.#later(RACE_RETRY_MS)
+  async #remove(isGone: boolean): Promise<void> {
+    const { leaseKeeper, followers, clock } = this.#deps
+    followers.forget(this.id)
+    const signal = abortedWhen(() => this.#state.ownership === 'closed')
+    await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal }, async () => {
+      await removePartition(this.id, this.replica, isGone, this.#deps)
+      if (leaseKeeper.lease) await this.#leadership.key.release(leaseKeeper.lease)
+    })
   }
 }

@@ -1,0 +1,27 @@
+/** Turns an error into the plain facts on which the state machine of a hosted partition decides. */
+
+import { LeaderError } from '../../engine/replica/errors.ts'
+import { Behind } from '../../engine/replica/log-recovery.ts'
+import { isDiskFailure } from '../../engine/store/failure.ts'
+import { KeyUnavailable } from '../../ports/encryption/errors.ts'
+import { LogLost, PositionConflict } from '../../ports/log/log.ts'
+import { NotConverted } from './conversion.ts'
+import { isDivergence } from './log-history.ts'
+import { NoRoom } from './partition-files.ts'
+import type { Failure } from './partition-states.ts'
+import { isFinal } from './scrub/rebuild.ts'
+
+export function classify(error: Error): Failure {
+  return { kind: kindOf(error), error, isFinal: isFinal(error), isOfDisk: isDiskFailure(error) }
+}
+
+function kindOf(error: Error): Failure['kind'] {
+  if (error instanceof Behind) return 'behind'
+  if (isDivergence(error)) return 'diverged'
+  if (error instanceof LogLost) return 'log-lost'
+  if (error instanceof PositionConflict) return 'fenced'
+  if (error instanceof LeaderError) return 'not-leading'
+  if (error instanceof KeyUnavailable) return 'no-key'
+  if (error instanceof NoRoom || error instanceof NotConverted) return 'no-file'
+  return 'other'
+}
