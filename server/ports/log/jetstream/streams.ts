@@ -70,6 +70,22 @@ export function untilAnswered<T>(streams: NatsStreams, clock: Clock, ask: () => 
   })
 }
 
+/**
+ * Returns the answer of `last`, or of `next` from the start, and undefined only if the subject has no message. NATS also
+ * answers "no message" when its store cannot be read. Its list of subjects is in memory, and tells the two apart.
+ * Errors: those of `read`; others after which the request may be repeated.
+ */
+export async function anyMessage(
+  streams: NatsStreams,
+  { stream, subject }: Address,
+  read: Promise<Message | undefined>,
+): Promise<Message | undefined> {
+  const message = await read
+  if (!message && (await streams.subjects(stream)).includes(subject))
+    throw new Error(`the leader of the stream ${stream} lists the subject ${subject}, but cannot read its messages`)
+  return message
+}
+
 export function unknown(reason: string): Unknown {
   return { kind: 'unknown', reason }
 }

@@ -3,7 +3,7 @@
  * create a log at the same time agree on its stream, because only the first record is stored.
  */
 import { LogLost } from '../../log.ts'
-import type { Address, NatsStreams } from '../streams.ts'
+import { type Address, anyMessage, type NatsStreams } from '../streams.ts'
 
 export type DirectoryOptions = {
   /** The prefix of streams and subjects, made of letters, digits and dashes. */
@@ -68,7 +68,8 @@ export class Directory {
   /** Asks every shared stream for a log whose record may be lost, and records the answer. */
   async search(log: string): Promise<StreamId | undefined> {
     for (const streamId of await this.#shared()) {
-      if (!(await this.#streams.last(this.address(streamId, log)).catch(unlessLost))) continue
+      const address = this.address(streamId, log)
+      if (!(await anyMessage(this.#streams, address, this.#streams.last(address)).catch(unlessLost))) continue
       await this.record(log, streamId)
       return streamId
     }
