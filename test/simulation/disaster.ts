@@ -9,6 +9,7 @@ import { KeyWrapper } from '../../server/ports/encryption/wrapping.ts'
 import { CREATED_FILES, FENCES, TABLES } from '../../server/ports/metadata/keys.ts'
 import { Process } from './environment/process.ts'
 import { askerOf } from './environment/rpc.ts'
+import type { History } from './history.ts'
 import { metadataOf } from './roles/base.ts'
 import { storeOf } from './store-of.ts'
 import type { World } from './world.ts'
@@ -33,7 +34,11 @@ const STALL_MS = 500
 const WRITE_MS = 2
 
 /** Resolves when a run of the command has found nothing left to do. */
-export function strike(world: World, { loses, at, noticedMs, killedMs, crashes }: DisasterSetup): Promise<void> {
+export function strike(
+  world: World,
+  history: History,
+  { loses, at, noticedMs, killedMs, crashes }: DisasterSetup,
+): Promise<void> {
   const { time, metadata, logs, options, trace } = world
   const { promise, resolve } = Promise.withResolvers<void>()
   let runs = 0
@@ -76,7 +81,7 @@ export function strike(world: World, { loses, at, noticedMs, killedMs, crashes }
         metadata.list(FENCES).length > 0 && record !== undefined && !parsePartition(record.value).log && !isMade(name)
       )
     }
-    if (crashes) crash(world)
+    if (crashes) crash(world, history)
     // An etcd is not replaced within the time of a lease.
     const outageMs = loses.includes('metadata') ? options.leaseMs + 1000 : 0
     if (outageMs > 0) {
@@ -103,12 +108,13 @@ function stall(world: World): void {
   }
 }
 
-function crash(world: World): void {
+function crash(world: World, history: History): void {
   for (const name of [...world.nodes.keys()]) {
     world.killNode(name, 'end of the process')
     world.time.after(AGAIN_MS, () => world.startNode(name))
   }
   world.hasCrashed = true
+  history.crashedAt = history.moment()
 }
 
 /** Returns the file of a node's copy, whose content outlives the process. */

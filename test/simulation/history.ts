@@ -26,6 +26,8 @@ export class History {
   readonly complaints: string[] = []
   /** The counts by operation and outcome. */
   readonly counts = new Map<string, number>()
+  /** The moment at which all nodes crashed without their logs, which may lose writes. */
+  crashedAt: number | undefined
 
   moment(): number {
     return ++this.#moment

@@ -151,7 +151,7 @@ class Run {
         inject(this.#world, fault, (ms, task) => void time.after(ms, task))
       })
     const { disaster } = this.#script.setup
-    const recovered = disaster && strike(this.#world, disaster)
+    const recovered = disaster && strike(this.#world, this.#history, disaster)
     this.#driver.settle('the clients are done', Promise.all([...byClient.values()].map(list => clients.run(list))))
     if (recovered) this.#driver.settle('the recovery is complete', recovered, 3 * RECOVERY_MS)
   }

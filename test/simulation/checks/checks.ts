@@ -32,8 +32,8 @@ export function checkAll(
   { stream, timeToLive, vectors }: Setup,
   looking: CheckContext,
 ): void {
+  checkItems(history, looking)
   // Writes may be lost if the nodes have crashed without their logs.
-  if (!world.hasCrashed) checkItems(history, looking)
   if (!world.mayBeTorn) checkLists(history, looking, world.hasCrashed)
   if (!world.mayBeTorn) checkAccounts(looking, world.hasCrashed)
   if (timeToLive) checkExpiries(world, history, looking)
