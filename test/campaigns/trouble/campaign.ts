@@ -10,7 +10,8 @@ import { RESERVED_NODE } from '../../kubelet/cluster.ts'
 import { Installation } from '../../kubelet/installation.ts'
 import { imageOf, Terminal } from '../../kubelet/terminal.ts'
 import { VERSION_0_3 } from '../upgrade/builds.ts'
-import { judgeLevels, type Levels, measureLevels } from './levels.ts'
+import { judgeLevels, MIN_SAMPLES, type Sample } from './leaks.ts'
+import { measureLevels } from './levels.ts'
 import { DISRUPTIONS, ROUTINE, type Scene, type Step, UPGRADE } from './steps.ts'
 import { Team } from './team.ts'
 import { SPLIT_BYTES } from './workload-protocol.ts'
@@ -41,16 +42,17 @@ export async function runTrouble({ minutes, only, seed, report }: Trouble): Prom
 
     await take('upgrade', UPGRADE)
     for (const name of only ?? Object.keys(DISRUPTIONS)) await take(name, STEPS[name]!)
-    const levels: Levels[] = [await measureLevels(scene)]
+    const sample = async (): Promise<Sample> => ({ levels: await measureLevels(scene), minute: elapsedMinutes() })
+    const samples = [await sample()]
     const routine = Object.entries(ROUTINE)
-    for (let i = 0; !only && elapsedMinutes() < minutes; i++) {
+    for (let i = 0; !only && (elapsedMinutes() < minutes || samples.length < MIN_SAMPLES); i++) {
       await take(...routine[i % routine.length]!)
-      levels.push(await measureLevels(scene))
+      samples.push(await sample())
     }
     for (const team of scene.teams) await team.ask('restore')
     report('The last backups were restored, and equal their tables.')
-    if (only) report(JSON.stringify(levels[0]))
-    for (const { detail, holds } of only ? [] : judgeLevels(levels)) {
+    if (only) report(JSON.stringify(samples[0]!.levels))
+    for (const { detail, holds } of only ? [] : judgeLevels(samples)) {
       report(detail)
       if (!holds) wrong.push(detail)
     }
@@ -68,6 +70,9 @@ async function setUp(terminal: Terminal, seed: number): Promise<Scene> {
     'server.resources.requests.cpu=200m',
     // NATS keeps published changes for a day. They can level off within the hour only at their size limit.
     'changes.size=6Mi',
+    // The block cache and the write buffers each get a sixteenth of this, so they cannot hide a leak for long.
+    'storage.resources.requests.memory=768Mi',
+    'storage.resources.limits.memory=768Mi',
     'extraEnv[0].name=TAVOLA_SPLIT_BYTES',
   ]
   await terminal.run(`

@@ -1,24 +1,22 @@
-/** Measures what could leak, and judges whether it has levelled off. */
-import { median } from '../../../bench/statistics.ts'
+/** Measures what could leak. */
 import type { Installation } from '../../kubelet/installation.ts'
+import type { Levels } from './leaks.ts'
 import type { Scene } from './steps.ts'
-
-/** The figures by name, such as `storage descriptors`. */
-export type Levels = Record<string, number>
 
 const KIB = 2 ** 10
 const MIB = 2 ** 20
 const COMPONENTS = ['server', 'storage', 'operator', 'nats']
-/** The last third may exceed the middle one by this factor and by the slack of its unit. */
-const GROWTH = 1.2
-const SLACK: Record<string, number> = { MiB: 16, KiB: 1024, descriptors: 20, keys: 50, streams: 2, consumers: 5 }
-const MIN_SAMPLES = 6
 
 /** Each component counts with its largest pod. */
-export async function measureLevels({ tavola, teams }: Scene): Promise<Levels> {
+export async function measureLevels(scene: Scene): Promise<Levels> {
+  const { tavola, teams } = scene
   const levels: Levels = {}
   for (const component of COMPONENTS) {
-    const pods = await Promise.all((await tavola.podsOf(component)).map(pod => measurePod(tavola, pod)))
+    const measure = async (pod: string) => {
+      const { bytes, descriptors } = await measurePod(tavola, pod)
+      return { bytes: bytes - (component === 'storage' ? await blockCacheOf(scene, pod) : 0), descriptors }
+    }
+    const pods = await Promise.all((await tavola.podsOf(component)).map(measure))
     levels[`${component} memory, MiB`] = Math.max(...pods.map(({ bytes }) => bytes)) / MIB
     levels[`${component}, descriptors`] = Math.max(...pods.map(({ descriptors }) => descriptors))
   }
@@ -55,15 +53,15 @@ async function measurePod(tavola: Installation, pod: string): Promise<{ bytes: n
   return { bytes: sizes.reduce((sum, size) => sum + size), descriptors: output.split('/fd/').length - 1 }
 }
 
-/** Compares the medians of the last two thirds. */
-export function judgeLevels(samples: Levels[]): { detail: string; holds: boolean }[] {
-  if (samples.length < MIN_SAMPLES) return [{ detail: `${samples.length} samples are too few to judge`, holds: false }]
-  const third = Math.floor(samples.length / 3)
-  const [middle, last] = [samples.slice(-2 * third, -third), samples.slice(-third)]
-  return Object.keys(samples[0]!).map(name => {
-    const [before, after] = [middle, last].map(part => median(part.map(levels => levels[name]!))) as [number, number]
-    const all = samples.map(levels => Math.round(levels[name]!)).join(' ')
-    const detail = `${name}: ${before.toFixed(1)} in the middle third, ${after.toFixed(1)} in the last (${all})`
-    return { detail, holds: after <= before * GROWTH + SLACK[name.split(', ')[1]!]! }
-  })
+/** The block cache has a limit, but fills too slowly under this load to reach it early. It is left out of the memory. */
+async function blockCacheOf({ tavola, teams }: Scene, pod: string): Promise<number> {
+  const address = await tavola.kubectl(`get pod ${pod} --output jsonpath={.status.podIP}`)
+  const token = await tavola.kubectl(`exec ${pod} -- sh -c 'cat /metrics/token 2>/dev/null; true'`)
+  const options = JSON.stringify({ headers: { authorization: `Bearer ${token.trim()}` } })
+  const text = await teams[0]!.application.run(
+    `console.log(await (await fetch('http://${address}:9090/metrics', ${options})).text())`,
+  )
+  const bytes = /^tavola_store_memory_bytes\{.*part="block_cache".*\} (\S+)/m.exec(text)?.[1]
+  if (bytes === undefined) throw new Error(`The metrics of ${pod} lack the size of its block cache.`)
+  return Number(bytes)
 }
