@@ -8,13 +8,14 @@ import { waitForSuccess } from '../../helpers/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { closeClient, connectTo } from './clients.ts'
 import type { Diagnosis } from './fault.ts'
+import { type Evidence, SLOWNESS } from './slowness.ts'
 import { keyOf } from './table.ts'
 
 const PATIENCE_MS = 90_000
 const ANSWER_MS = 10_000
 const LOOK_MS = 500
-/** The test machine may really be too busy, so these causes are never counted as wrong. */
-const OF_THE_MACHINE: ProblemReason[] = ['ProcessStarved', 'LogSyncSlow', 'FileSyncSlow']
+/** A fault with one of these causes can make appends slow. */
+const OF_THE_LOG = /^(Nats|Etcd|Log)/
 /** Only a fault that damages files or fills a disk may cause these problems and warnings. */
 const ALARMING_REASONS = /Lost|Full|Stopped|Differ/
 const ALARMING_WORDS =
@@ -30,12 +31,22 @@ export class Administrator {
   readonly #expected: Diagnosis
   readonly #logsBefore: Map<string, string>
   readonly #alarms = new Set<string>()
+  readonly #evidence: Evidence
+  /** The alarms of slowness in the status. They are judged at the end, when all evidence is there. */
+  readonly #slowness: { reason: ProblemReason; what: string; at: number }[] = []
+  readonly #endSpans: (() => void)[] = []
 
-  constructor(endpoints: string[], folder: string, expected: Diagnosis) {
+  /** Create it when the fault begins. */
+  constructor(endpoints: string[], folder: string, expected: Diagnosis, evidence: Evidence) {
     this.#endpoints = endpoints
     this.#folder = folder
     this.#expected = expected
     this.#logsBefore = this.#logs()
+    this.#evidence = evidence
+    const { causes, possible = [] } = expected
+    if ([...causes, ...possible].some(cause => OF_THE_LOG.test(cause)))
+      this.#endSpans.push(evidence.add('log', Date.now()))
+    if (causes.includes('DiskFull')) this.#endSpans.push(evidence.add('disk', Date.now()))
   }
 
   /** Resolves when the expected diagnosis is given and names the targets. The fault must last until then. */
@@ -53,14 +64,26 @@ export class Administrator {
 
   /** Checks that the status is healthy again, and that nothing has raised a false alarm. */
   async conclude(): Promise<void> {
-    const { lasting, isDamage } = this.#expected
+    const { causes, lasting, isDamage } = this.#expected
     if (this.told === undefined) throw new Error('the fault did not wait for its diagnosis')
     await this.#atAnyServer(url => this.#status(url, { causes: [], possible: lasting }, []))
-    const lines = [...this.#logs()].flatMap(([name, text]) =>
-      text.slice(this.#logsBefore.get(name)?.length).split('\n'),
-    )
-    const alarms = [...this.#alarms, ...lines.filter(isAlarm)]
-    if (!isDamage && alarms.length > 0) throw new Error(`${alarms.length} false alarms, such as ${alarms[0]}`)
+    const lines = this.#newLines()
+    const alarms = isDamage ? [] : [...this.#alarms, ...lines.filter(isAlarm)]
+    for (const { reason, what, at } of [...this.#slowness, ...lines.flatMap(slownessIn)])
+      if (!causes.includes(reason) && !this.#evidence.explains(reason, at))
+        alarms.push(`${what}, although nothing was slow`)
+    for (const end of this.#endSpans) end()
+    if (alarms.length > 0) throw new Error(`${alarms.length} false alarms, such as ${alarms[0]}`)
+  }
+
+  /** Returns the classes of the errors that have been logged as such since the fault began. */
+  loggedErrors(): string[] {
+    const errors = this.#newLines().filter(line => /"level":([56]0|"error|"fatal)/.test(line))
+    return [...new Set(errors.flatMap(line => /"err":\{"type":"(\w+)"/.exec(line)?.[1] ?? []))]
+  }
+
+  #newLines(): string[] {
+    return [...this.#logs()].flatMap(([name, text]) => text.slice(this.#logsBefore.get(name)?.length ?? 0).split('\n'))
   }
 
   async #status(
@@ -70,7 +93,9 @@ export class Administrator {
   ): Promise<Seen> {
     const seen = await readStatus(url)
     for (const { reason, what } of seen.findings) if (ALARMING_REASONS.test(reason)) this.#alarms.add(what)
-    const allowed = [...causes, ...possible, ...OF_THE_MACHINE]
+    for (const { reason, what } of seen.findings)
+      if (SLOWNESS.includes(reason)) this.#slowness.push({ reason, what, at: Date.now() })
+    const allowed = [...causes, ...possible, ...SLOWNESS]
     const named = seen.findings.filter(({ reason }) => causes.includes(reason))
     const isRight =
       causes.every(cause => named.some(({ reason }) => reason === cause)) &&
@@ -106,9 +131,15 @@ export class Administrator {
 function isAlarm(line: string): boolean {
   return (
     /"level":([456]0|"warn|"error|"fatal)/.test(line) &&
-    !OF_THE_MACHINE.some(reason => line.includes(`"reason":"${reason}"`)) &&
+    slownessIn(line).length === 0 &&
     ALARMING_WORDS.test(line.replace(/"stack":"(\\.|[^"\\])*"/g, ''))
   )
+}
+
+function slownessIn(line: string): { reason: ProblemReason; what: string; at: number }[] {
+  const reason = SLOWNESS.find(reason => line.includes(`"reason":"${reason}"`))
+  if (!reason) return []
+  return [{ reason, what: line, at: Number(/"time":(\d+)/.exec(line)?.[1] ?? Date.now()) }]
 }
 
 export async function reports(url: string, cause: ProblemReason): Promise<boolean> {

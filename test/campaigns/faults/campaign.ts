@@ -95,7 +95,7 @@ async function play(
 ): Promise<FaultResult> {
   const { diagnosis, stallLimitMs = Number.POSITIVE_INFINITY } = FAULTS[fault]!
   const causes = diagnosis.causes.filter(cause => site.cluster.nats || !NEED_NATS.includes(cause))
-  const administrator = new Administrator(site.cluster.endpoints, site.folder, { ...diagnosis, causes })
+  const administrator = new Administrator(site.cluster.endpoints, site.folder, { ...diagnosis, causes }, site.slowness)
   const load = new Load({ ...options, clients: verifier.clients, tellers: verifier.tellers })
   let [whom, settledMs, wrong] = [undefined as string | undefined, 0, undefined as string | undefined]
   try {
@@ -113,6 +113,8 @@ async function play(
     await load.stop().catch(({ message }) => {
       if (message !== wrong) wrong += `; ${message}`
     })
+    const logged = administrator.loggedErrors()
+    if (logged.length > 0) wrong += `; logged errors: ${logged.join(', ')}`
   }
   return {
     fault,

@@ -31,7 +31,7 @@ export const BUGS: Record<string, Bug> = {
     ],
     faults: ['freeze-busy'],
     // The replicas find the entry by its hash, and halt the partition before a client reads wrong data.
-    caughtBy: /"BrokenChain"|The log of a partition is lost/,
+    caughtBy: /logged errors: .*\bBrokenChain\b/,
   },
   /** Writes are applied and acknowledged before the log has them. */
   'early-answer': {

@@ -22,6 +22,7 @@ import { Disk } from './disk.ts'
 import { Network } from './network.ts'
 import { Resharder } from './resharder.ts'
 import { isInBox } from './sandbox.ts'
+import { Evidence, watchMachine } from './slowness.ts'
 import { PARTITIONS } from './table.ts'
 
 export type SiteOptions = {
@@ -58,6 +59,8 @@ export class Site {
   readonly disks: { all: Disk; small: Disk } | undefined
   readonly folder: string
   readonly log: SiteOptions['log']
+  readonly slowness = new Evidence()
+  readonly #stopWatching: () => Promise<void>
   readonly #temp: TempFolder
   readonly #metadata: EtcdMetadata
 
@@ -89,6 +92,8 @@ export class Site {
     this.#temp = temp
     const options = { endpoints: cluster.etcd.urls, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock }
     this.#metadata = new EtcdMetadata(options)
+    const pids = () => this.servers.flatMap(({ pid }) => pid ?? [])
+    this.#stopWatching = watchMachine(this.slowness, pids, join(temp.path, 'probe'))
   }
 
   get servers(): Server[] {
@@ -162,6 +167,7 @@ export class Site {
 
   /** Stops the cluster. `keep` leaves the logs and disk images for inspection. */
   async close(keep: boolean): Promise<void> {
+    await this.#stopWatching()
     await this.#metadata.close()
     await Promise.all(this.servers.map(server => server.kill()))
     if (keep) for (const { file, name } of logsIn(this.folder)) copyFileSync(file, join(this.#temp.path, name))
