@@ -97,7 +97,11 @@ async function visit(contestant: Contestant): Promise<void> {
 /** Returns undefined if the contestant has no equivalent of the load. */
 async function measure({ partitions }: Contestant, running: Running, load: Load): Promise<Turn | undefined> {
   const { traffic, job, target } = load
-  if (job) return running.jobs?.[job] && turn(running, traffic, lengths, running.jobs[job])
+  if (job) {
+    const measured = await (running.jobs?.[job] && turn(running, traffic, lengths, running.jobs[job]))
+    if (job !== 'index' || !measured?.isJobFinished) return measured
+    return { ...measured, itemsPerSecond: (await running.indexedItems!()) / measured.seconds }
+  }
   if (target === 'log') {
     if (partitions === undefined) return undefined
     const bare = await jetStreamAlone(running, partitions, dataset.bytes)

@@ -48,6 +48,8 @@ export const CLUSTER = {
   mixedP99Ms: { 'consistent GetItem': 10, PutItem: 20 },
   /** During a backup or a split, the p99 may be this many times its target, and its value without the job. */
   duringJob: 2,
+  /** The lowest rate at which a new global index is built, beside mixed requests at a fixed rate. */
+  index: { itemsPerSecond: 3000, requestsPerSecond: 300 },
 }
 
 /** The largest size of a table's files, as a multiple of its stored items. */

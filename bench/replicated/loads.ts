@@ -1,5 +1,7 @@
 /** The loads of the cluster benchmark, in the order in which they run. */
-import type { Job, Request, Traffic } from '../disk/contestant.ts'
+import type { Request, Traffic } from '../disk/contestant.ts'
+import { CLUSTER } from '../targets.ts'
+import type { Job } from './turn.ts'
 
 export type Load = {
   name: string
@@ -10,9 +12,9 @@ export type Load = {
   target?: 'tickets' | 'log'
 }
 
-export const DEFAULT_LOADS = 'get,query,put,insert,mixed,backup,split,application'
+export const DEFAULT_LOADS = 'get,query,put,insert,mixed,backup,split,index,application'
 
-/** New items follow Query, whose results they would enlarge. A split and a second table would affect earlier loads. */
+/** New items follow Query, whose results they would enlarge. A split, an index and a second table would affect earlier loads. */
 export function loadsOf(connections: number, rate: number): Load[] {
   const only = (request: Request): Traffic => ({ mix: { [request]: 100 }, connections })
   const mixed: Traffic = { mix: { 'consistent GetItem': 80, PutItem: 20 }, connections, rate }
@@ -33,6 +35,7 @@ export function loadsOf(connections: number, rate: number): Load[] {
     { name: 'mixed', traffic: mixed },
     { name: 'backup', traffic: mixed, job: 'backup' },
     { name: 'split', traffic: mixed, job: 'split' },
+    { name: 'index', traffic: { ...mixed, rate: CLUSTER.index.requestsPerSecond }, job: 'index' },
     { name: 'application', traffic: { mix: application, connections }, target: 'tickets' },
     { name: 'log', traffic: only('PutItem'), target: 'log' },
   ]

@@ -12,7 +12,7 @@ export type Result = { load: string; contestant: string; turns: Turn[] }
 /** The contestant to which ratios and targets refer. */
 export const OWN = 'tavola'
 
-const JOBS = ['backup', 'split']
+const JOBS = ['backup', 'split', 'index']
 
 export function ratesTable(results: Result[]): string {
   const lines = results.map(result => {
@@ -20,7 +20,7 @@ export function ratesTable(results: Result[]): string {
     const rates = ratesOf(result)
     const ratio = own && own !== result ? figure(medianRatio(ratesOf(own), rates)) : ''
     const row = [result.load, result.contestant, figure(median(rates)), rates.map(figure).join(' '), ratio]
-    return [...row, ...cpuColumns(result), [...errorsOf(result), ...jobNotes(result)].join(', ')]
+    return [...row, ...cpuColumns(result), [...errorsOf(result), ...jobNotes(result), ...itemNotes(result)].join(', ')]
   })
   const head = ['load', 'contestant', 'requests/s', 'rounds', `${OWN} / this`, 'server CPU µs', 'CPU µs by role']
   return table([...head, 'errors and notes'], lines)
@@ -61,11 +61,25 @@ export function verdictsOf(results: Result[]): Verdict[] {
       const p99s = valuesOf(own, request, 'p99')
       const limit = own === mixed ? ms : ms * duringJob
       verdicts.push(verdict(own, `${request} p99 under ${limit} ms`, median(p99s), median(p99s) < limit))
-      if (!mixed || own === mixed) continue
+      // The index is built beside fewer requests than `mixed` has.
+      if (!mixed || own === mixed || own.load === 'index') continue
       const ratio = medianRatio(p99s, valuesOf(mixed, request, 'p99'))
       verdicts.push(verdict(own, `${request} p99 at most ${duringJob} times that of mixed`, ratio, ratio <= duringJob))
     }
+
+  const index = find(results, 'index', OWN)
+  if (index) {
+    const least = CLUSTER.index.itemsPerSecond
+    const rate = median(index.turns.map(({ itemsPerSecond = 0 }) => itemsPerSecond))
+    verdicts.push(verdict(index, `at least ${least} items per second`, rate, rate >= least))
+  }
   return verdicts
+}
+
+function itemNotes({ turns }: Result): string[] {
+  return turns.flatMap(({ itemsPerSecond }) =>
+    itemsPerSecond === undefined ? [] : `${figure(itemsPerSecond)} items/s`,
+  )
 }
 
 function verdict(result: Result, target: string, value: number, isReached: boolean): Verdict {

@@ -11,6 +11,7 @@ import type { Dataset } from '../disk/dataset.ts'
 import { generate } from '../disk/generator.ts'
 import { beginBackup, CREDENTIALS, fill, fillTickets } from '../disk/tavola.ts'
 import { drop, makeFolder } from '../process.ts'
+import { beginIndex, countIndexed } from './new-index.ts'
 import { Splitter } from './splitter.ts'
 import type { Running } from './turn.ts'
 
@@ -55,7 +56,12 @@ export async function startCluster(setup: Setup, dataset: Dataset): Promise<Runn
     offer: async traffic => sleep(1000, await generate(target, traffic)),
     roles: () => Object.fromEntries(roles.map(([role, processes]) => [role, processes.map(({ pid }) => pid!)])),
     fillTickets: () => fillTickets(port),
-    jobs: { backup: () => beginBackup(port), split: splitter && (() => splitter.begin()) },
+    jobs: {
+      backup: () => beginBackup(port),
+      split: splitter && (() => splitter.begin()),
+      index: () => beginIndex(port),
+    },
+    indexedItems: () => countIndexed(port),
     async stop() {
       await splitter?.close()
       await showWarnings(cluster)

@@ -1,6 +1,6 @@
 /** Measures one load on one running database. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Database, type Job, now, type Traffic } from '../disk/contestant.ts'
+import { type Database, type Job as DiskJob, now, type Traffic } from '../disk/contestant.ts'
 import { type Turn as DiskTurn, speedsOf, watch } from '../disk/turn.ts'
 import { cpuOf } from '../disk/usage.ts'
 
@@ -9,17 +9,23 @@ export type Competitor = Pick<Database, 'offer'> & {
   roles(): Record<string, number[]>
 }
 
+export type Job = DiskJob | 'index'
+
 /** Starts a job. The result tells whether it has finished. */
 export type BeginJob = () => Promise<() => Promise<boolean>>
 
-/** A database that has been started and loaded. Only Tavola has `jobs`, and the addresses of `nats`. */
+/** A database that has been started and loaded. Only Tavola has the optional members. */
 export type Running = Competitor &
-  Pick<Database, 'fillTickets' | 'stop'> & { jobs?: Partial<Record<Job, BeginJob>>; nats?: string[] }
+  Pick<Database, 'fillTickets' | 'stop'> & {
+    jobs?: Partial<Record<Job, BeginJob>>
+    indexedItems?(): Promise<number>
+    nats?: string[]
+  }
 
 export type ByRole = Record<string, number>
 
-/** `cpu` is in microseconds per successful request. Without requests, it is per millisecond. */
-export type Turn = Pick<DiskTurn, 'speeds' | 'seconds' | 'isJobFinished'> & { cpu: ByRole }
+/** `cpu` is in microseconds per successful request. Without requests, it is per millisecond. A finished `index` has `itemsPerSecond`. */
+export type Turn = Pick<DiskTurn, 'speeds' | 'seconds' | 'isJobFinished'> & { cpu: ByRole; itemsPerSecond?: number }
 
 export type Lengths = { warmup: number; seconds: number; jobSeconds: number }
 

@@ -3,6 +3,7 @@
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Histogram } from '../base/histogram.ts'
+import type { JobStatistics } from '../base/scheduler/scheduler.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { Leader } from '../engine/replica/leader.ts'
@@ -27,7 +28,8 @@ export type PartitionSources = {
   conversion: { remaining: number; bytes: number; failures: number } | undefined
   vectors: Pick<VectorThreads, 'partitions' | 'bytes' | 'limit' | 'rowsRead' | 'searchesCutShort'>
   /** Items deleted because they had expired, by the table's UUID. */
-  expired: ReadonlyMap<string, number>
+  expired(): ReadonlyMap<string, number>
+  jobs: ReadonlyMap<string, JobStatistics>
   /** Undefined if changes are not published. */
   publishing: { published: ReadonlyMap<string, number>; lags(): Map<string, number> } | undefined
   /** It is undefined in memory mode. `log` is given if the log is on the same disk. */
@@ -41,6 +43,7 @@ export function serverMetrics(connections: () => Promise<number>): Definition[] 
 export function partitionMetrics(sources: PartitionSources): Definition[] {
   return [
     ...partitions(sources),
+    ...jobs(sources),
     ...scrubbing(sources),
     ...conversion(sources),
     ...vectors(sources),
@@ -207,6 +210,48 @@ function vectors({ vectors }: PartitionSources): Definition[] {
   ]
 }
 
+function jobs({ jobs }: PartitionSources): Definition[] {
+  const byJob = (name: string, kind: 'counter' | 'gauge', help: string, of: (job: JobStatistics) => number) => ({
+    name,
+    help,
+    kind,
+    labels: ['task'],
+    read: () => [...jobs].map(([task, statistics]) => ({ labels: { task }, value: of(statistics) })),
+  })
+  return [
+    byJob(
+      'tavola_background_partitions',
+      'gauge',
+      'Partitions on which a background job is working or waiting to work.',
+      job => job.tasks,
+    ),
+    byJob(
+      'tavola_background_steps_total',
+      'counter',
+      'Steps of a background job. A step is a page of rows or a compaction.',
+      job => job.steps,
+    ),
+    byJob(
+      'tavola_background_bytes_total',
+      'counter',
+      'Bytes of rows that backfills, backups, scrubbing and re-encryption have handled.',
+      job => job.bytes,
+    ),
+    byJob(
+      'tavola_background_delay_seconds_total',
+      'counter',
+      'Time for which the steps of a background job have waited for requests and other jobs.',
+      job => job.delayMs / 1000,
+    ),
+    byJob(
+      'tavola_background_failures_total',
+      'counter',
+      'Steps of a background job that failed or were interrupted.',
+      job => job.failures,
+    ),
+  ]
+}
+
 function scrubbing({ scrubber }: PartitionSources): Definition[] {
   return [
     counter('tavola_scrub_bytes_total', 'Bytes of rows whose replicas were compared.', () => scrubber.bytes),
@@ -230,7 +275,7 @@ function expiry({ tables, expired }: PartitionSources): Definition[] {
       help: 'Items deleted because they had expired.',
       kind: 'counter',
       labels: ['table'],
-      read: () => expiredItems(tables, expired),
+      read: () => expiredItems(tables, expired()),
     },
   ]
 }
@@ -316,7 +361,7 @@ function leadersOf(replicas: PartitionSources['replicas']): Leader[] {
 
 function* expiredItems(
   tables: PartitionSources['tables'],
-  expired: PartitionSources['expired'],
+  expired: ReadonlyMap<string, number>,
 ): Iterable<Reading<number>> {
   for (const [table, { id, timeToLive }] of recordsOf(tables)) {
     const value = expired.get(id)

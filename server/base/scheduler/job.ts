@@ -49,7 +49,7 @@ export type Job<T extends Target> = JobKind & {
   warning?: string
   /** It is also asked before each step. It must be cheap, and must not open an idle file. */
   isDue(target: T): boolean
-  step(target: T, page: PageSize): Promise<StepResult>
-  /** See `Task.isUrgent`. `runningMs` is the time since the partition became due. */
+  /** See `Task`. `runningMs` is the time since the partition was found due. */
+  step(target: T, page: PageSize, runningMs: number): Promise<StepResult>
   isUrgent?(target: T, runningMs: number): boolean
 }

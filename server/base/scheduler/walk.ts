@@ -18,8 +18,7 @@ export class Walk<T extends Target> extends Periodic {
   readonly #retryAt = new WeakMap<T, number>()
 
   constructor(job: Job<T>, targets: Targets<T>, deps: WalkDeps) {
-    const onError = (err: Error) => deps.logger.error({ err, job: job.name }, 'a background job cannot find its work')
-    super(deps.clock, job.everyMs, () => this.#walk(), onError)
+    super(deps.clock, job.everyMs, () => this.#walk())
     this.#job = job
     this.#targets = targets
     this.#deps = deps
@@ -41,7 +40,14 @@ export class Walk<T extends Target> extends Periodic {
   }
 
   #consider(target: T): void {
-    if (this.#isDue(target) && (this.#retryAt.get(target) ?? 0) <= this.#deps.clock.monotonic()) void this.#work(target)
+    const retryAt = this.#retryAt.get(target)
+    if (retryAt !== undefined && retryAt > this.#deps.clock.monotonic()) return
+    try {
+      if (this.#isDue(target)) void this.#work(target)
+    } catch (error) {
+      // A store that has failed refuses even questions, which must not keep the job from the other partitions.
+      this.#failed(target, error as Error)
+    }
   }
 
   #isDue(target: T): boolean {
@@ -52,11 +58,12 @@ export class Walk<T extends Target> extends Periodic {
     const { clock, run } = this.#deps
     const job = this.#job
     const dueAt = clock.monotonic()
+    const runningMs = () => clock.monotonic() - dueAt
     this.#running.set(target, false)
     await run({
       partition: target.partition,
-      step: async page => (this.#isDue(target) ? job.step(target, page) : { more: false }),
-      isUrgent: () => job.isUrgent?.(target, clock.monotonic() - dueAt) ?? false,
+      step: async page => (this.#isDue(target) ? job.step(target, page, runningMs()) : { more: false }),
+      isUrgent: () => job.isUrgent?.(target, runningMs()) ?? false,
     }).catch(error => this.#failed(target, error))
     const isWoken = this.#running.get(target)
     this.#running.delete(target)

@@ -82,6 +82,19 @@ export type MoveStatus = {
   progress: number
 }
 
+/** A background job that has been working on one replica for more than a second. */
+export type JobStatus = {
+  job: string
+  partition: string
+  name: string
+  node: string
+  /** The start of the work on this node, in ISO 8601. */
+  since: string
+  /** The progress from 0 to 1, and the time that the rest takes at the recent pace. They are null if unknown. */
+  progress: number | null
+  remainingMs: number | null
+}
+
 export type ClusterStatus = {
   /** The time of the report, in ISO 8601. */
   at: string
@@ -93,6 +106,8 @@ export type ClusterStatus = {
   tables: TableStatus[]
   partitions: PartitionStatus[]
   moves: MoveStatus[]
+  /** It is absent in answers of versions up to 0.4, and their nodes report no jobs. */
+  jobs?: JobStatus[]
   /** The problems, with the most severe cause first. Each cause is followed by its consequences. */
   problems: Problem[]
   /** The members of etcd and NATS. This field and the next two are absent in answers of version 0.3. */
@@ -116,6 +131,7 @@ export function statusOf(view: ClusterView, reports: Reports, controller: Contro
     tables: tableStatuses(partitions, reports),
     partitions: partitions.map(partition => partitionStatus(partition, view, reports)),
     moves: partitions.flatMap(partition => moveStatus(partition, reports)),
+    jobs: partitions.flatMap(partition => jobStatuses(partition, reports, now)),
     problems: problemsOf(view, reports, controller),
   }
 }
@@ -191,6 +207,14 @@ function moveStatus({ record, name, healthy, end }: PartitionState, reports: Rep
   if (!report || report.state === 'opening')
     return [{ ...about, step: 'copying', progress: whole === 0 ? 0 : Math.min(1, (report?.received ?? 0) / whole) }]
   return [{ ...about, step: 'catching up', progress: end === 0 ? 1 : Math.min(1, report.applied / end) }]
+}
+
+function jobStatuses({ record, name }: PartitionState, reports: Reports, now: number): JobStatus[] {
+  return holdersOf(record).flatMap(node =>
+    (reports.get(node)?.get(record.id)?.jobs ?? []).map(({ job, runningMs, progress = null, remainingMs = null }) => {
+      return { job, partition: record.id, name, node, since: timeOf(now - runningMs), progress, remainingMs }
+    }),
+  )
 }
 
 export function timeOf(ms: number): string {

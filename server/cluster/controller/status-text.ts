@@ -3,6 +3,7 @@
 import type { ScalingPlan, Signal } from '../state/scaling-records.ts'
 import type {
   ClusterStatus,
+  JobStatus,
   MoveStatus,
   NodeStatus,
   PartitionStatus,
@@ -15,12 +16,13 @@ import { duration } from './rebalance/problems.ts'
 import { lagText, offsetText, type PeerStatus } from './replication-status.ts'
 
 const BAR = 20
+const LISTED_JOBS = 20
 const STALE_PLAN_MS = 120_000
 const SIGNS = { down: 'DOWN', risk: 'RISK', note: 'note' }
 
-/** Returns the text of `tavola status`. With `all`, it also lists every partition and every problem. */
+/** Returns the text of `tavola status`. With `all`, it also lists every partition, job and problem. */
 export function statusText(status: ClusterStatus, all: boolean): string {
-  const { at, nodes, tables, partitions, moves, services = [], scaling = [], replication = [] } = status
+  const { at, nodes, tables, partitions, moves, jobs = [], services = [], scaling = [], replication = [] } = status
   const now = Date.parse(at)
   const sections = [
     diagnosisText(status, all),
@@ -44,6 +46,7 @@ export function statusText(status: ClusterStatus, all: boolean): string {
       [],
       moves.map(move => moveRow(move, now)),
     ),
+    jobsText(jobs, now, all),
     section(
       'Scaling',
       ['of', 'pods', 'cores/pod', 'requests/s/pod', 'disk %', 'next step'],
@@ -84,11 +87,31 @@ function peerRow({ table, region, status, lagMs, backlog, clockOffsetMs = 0, err
   return [table, region, error === undefined ? status : `${status}, FAILING`, ...figures]
 }
 
-function moveRow({ name, why, to, from, since, step, progress }: MoveStatus, now: number): string[] {
+function barOf(progress: number): string {
   const filled = Math.round(progress * BAR)
-  const bar = `[${'#'.repeat(filled)}${'.'.repeat(BAR - filled)}] ${Math.round(progress * 100)}%`
+  return `[${'#'.repeat(filled)}${'.'.repeat(BAR - filled)}] ${Math.round(progress * 100)}%`
+}
+
+/** The jobs that end last come first. Scrubbing is always in progress, and nobody waits for it. */
+function jobsText(jobs: JobStatus[], now: number, all: boolean): string {
+  const rank = ({ job, remainingMs }: JobStatus) => (job === 'scrub' ? -1 : (remainingMs ?? 0))
+  const listed = jobs.toSorted((a, b) => rank(b) - rank(a)).slice(0, all ? undefined : LISTED_JOBS)
+  const rows = listed.map(({ job, name, node, since, progress, remainingMs }) => [
+    job,
+    name,
+    node,
+    progress === null ? '-' : barOf(progress),
+    duration(now - Date.parse(since)),
+    remainingMs === null ? '-' : duration(remainingMs),
+  ])
+  const rest = listed.length < jobs.length ? ` (--partitions lists all)` : ''
+  const head = ['job', 'partition', 'node', 'progress', 'running', 'remaining']
+  return section(`Background jobs: ${jobs.length}${rest}`, head, rows)
+}
+
+function moveRow({ name, why, to, from, since, step, progress }: MoveStatus, now: number): string[] {
   const way = [from ?? '', to ?? ''].join(' -> ').trim()
-  return [name, way, bar, step, `for ${duration(now - Date.parse(since))}`, `(${why})`]
+  return [name, way, barOf(progress), step, `for ${duration(now - Date.parse(since))}`, `(${why})`]
 }
 
 function scalingRow(

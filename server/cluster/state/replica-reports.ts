@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Quorum } from '../../base/quorum.ts'
+import type { TaskReport } from '../../base/scheduler/progress.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { EncryptionProgress } from '../../ports/encryption/records.ts'
 import type { Position } from '../../ports/log/log.ts'
@@ -42,6 +43,8 @@ export type ReplicaReport = {
   encryption?: EncryptionProgress
   /** This is present while the file has an old layout. */
   conversion?: ConversionReport
+  /** The long background jobs on this replica. Versions up to 0.4 report none. */
+  jobs?: Omit<TaskReport, 'partition'>[]
 }
 
 /** `share` is the finished part of a running conversion, and `failure` says why the last attempt failed. */

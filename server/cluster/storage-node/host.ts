@@ -40,13 +40,14 @@ import { logWatch } from './log-watch.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
 import { PartitionFiles } from './partition-files.ts'
-import { Reencryption } from './reencryption.ts'
+import { reencryptionJobs } from './reencryption.ts'
 import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf, standingOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 import { Shrinker } from './space/shrinker.ts'
 import { SpaceGuard } from './space/space-guard.ts'
+import { tokenCleanup } from './token-cleanup.ts'
 import { Turns } from './turns.ts'
 
 const CONCURRENT_TRANSFERS = 2
@@ -98,7 +99,6 @@ export class PartitionHost {
   readonly logEnds: Periodic | undefined
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
-  readonly reencryption: Reencryption | undefined
   readonly conversion: Conversion
   /** Measures files and free space in the background, so that `report` needs no disk access. */
   readonly diskUsage: Periodic
@@ -173,10 +173,13 @@ export class PartitionHost {
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
     this.shrinker = new Shrinker({ ...this.#deps, hosted, level: () => this.space.diskLevel })
+    const isCopied = (partition: string) => (this.#hosted.get(partition)?.outgoingCopies ?? 0) > 0
     if (deps.encryption?.isEnabled)
-      this.reencryption = new Reencryption({ ...deps, ...deps.encryption.settings, files, hosted })
+      for (const job of reencryptionJobs({ ...deps.encryption.settings, logs, files, isCopied })) this.addJob(job)
     const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
-    this.scrubber = new Scrubber({ ...deps, digest, hosted }, scrubbing)
+    this.scrubber = new Scrubber({ ...deps, digest, hosted: id => this.#hosted.get(id) }, scrubbing)
+    if (scrubbing.rate > 0) this.addJob(this.scrubber)
+    this.addJob(tokenCleanup)
   }
 
   /** Runs `job` on the replicas that are open and sound. Returns a function that wakes it for one of them. */
@@ -283,13 +286,15 @@ export class PartitionHost {
   report(): ReplicaReport[] {
     const { files, logs } = this.#deps
     const { room } = files
+    const tasks = Map.groupBy(this.scheduler.reports(), ({ partition }) => partition)
     return [...this.#hosted].map(hosted => {
-      const doubt = this.scrubber.disagreement(hosted.id)
+      const doubt = this.scrubber.disagreement(hosted.leader)
       const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
       const conversion = this.conversion.report(hosted.id)
       const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log.name) })
-      return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }) }
+      const jobs = tasks.get(hosted.id)?.map(({ partition: _, ...job }) => job)
+      return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }), ...(jobs && { jobs }) }
     })
   }
 

@@ -1,124 +1,128 @@
 /**
- * The background task that brings this process's replicas to their tables' current data keys, one replica at a time.
- * Its progress is stored in each file, so it continues after a restart. ports/encryption/README.md describes the phases.
+ * The jobs that bring this process's replicas to their tables' current data keys, one for each phase. The progress is
+ * stored in each file, so they continue after a restart. ports/encryption/README.md describes the phases.
  */
 
-import { type Clock, sleep } from '../../base/clock.ts'
-import type { Logger } from '../../base/logger.ts'
-import { Pacer } from '../../base/pacer.ts'
-import { Periodic } from '../../base/periodic.ts'
+import type { Job, StepResult } from '../../base/scheduler/job.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { EncryptionState } from '../../engine/store/encryption.ts'
 import type { LogStore } from '../../ports/log/log.ts'
-import type { HostedPartition } from './hosted-partition.ts'
 import { NoRoom, type PartitionFiles } from './partition-files.ts'
 
-const INTERVAL_MS = 500
-/** A round looks at every replica, so a node with many waits longer. */
-const INTERVAL_MS_PER_REPLICA = 1
-/** The delay after a failure. It is long because an attempt may copy a whole file. */
-const RETRY_MS = 15_000
+const COMMON = {
+  priority: 'low',
+  everyMs: 500,
+  /** It is long because an attempt may copy a whole file. */
+  retryMs: 15_000,
+  warning: 'background encryption was interrupted; retrying',
+} as const
+
+const DONE: StepResult = { more: false }
 
 export type ReencryptionDeps = {
-  clock: Clock
-  logger: Logger
   logs: LogStore
   files: PartitionFiles
-  hosted(): Iterable<HostedPartition>
+  /** Whether the partition's files are being copied to another node. */
+  isCopied(partition: string): boolean
   bytesPerSecond: number
 }
 
-export class Reencryption extends Periodic {
-  readonly #deps: ReencryptionDeps
-  /** For each compacted file, a function that tells whether the log files from before then are deleted. */
-  readonly #erasures = new WeakMap<EncryptionState, () => boolean>()
+export function reencryptionJobs(deps: ReencryptionDeps): Job<Replica>[] {
+  return [rowsJob(deps), ...fileJobs(deps), logJob(deps), epochCheck]
+}
 
-  constructor(deps: ReencryptionDeps) {
-    const intervalMs = () => Math.max(INTERVAL_MS, [...deps.hosted()].length * INTERVAL_MS_PER_REPLICA)
-    super(deps.clock, intervalMs, () => this.#round())
-    this.#deps = deps
+function rowsJob({ bytesPerSecond }: ReencryptionDeps): Job<Replica> {
+  const isDue = ({ encryption }: Replica) => encryption.hasNewKey || encryption.state?.phase === 'rows'
+  return {
+    ...COMMON,
+    name: 'reencryption',
+    lane: 'reencryption',
+    rate: bytesPerSecond,
+    isDue,
+    async step(replica) {
+      const bytes = await replica.encryption.rewritePage()
+      if (bytes === undefined) return DONE
+      return { more: isDue(replica), bytes, progress: replica.encryption.progress?.share }
+    },
   }
+}
 
-  async #round(): Promise<void> {
-    await this.#forEach(hasRowsOrFileToEncrypt, async (replica, hosted) => {
-      await this.#rewriteRows(replica)
-      const { state } = replica.encryption
-      if (!this.#mayWorkOn(replica) || state?.phase !== 'file') return
-      const { files } = this.#deps
+/** A copy for another node keeps the old files until it ends, so the phase may end long after its compaction. */
+function fileJobs({ files, isCopied }: ReencryptionDeps): Job<Replica>[] {
+  const compacted = new WeakSet<EncryptionState>()
+  const isInPhase = ({ encryption }: Replica) => encryption.state?.phase === 'file' && !encryption.hasNewKey
+  const mayEnd = (replica: Replica) =>
+    isInPhase(replica) && compacted.has(replica.encryption.state!) && !isCopied(replica.partition)
+  const end = async (replica: Replica) => {
+    if (mayEnd(replica)) await replica.encryption.endFilePhase(replica.encryption.state!)
+    return DONE
+  }
+  const compaction: Job<Replica> = {
+    ...COMMON,
+    name: 'reencryption-compaction',
+    lane: 'compaction',
+    isDue: replica => isInPhase(replica) && !compacted.has(replica.encryption.state!),
+    async step(replica) {
+      const state = replica.encryption.state!
       if (!(await files.hasRoomFor(replica.space.bytes)))
         throw new NoRoom('the disk has too little room for a new copy of a partition file')
       // The files that were kept for inspection have the old rows too.
       await files.deleteStopped(replica.partition)
-      await replica.encryption.rewriteFiles(state, async () => {
-        // A copy for another node keeps the old files until it ends or is abandoned.
-        while (hosted.outgoingCopies > 0 && this.#mayWorkOn(replica)) await sleep(this.#deps.clock, INTERVAL_MS)
-        return hosted.outgoingCopies === 0
-      })
-    })
-    let erasure: Promise<() => boolean> | undefined
-    // The controller waits for the leader of the latest epoch (INV-E7).
-    for (const { replica, isStopped } of this.#deps.hosted())
-      if (replica?.leader && replica.encryption.state && !isStopped && this.#mayWorkOn(replica))
-        replica.checkNotFenced()
-    await this.#forEach(awaitsLog, replica =>
-      this.#awaitLog(replica, () => (erasure ??= this.#deps.logs.startNewFile?.())),
-    )
+      await replica.encryption.rewriteFiles()
+      compacted.add(state)
+      return end(replica)
+    },
   }
+  return [compaction, { ...COMMON, name: 'reencryption-copies', isDue: mayEnd, step: end }]
+}
 
-  async #forEach(
-    isDue: (replica: Replica) => boolean,
-    work: (replica: Replica, hosted: HostedPartition) => Promise<void>,
-  ): Promise<void> {
-    for (const hosted of filtered(this.#deps.hosted(), isDue)) {
-      const { id: partition, replica, isStopped } = hosted
-      if (!replica || isStopped || !this.#mayWorkOn(replica) || !isDue(replica)) continue
-      await work(replica, hosted).catch(error => {
-        if (!this.#mayWorkOn(replica) || !hosted.holds(replica)) return
-        this.#deps.logger.warn({ err: error, partition }, 'background encryption was interrupted; retrying')
-        this.runAfter(RETRY_MS)
-      })
-    }
-  }
-
-  #mayWorkOn(replica: Replica): boolean {
-    return this.isStarted && !replica.closed && !replica.damage
-  }
-
-  async #rewriteRows(replica: Replica): Promise<void> {
-    const { clock, bytesPerSecond } = this.#deps
-    const { encryption } = replica
-    const pacer = new Pacer(clock, bytesPerSecond)
-    while (this.#mayWorkOn(replica) && (encryption.hasNewKey || encryption.state?.phase === 'rows')) {
-      const bytes = await encryption.rewritePage()
-      if (bytes === undefined) return
-      await sleep(clock, pacer.charge(bytes))
-    }
-  }
-
-  async #awaitLog(replica: Replica, startNewFile: () => Promise<() => boolean> | undefined): Promise<void> {
-    const state = replica.encryption.state!
-    if (!this.#erasures.has(state)) {
-      const isErased = (await startNewFile()) ?? (() => true)
-      if (!this.#mayWorkOn(replica)) return
-      await replica.checkpoint()
-      this.#erasures.set(state, isErased)
-    }
-    if (this.#mayWorkOn(replica) && replica.log.isTrimmed(state.position!) && this.#erasures.get(state)!())
-      await replica.encryption.finish(state)
+/**
+ * A local log keeps old entries in files that all partitions share. A new file is begun after a replica has entered the
+ * phase, and the phase ends when the earlier files are deleted. A replica's first step only notes that it has entered,
+ * so that all replicas of one walk share one new file.
+ */
+function logJob({ logs }: ReencryptionDeps): Job<Replica> {
+  type Wait = { kind: 'entered'; newFiles: number } | { kind: 'erasing'; isErased(): boolean }
+  const waits = new WeakMap<EncryptionState, Wait>()
+  let newFiles = 0
+  let latest: (() => boolean) | undefined
+  return {
+    ...COMMON,
+    name: 'reencryption-log',
+    lane: 'reencryption-log',
+    isDue({ encryption: { state }, log }) {
+      if (state?.phase !== 'log') return false
+      const wait = waits.get(state)
+      return wait?.kind !== 'erasing' || (log.isTrimmed(state.position!) && wait.isErased())
+    },
+    async step(replica) {
+      const state = replica.encryption.state!
+      const wait = waits.get(state)
+      if (!wait) waits.set(state, { kind: 'entered', newFiles })
+      else if (wait.kind === 'erasing') await replica.encryption.finish(state)
+      else {
+        // The lane keeps other steps out, so a higher count means a file that was begun after this replica entered.
+        if (wait.newFiles === newFiles) {
+          latest = await logs.startNewFile?.()
+          newFiles += 1
+        }
+        if (replica.closed) return DONE
+        await replica.checkpoint()
+        waits.set(state, { kind: 'erasing', isErased: latest ?? (() => true) })
+      }
+      return { more: wait?.kind === 'entered' }
+    },
   }
 }
 
-/** Returns a snapshot, because replicas come and go during the work. */
-function filtered(all: Iterable<HostedPartition>, isDue: (replica: Replica) => boolean): HostedPartition[] {
-  const due: HostedPartition[] = []
-  for (const hosted of all) if (hosted.replica && isDue(hosted.replica)) due.push(hosted)
-  return due
-}
-
-function hasRowsOrFileToEncrypt({ encryption: { state, hasNewKey } }: Replica): boolean {
-  return hasNewKey || state?.phase === 'rows' || state?.phase === 'file'
-}
-
-function awaitsLog({ encryption }: Replica): boolean {
-  return encryption.state?.phase === 'log'
+/** The controller waits for the leader of the latest epoch (INV-E7). */
+const epochCheck: Job<Replica> = {
+  name: 'epoch-check',
+  priority: 'high',
+  everyMs: COMMON.everyMs,
+  isDue: replica => replica.encryption.state !== undefined && replica.mayBeFenced,
+  async step(replica) {
+    replica.checkNotFenced()
+    return DONE
+  },
 }

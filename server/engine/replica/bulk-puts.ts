@@ -32,8 +32,6 @@ export type BulkPutDeps = {
   clock: Clock
   /** Resolves when writes may proceed. Returns undefined if they may now. */
   room(): Promise<void> | undefined
-  /** Makes sure that expired tokens are deleted. */
-  sweepTokens(): void
 }
 
 /** Calls that arrive later than this are refused. A released receipt fences them for twice as long. */
@@ -84,7 +82,7 @@ export class BulkPuts {
 
   /** The entry follows all writes that a refusal depends on, which satisfies INV-R3. */
   #write(token: string, previous: Receipt, request: BulkRequest): Promise<BulkAnswer> {
-    const { batches, clock, sweepTokens } = this.#deps
+    const { batches, clock } = this.#deps
     const { effects, written, ...answer } = this.#evaluate(request.puts)
     const receipt: Receipt = {
       call: request.call,
@@ -95,7 +93,6 @@ export class BulkPuts {
     const batch = batches.addAll(effects, [
       { kind: 'token', token, request: JSON.stringify(receipt), expires, units: [] },
     ])
-    sweepTokens()
     return batches.after(batch, () => ({ ...answer, receipt }))
   }
 

@@ -40,10 +40,13 @@ export class ReplicaEncryption {
     return this.#maintain(loadPageToReencrypt)
   }
 
-  /** Ends the phase `file` of `state` with a compaction, which leaves no byte of the rows that were rewritten. */
-  async rewriteFiles(state: EncryptionState, mayEnd: () => Promise<boolean>): Promise<void> {
-    await this.#store.compact(true)
-    if (!(await mayEnd())) return
+  /** Compacts the store, which leaves no byte of the rows that were rewritten. */
+  rewriteFiles(): Promise<void> {
+    return this.#store.compact(true)
+  }
+
+  /** Ends the phase `file` of `state`, whose files must have been rewritten, unless there is new work. */
+  async endFilePhase(state: EncryptionState): Promise<void> {
     await this.#maintain(
       async ({ encryption }) =>
         () =>

@@ -5,15 +5,18 @@
  */
 
 import { type Clock, sleep } from '../../base/clock.ts'
+import type { JobKind, PageSize, StepResult } from '../../base/scheduler/job.ts'
+import type { Scheduler } from '../../base/scheduler/scheduler.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { hashRange } from '../../data/codec/range.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts'
-import type { Items } from '../store/items.ts'
 import type { Image } from '../store/rows.ts'
+import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
-import { BackgroundPages, type BackgroundPagesDeps, type PageSize } from './background-pages.ts'
+import { GrowthRace } from './growth-race.ts'
+import { shareBefore } from './statistics.ts'
 
 /** The archive's holder name. The log of an archived table is not trimmed until the archive has called `retain`. */
 export const ARCHIVE = 'archive'
@@ -24,9 +27,9 @@ export const HOLD_MS = 10 * 60_000
 export const ARCHIVE_PATIENCE_MS = 6 * 3600_000
 
 const REVOKED = Number.NEGATIVE_INFINITY
-const FULL_PAGE: PageSize = { limit: Number.POSITIVE_INFINITY, maxBytes: 256 * 1024 }
-/** This is less than a backfill's, because a backup reads all partitions of its table in turn. */
-const REST_FACTOR = 2
+const JOB: JobKind = { name: 'backup', priority: 'normal' }
+/** A page is one answer to a call, and other answers on its connection wait for it. */
+const PAGE_BYTES = 256 * 1024
 const ALL = hashRange(0, 2 ** 32)
 
 export type HistoryPage = {
@@ -38,36 +41,45 @@ export type HistoryPage = {
 }
 
 export type HistoryDeps = {
-  items: Items
+  partition: string
+  store: Pick<Store, 'items' | 'ends'>
   log: PartitionLog
   applier: Applier
   clock: Clock
-  pacing: BackgroundPagesDeps
+  scheduler: Scheduler
   /** Resolves once every write evaluated so far is applied, and every transaction prepared so far is resolved. */
   drained(): Promise<void>
 }
 
 export class History {
-  /** While this is set, pages do not yield to requests, because a backup fails if the log that it holds gets too long. */
+  /** While this is set, pages hardly yield to requests, because a backup fails if the log that it holds gets too long. */
   isUrgent = false
   readonly #deps: HistoryDeps
-  readonly #pages: BackgroundPages
+  /** The race of the latest backup. */
+  #race: GrowthRace | undefined
   /** The holds by holder. `until` is a monotonic time. */
   readonly #held = new Map<string, { position: Position; until: number }>()
 
   constructor(deps: HistoryDeps) {
     this.#deps = deps
-    this.#pages = new BackgroundPages(FULL_PAGE, REST_FACTOR, deps.pacing)
   }
 
+  /** Returns the page after the cursor when the scheduler gives it a turn. */
   async rows(after: Buffer | undefined): Promise<HistoryPage> {
-    const { items, applier } = this.#deps
-    const { maxBytes } = this.isUrgent ? FULL_PAGE : await this.#pages.next()
-    const read = await items.scan({ ...ALL, after, maxBytes })
-    const page = read()
-    const last = page.rows.at(-1)
-    const next = page.cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined
-    return { rows: page.rows, next, position: applier.state.position }
+    const { partition, store, applier, scheduler } = this.#deps
+    const race = (this.#race = (after && this.#race) ?? new GrowthRace(() => applier.state))
+    let answer: HistoryPage | undefined
+    async function step({ maxBytes }: PageSize): Promise<StepResult> {
+      const read = await store.items.scan({ ...ALL, after, maxBytes: Math.min(maxBytes, PAGE_BYTES) })
+      const { rows, cut, bytes } = read()
+      const last = rows.at(-1)
+      const next = cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined
+      answer = { rows, next, position: applier.state.position }
+      race.note({ items: rows.length, bytes })
+      return { more: false, bytes, progress: next ? shareBefore(next, store) : 1 }
+    }
+    await scheduler.run(JOB, { partition, step, isUrgent: () => this.isUrgent || race.isBehind })
+    return answer!
   }
 
   entries(after: Position, maxBytes: number): Promise<LoggedEntry[]> {

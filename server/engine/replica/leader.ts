@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { Scheduler } from '../../base/scheduler/scheduler.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
@@ -29,7 +30,7 @@ import { checkServing, LeaderLease } from './read-guard.ts'
 import { RecentRequests } from './recent-requests.ts'
 import { Replication } from './regions/replication.ts'
 import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
-import { type PartitionStatistics, statisticsOf } from './statistics.ts'
+import { type PartitionStatistics, shareBefore, statisticsOf } from './statistics.ts'
 import { Changes } from './streams/changes.ts'
 import { Expiries } from './streams/ttl.ts'
 import { Locks } from './transactions/locks.ts'
@@ -47,6 +48,7 @@ export type LeaderDeps = {
   lease: Pick<Lease, 'validUntil'>
   indexes: IndexPartitions
   peers: Peers
+  scheduler?: Scheduler
   requests?: RecentRequests
   clock: Clock
   tracer: Tracer
@@ -101,7 +103,7 @@ export class Leader {
     const { store, log, applier, lease, indexes, peers, clock, tracer, logger } = deps
     this.partition = partition
     this.#deps = deps
-    const { requests = new RecentRequests(clock) } = deps
+    const { requests = new RecentRequests(clock), scheduler = new Scheduler({ clock, logger, requests }) } = deps
     this.#load = new LoadSampler(requests)
     this.#lease = new LeaderLease(lease, clock)
     this.epoch = applier.state.epoch + 1
@@ -134,16 +136,15 @@ export class Leader {
       leaderLease: this.#lease,
       room: () => this.#senders.room(),
     }
-    const shared = { store, applier, clock, ...own }
+    const shared = { partition, store, applier, clock, scheduler, ...own }
     this.transactions = new Transactions({
-      partition,
       epoch,
       peers,
       logger,
       load: this.#load,
       ...shared,
     })
-    this.#bulkPuts = new BulkPuts({ ...shared, sweepTokens: () => this.transactions.sweepTokens() })
+    this.#bulkPuts = new BulkPuts(shared)
     const signal = abortedWhen(() => this.#stopped)
     this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, signal })
     const { expiries } = this
@@ -151,21 +152,9 @@ export class Leader {
     const senders = this.#senders
     const receiver = this.#receiver
     this.replication = new Replication({ ...shared, pipeline, load: this.#load, grown: ms => this.changes.grown(ms) })
-    const pacing = { clock, requests, size: () => applier.state }
-    this.#buildDeps = {
-      ...shared,
-      reader: store.reader,
-      items: store.items,
-      stamps: store.stamps,
-      pipeline,
-      senders,
-      receiver,
-      expiries,
-      pacing,
-      signal,
-    }
+    this.#buildDeps = { ...shared, pipeline, senders, receiver, expiries, signal }
     this.#sealDeps = { ...shared, reader: store.reader, senders }
-    this.history = new History({ items: store.items, log, applier, clock, pacing, drained: () => this.#drained() })
+    this.history = new History({ ...shared, log, drained: () => this.#drained() })
   }
 
   /** The table's UUID. It is undefined for an index partition and before the first schema. */
@@ -305,6 +294,11 @@ export class Leader {
   statistics(): PartitionStatistics {
     const statistics = statisticsOf(this.#deps.applier, this.#deps.store, this.#load, this.leads)
     return this.#senders.lags ? { ...statistics, indexesLag: true } : statistics
+  }
+
+  /** Estimates the part of the items that precede `key`. */
+  shareBefore(key: Buffer): number | undefined {
+    return shareBefore(key, this.#deps.store)
   }
 
   /** Adopts a newer schema and resolves when it is applied. Errors: NotLeading, also if sealing fails. */

@@ -269,7 +269,7 @@ export class Replica {
   }
 
   #leaderDeps(lease: Pick<Lease, 'validUntil'>): LeaderDeps {
-    const { indexes, peers, requests, clock, tracer, appends, logger } = this.#deps
+    const { indexes, peers, scheduler, requests, clock, tracer, appends, logger } = this.#deps
     return {
       store: this.#store,
       log: this.#log,
@@ -278,6 +278,7 @@ export class Replica {
       lease,
       indexes,
       peers,
+      scheduler,
       requests,
       clock,
       tracer,
@@ -370,15 +371,16 @@ export class Replica {
     if (!this.closed) this.#store.tail?.trim(upTo)
   }
 
-  /**
-   * A failed takeover can leave an epoch entry in the log, which an idle leader does not notice. If its followers are
-   * ahead, it appends an entry without effect. The conflict makes it step down and apply what it lacks.
-   */
+  /** A failed takeover can leave an epoch entry in the log, which an idle leader does not notice, but its followers do. */
+  get mayBeFenced(): boolean {
+    const followers = this.#leader ? (this.#options.followers?.() ?? 0) : 0
+    return Number.isFinite(followers) && followers > this.#applier.state.position
+  }
+
+  /** Appends an entry without effect if the leader may be fenced. The conflict makes it step down and catch up. */
   checkNotFenced(): void {
-    const followers = this.#options.followers?.() ?? 0
     // The pipeline reports a failed append.
-    if (Number.isFinite(followers) && followers > this.#applier.state.position)
-      this.#leader?.repeatEpoch(this.#deps.node).catch(() => {})
+    if (this.mayBeFenced) this.#leader!.repeatEpoch(this.#deps.node).catch(() => {})
   }
 
   /**

@@ -17,6 +17,14 @@ export type PartitionStatistics = RowStatistics & {
   indexesLag?: true
 }
 
+/** Estimates the part of the items that precede `key`, from 0 to 1, by assuming that their hashes are spread evenly. */
+export function shareBefore(key: Buffer, { ends }: Pick<Store, 'ends'>): number | undefined {
+  const { first, last } = ends.get() ?? {}
+  if (!first || !last) return undefined
+  const [least, greatest] = [hashOfRow(first), hashOfRow(last)]
+  return least === greatest ? undefined : Math.min(1, Math.max(0, (hashOfRow(key) - least) / (greatest - least)))
+}
+
 /** Unless the replica `leads`, its file may be closed. */
 export function statisticsOf(
   { schema, state }: Applier,

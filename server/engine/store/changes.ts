@@ -76,13 +76,20 @@ export class ChangeReader {
     return this.#load(keptFrom(this.#tables, from), amount, records => work(until => this.#decoded(records(), until)))
   }
 
+  /** Returns false if it is known, without a read, that `lastBefore` finds nothing. */
+  mayHaveBefore(time: number, until = LAST): boolean {
+    if (!this.#oldest.isKnown()) return true
+    const oldest = this.#oldest.get()
+    return oldest !== undefined && oldest.time < time && oldest.sequence < until
+  }
+
   /**
    * Returns the sequence number up to which all records are older than `time` and below `until`, if there is one. It
    * examines at most `limit` rows and about `maxBytes`. Errors: those of `Loader`.
    */
   async lastBefore(time: number, limit: number, maxBytes: number, until = LAST): Promise<bigint | undefined> {
     const isKept = (row?: { sequence: bigint; time: number }) => !row || row.time >= time || row.sequence >= until
-    if (this.#oldest.isKnown() && isKept(this.#oldest.get())) return undefined
+    if (!this.mayHaveBefore(time, until)) return undefined
     const oldest = await this.#load(keptFrom(this.#tables), { rows: 1 }, records => {
       this.#oldest.set(oldestOf(records()))
       return this.#oldest.get()

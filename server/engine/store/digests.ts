@@ -164,6 +164,12 @@ export function tableAt(from: string | undefined): string {
   return TABLES[placeOf(from).table]!
 }
 
+/** Returns the key of the item at a cursor, if it points into the items. */
+export function itemAt(from: string | undefined): Buffer | undefined {
+  const { table, key } = placeOf(from)
+  return TABLES[table] === 'item' ? (key?.[0] as Buffer | undefined) : undefined
+}
+
 /** Hashes a row and returns its approximate size. Types and lengths come first, so the encoding is unambiguous. */
 export function hashRow(hash: Hash, row: Value[]): number {
   hash.update(`${row.map(kindOf).join(',')};`)

@@ -23,7 +23,7 @@ import { type VectorSettings, VectorThreads } from '../../engine/vectors/vector-
 import type { Common } from '../../gateway/service.ts'
 import { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore } from '../../ports/log/log.ts'
-import { Retention } from '../../services/streams/retention.ts'
+import { streamRetention } from '../../services/streams/retention.ts'
 import type { PartitionSources } from '../../telemetry/node-metrics.ts'
 import type { PreparePublishing } from '../adapters/publishers.ts'
 import type { FindLeader } from '../api/routing.ts'
@@ -134,20 +134,16 @@ export function createStorageHost(
     // Without a lease, this node's view of the leaders may be outdated.
     isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,
   })
-  const led = () =>
-    host
-      .replicas()
-      .map(({ leader }) => leader)
-      .filter(leader => leader !== undefined)
   const published = publish?.(partition => host.leader(partition), shutdown)
   const until = (partition: string) => published!.publishing.until(partition)
-  const sweeper = new TtlSweeper(led, sweepMs, clock, logger)
+  const sweeper = new TtlSweeper(sweepMs, () => host.replicas().map(({ leader }) => leader?.table))
+  host.addJob(sweeper)
+  host.addJob(streamRetention(clock, published && { until, limitMs: published.limitMs }))
   const checkpoints = new CheckpointScheduler(() => host.replicas(), logs, clock, logger, {
     isTight: () => host.space.isTight(),
     reportError: error => host.reportDiskError(error),
   })
-  const streamRetention = new Retention(led, clock, logger, published && { until, limitMs: published.limitMs })
-  const tasks = storageNodeTasks(host, { checkpoints, streamRetention, ttlSweeper: sweeper })
+  const tasks = storageNodeTasks(host, checkpoints)
   const start = async (record: NodeRecord) => {
     const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
     shutdown.add(() => registration.stop())
@@ -178,7 +174,8 @@ export function createStorageHost(
     space: host.space,
     conversion: host.conversion,
     vectors: vectorThreads,
-    expired: sweeper.deleted,
+    expired: () => sweeper.deleted(),
+    jobs: host.scheduler.statistics,
     publishing: published?.publishing,
     disk: diskMetrics,
   }

@@ -82,6 +82,17 @@ test('a failure is logged, frees the lane, and pauses only its partition', async
   t.is(scheduler.statistics.get('a')!.failures, 2)
 })
 
+test('a partition that cannot say whether it is due hides no other', async t => {
+  const { clock, steps, warnings, add } = given(1, 1)
+  function isDue({ partition }: Part): boolean {
+    if (partition === 'p0') throw new Error('unreadable')
+    return true
+  }
+  add('a', { isDue, warning: 'it failed' })
+  await clock.advance(1000)
+  t.deepEqual([steps, warnings], [['a p1'], ['it failed']])
+})
+
 test('a job can be woken at once, also during its last step', async t => {
   const { clock, parts, steps, add } = given(1)
   const wake = add('a', { isDue: () => true }, () => sleep(clock, 10))

@@ -1,4 +1,7 @@
 import test from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import { SMALL_PAGE } from '../../../server/base/scheduler/policy.ts'
+import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { readPage } from '../../helpers/stores.ts'
@@ -53,31 +56,14 @@ test('a new index receives the existing rows', async t => {
   t.is(partition.log.end(), before, 'nothing is done twice')
 })
 
-test('while there are requests, a backfill has small pages and rests between them', async t => {
-  const rests: number[] = []
-  let time = 0
-  const slow = {
-    ...clock,
-    monotonic: () => time,
-    after(ms: number, task: () => void) {
-      // Only rests and the pause that ends a page move the time, so the next step sees a page of 10 ms.
-      if (ms === 50) {
-        time += ms
-        void partition.leader.get(put(owned(0)).key)
-      }
-      if (ms > 25) rests.push(ms)
-      if (ms === 1) time += 10
-      return clock.after(1, task)
-    },
-  }
-  const partition: LedPartition = await lead({ schema: WITHOUT, clock: slow })
+test('while there are requests, a backfill has small pages', async t => {
+  const scheduler = new Scheduler({ clock, logger: silent, requests: { exist: true } })
+  const partition = await lead({ schema: WITHOUT, scheduler })
   await fill(partition, 500)
   await partition.leader.adopt(WITH)
   const before = partition.log.end()
-  rests.length = 0
   await partition.leader.build()
-  t.is(partition.log.end() - before, 13, 'pages of 40 rows')
-  t.deepEqual(rests, Array(12).fill(50))
+  t.is(partition.log.end() - before, Math.ceil(500 / SMALL_PAGE.limit))
   t.true(isEqual(partition))
 })
 
@@ -191,7 +177,12 @@ test('writes that are lost with the leader do not reach the index', async t => {
   let manual = false
   // Batches close when the test says so.
   const slow = { ...clock, soon: (task: () => void) => (manual ? void turns.push(task) : clock.soon(task)) }
-  const first = await lead({ schema: WITHOUT, indexes, clock: slow })
+  const first = await lead({
+    schema: WITHOUT,
+    indexes,
+    clock: slow,
+    scheduler: new Scheduler({ clock, logger: silent }),
+  })
   await Promise.all(Array.from({ length: 300 }, (_, s) => first.leader.write(put(owned(s)))))
   await first.leader.adopt(WITH)
   first.log.close()

@@ -1,4 +1,5 @@
 /** The leader's side of streams. */
+
 import test from 'ava'
 import type { StreamViewType } from '../../../server/data/model/schema.ts'
 import type { ChangeRow } from '../../../server/engine/partition/command.ts'
@@ -8,6 +9,7 @@ import { sequenceOf } from '../../../server/engine/store/changes.ts'
 import { item, N, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
 import { commitOf, movableClock } from '../transactions/partition-group.ts'
 import { type LedPartition, lead, settled } from './fakes.ts'
+import { trimAll } from './steps.ts'
 
 const MANY = 1000
 
@@ -135,10 +137,10 @@ test('expired changes and ended streams are trimmed', async t => {
   await leader.adopt(schemaOf(2, 'two'))
   advance(1000)
   await leader.write(write(7))
-  await leader.changes.trim(start - 60_000)
+  await trimAll(leader, start - 60_000)
   t.is((await read(led, 'one')).rows.length, 451)
   t.is((await read(led, 'one')).trimmed, 0n)
-  await leader.changes.trim(clock.now() - 500)
+  await trimAll(leader, clock.now() - 500)
   t.is(leader.changes.shard('one'), undefined)
   t.deepEqual(await values(led, 'two'), [7])
   t.true(leader.changes.shard('two')!.trimmed > 0n)
@@ -149,7 +151,7 @@ test('expired changes and ended streams are trimmed', async t => {
   )
   t.is(leader.changes.shard('two')!.next, sequenceOf(led.applier.state.position + 1))
   leader.stop('the test is over')
-  await t.throwsAsync(leader.changes.trim(clock.now() + 5000), { name: 'NotLeading' })
+  await t.throwsAsync(trimAll(leader, clock.now() + 5000), { name: 'NotLeading' })
 })
 
 for (const viewType of ['KEYS_ONLY', 'NEW_IMAGE'] as const)
@@ -164,7 +166,7 @@ for (const viewType of ['KEYS_ONLY', 'NEW_IMAGE'] as const)
     const { rows, until } = await read(led, 'one')
     const lasts = () => ['one', 'empty'].map(label => leader.changes.shard(label)!.last)
     t.deepEqual(lasts(), [rows[1]!.sequence, undefined])
-    await leader.changes.trim(Number.MAX_SAFE_INTEGER, until! - 1n)
+    await trimAll(leader, Number.MAX_SAFE_INTEGER, until! - 1n)
     t.deepEqual((await read(led, 'one')).rows, [])
     t.deepEqual(lasts(), [rows[1]!.sequence, undefined])
     leader.stop('the test is over')

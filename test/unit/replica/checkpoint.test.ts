@@ -9,6 +9,7 @@ import { ManualClock } from '../../helpers/manual-clock.ts'
 import { until } from '../../helpers/wait.ts'
 import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, endless, NotedIndexes, type Outcome, settled, watch } from './fakes.ts'
+import { sweepAll, trimAll } from './steps.ts'
 
 const FULL_FEATURED: TableSchema = {
   ...PLAIN,
@@ -103,7 +104,7 @@ test('on a slow disk, bulk work reads through the threads of the background', as
   for (const read of [
     () => leader.history.rows(undefined),
     () => leader.changes.read({ label: 's', from: 0n, limit: 10, maxBytes: 1e6 }),
-    () => leader.expiries.sweep(() => {}),
+    () => sweepAll(leader),
     () => replica.digest({ position: replica.progress.applied, maxBytes: 1e9 }),
   ])
     t.deepEqual(await loadsOf(led, read), ['background'], String(read))
@@ -111,7 +112,7 @@ test('on a slow disk, bulk work reads through the threads of the background', as
   t.deepEqual(await loadsOf(led, build), ['background', 'key'])
   await replica.checkpoints.flush()
   led.database.loads.clear()
-  await Promise.all([leader.changes.trim(clock.now() + 1000), clock.advance(1000)])
+  await Promise.all([trimAll(leader, clock.now() + 1000), clock.advance(1000)])
   t.deepEqual([...led.database.loads], ['background', 'writes'])
 })
 

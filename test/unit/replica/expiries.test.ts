@@ -8,6 +8,7 @@ import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, BY_PHASE, item, key, N, PLAIN, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { movableClock } from '../transactions/partition-group.ts'
 import { type LedPartition, lead, settled } from './fakes.ts'
+import { sweepAll } from './steps.ts'
 
 const TABLE = { ...PLAIN, timeToLive: 'at', stream: { label: 's', viewType: 'NEW_AND_OLD_IMAGES' as const } }
 const WITH = partitionSchema(TABLE)
@@ -26,12 +27,7 @@ const left = ({ store }: LedPartition) => {
   return page.rows.map(({ json }) => (JSON.parse(json) as Item).p!.S).sort()
 }
 
-/** @returns the number of deleted items */
-async function sweep({ leader }: LedPartition): Promise<number> {
-  let deleted = 0
-  await leader.expiries.sweep(items => (deleted += items))
-  return deleted
-}
+const sweep = ({ leader }: LedPartition) => sweepAll(leader)
 
 test('when an item expires', t => {
   const of = (value: Item[string]) => expiryOf({ at: value }, 'at')

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
+import type { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import type { EntryBody } from '../../../server/engine/partition/entry.ts'
@@ -140,6 +141,7 @@ export type LedPartition = {
 type LeadOptions = Partial<Pick<LedPartition, 'log' | 'store' | 'indexes'>> & {
   schema?: PartitionSchema
   clock?: Clock
+  scheduler?: Scheduler
   peers?: Peers
   lease?: Pick<Lease, 'validUntil'>
   partition?: string
@@ -158,7 +160,7 @@ export async function lead(options: LeadOptions = {}): Promise<LedPartition> {
   const shared = { clock: options.clock ?? clock, tracer: untraced, logger: silent }
   const lease = options.lease ?? endless
   const vectors = new ReplicaVectors({ partition: 'source', store, applier, checkReadable() {}, ...shared })
-  const deps = { store, log, applier, vectors, lease, indexes, peers, ...shared }
+  const deps = { store, log, applier, vectors, lease, indexes, peers, scheduler: options.scheduler, ...shared }
   const leader = await Leader.begin(options.partition ?? 'source', 'node', deps, error => failures.push(error))
   await leader.adopt(options.schema ?? partitionSchema(PLAIN))
   return { leader, log, store, applier, indexes, failures }

@@ -21,6 +21,7 @@ import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, clock, endless, NotedIndexes } from '../replica/fakes.ts'
+import { sweepAll, trimAll } from '../replica/steps.ts'
 
 const FIRST = put(item('a', 1, { date: S('today') }))
 const SECOND = put(item('b', 1))
@@ -136,16 +137,21 @@ test('periodic tasks neither keep a file open nor reopen it, until something is 
   await leader.write(put(item('later', 1, { at: N(seconds + 3600) })))
   await leader.write(put(item('too old', 1, { at: N(1) })))
   const ask = async () => {
-    await leader.changes.trim(clock.now() - 3600_000)
+    await trimAll(leader, clock.now() - 3600_000)
     await replica.checkpoints.flush()
-    return [leader.statistics(), leader.format, leader.changes.shard('s'), leader.expiries.mayBeDue]
+    const due = [
+      leader.expiries.mayBeDue,
+      leader.changes.mayTrim(clock.now() - 3600_000),
+      leader.transactions.decisions.exist,
+    ]
+    return [leader.statistics(), leader.format, leader.changes.shard('s'), ...due]
   }
   await replica.checkpoint()
-  await leader.expiries.sweep(() => t.fail())
+  t.is(await sweepAll(leader), 0)
   const before = await ask()
   replica.suspension.unusedMs(1000)
   t.deepEqual(await ask(), before)
-  t.like(before, [{ items: 3, local: { byDate: { items: 1 } } }, FORMAT, { trimmed: 0n }, false])
+  t.like(before, [{ items: 3, local: { byDate: { items: 1 } } }, FORMAT, { trimmed: 0n }, false, false, false])
   t.is(replica.suspension.unusedMs(3000), 2000)
   await suspend(replica)
   await replica.checkpoint()
@@ -155,10 +161,10 @@ test('periodic tasks neither keep a file open nor reopen it, until something is 
 
   seen.now = 7200_000
   t.true(leader.expiries.mayBeDue)
-  await leader.expiries.sweep(() => {})
+  await sweepAll(leader)
   t.is(leader.statistics().items, 2)
   await suspend(replica)
-  await leader.changes.trim(clock.now() + 2 * seen.now)
+  await trimAll(leader, clock.now() + 2 * seen.now)
   t.true(leader.changes.shard('s')!.trimmed > 0n)
 })
 

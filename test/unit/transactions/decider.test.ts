@@ -252,17 +252,10 @@ test('a token is in use from the check until the coordinator gives up or times o
 
 test('decisions and tokens are deleted eventually, but not while a participant holds its prepare', async t => {
   const time = movableClock()
-  const sweeps: (() => void)[] = []
-  const after = (ms: number, task: () => void) => {
-    if (ms < MINUTE) return time.clock.after(ms, task)
-    sweeps.push(task)
-    return () => {}
-  }
-  const town = new PartitionGroup(t, { ...time.clock, after })
+  const town = new PartitionGroup(t, time.clock)
   const [home, other] = [await town.build('home'), await town.build('other')]
   const sweep = async () => {
-    for (const task of sweeps.splice(0)) task()
-    for (let i = 0; i < 10; i++) await settled()
+    while ((await town.of('home').decisions.sweep({ limit: 1, maxBytes: 1e6 })).more);
   }
   const decide = async (transaction: string) => {
     const { ticket } = await town
@@ -298,6 +291,7 @@ test('decisions and tokens are deleted eventually, but not while a participant h
   await sweep()
   t.deepEqual(await known(), [])
   t.true(home.store.transactions.isEmpty())
+  t.false(town.of('home').decisions.exist)
 })
 
 test('a transaction that began before a recovery is aborted, because its prepares may be lost', async t => {

@@ -4,11 +4,13 @@
  * leadership. Without a majority the partition stops.
  */
 
+import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Pacer } from '../../../base/pacer.ts'
-import { Periodic } from '../../../base/periodic.ts'
+import type { Job, StepResult } from '../../../base/scheduler/job.ts'
 import { Differing, type Finding } from '../../../engine/replica/digest.ts'
-import { tableAt } from '../../../engine/store/digests.ts'
+import type { Leader } from '../../../engine/replica/leader.ts'
+import type { Replica } from '../../../engine/replica/replica.ts'
+import { itemAt, tableAt } from '../../../engine/store/digests.ts'
 import type { HostedPartition } from '../hosted-partition.ts'
 import { type ComparisonDeps, ReplicaComparison } from './compare.ts'
 import { findMajority, type Majority } from './majority.ts'
@@ -31,8 +33,7 @@ const MIN_PAGE_BYTES = 64 * 1024
 /** After the ciphertexts of a page have differed, this many pages are decrypted without trying that first. */
 const DECRYPTED_PAGES = 16
 
-/** The pause when there was nothing to compare. */
-const IDLE_MS = 1000
+const EVERY_MS = 1000
 
 /** `rate` is in MB per second. */
 export function scrubSettingsFor(rate = RATE): ScrubSettings {
@@ -43,33 +44,45 @@ export const NO_SCRUBBING = scrubSettingsFor(0)
 
 export type ScrubberDeps = ComparisonDeps & {
   logger: Logger
-  /** Returns all partitions of this node. */
-  hosted(): Iterable<HostedPartition>
+  hosted(partition: string): HostedPartition | undefined
 }
 
-type Progress = {
-  /** The monotonic time of the next comparison. */
-  due: number
-  /** The cursor of the next page. */
-  from?: string
+/** The next page to compare. */
+type Page = {
+  /** The cursor, which the first page does not have. */
+  from: string | undefined
   /** The number of pages that are still to be compared by their values; see `#compare`. */
-  decrypted?: number
-  /** Whether this page has differed once and must be compared again. */
-  needsRecheck?: boolean
-  /** The description of a mismatch that has no majority yet. */
+  decrypted: number
+  /** The description of a mismatch in this page that has no majority yet. */
   disagreement?: string
-  /** The last search that found the partition led here. */
-  foundIn?: number
 }
 
-export class Scrubber extends Periodic {
+/** `until` is a monotonic time. */
+type Progress =
+  | { kind: 'comparing'; page: Page }
+  /** The page has differed once, and a mismatch counts only if a second comparison confirms it. */
+  | { kind: 'confirming'; page: Page }
+  /** The page could not be compared, or its mismatch is being repaired. */
+  | { kind: 'postponed'; page: Page; until: number }
+  /** The partition was compared completely. */
+  | { kind: 'resting'; until: number }
+
+const FIRST_PAGE: Page = { from: undefined, decrypted: 0 }
+const BEGINNING: Progress = { kind: 'comparing', page: FIRST_PAGE }
+
+export class Scrubber implements Job<Replica> {
+  readonly name = 'scrub'
+  readonly priority = 'low'
+  readonly lane = 'scrub'
+  readonly warning = 'comparing replicas failed; retrying later'
+  readonly rate: number
+  readonly everyMs: number
+  readonly retryMs: number
   readonly #deps: ScrubberDeps
-  readonly #settings: ScrubSettings
-  readonly #pacer: Pacer
+  readonly #intervalMs: number
   readonly #comparison: ReplicaComparison
-  /** The progress of each partition led here. */
-  readonly #progress = new Map<string, Progress>()
-  #searches = 0
+  /** A new leader starts at the beginning. */
+  readonly #progress = new WeakMap<Leader, Progress>()
   /** The bytes compared, counted once for all replicas. */
   bytes = 0
   /** The number of complete comparisons of a partition. */
@@ -77,109 +90,82 @@ export class Scrubber extends Periodic {
   /** The number of confirmed mismatches. */
   differences = 0
 
-  constructor(deps: ScrubberDeps, scrubbing: ScrubSettings) {
-    super(deps.clock, IDLE_MS, () => this.#run())
+  constructor(deps: ScrubberDeps, { rate, intervalMs, retryMs }: ScrubSettings) {
+    this.rate = rate
+    this.everyMs = Math.min(EVERY_MS, retryMs)
+    this.retryMs = retryMs
     this.#deps = deps
-    this.#settings = scrubbing
-    this.#pacer = new Pacer(deps.clock, scrubbing.rate)
+    this.#intervalMs = intervalMs
     this.#comparison = new ReplicaComparison(deps)
   }
 
-  override start(): void {
-    if (this.#settings.rate > 0) super.start()
-  }
-
   /** Describes a mismatch that cannot be settled while a replica is down. */
-  disagreement(partition: string): string | undefined {
-    return this.#progress.get(partition)?.disagreement
+  disagreement(leader: Leader | undefined): string | undefined {
+    const progress = leader && this.#progress.get(leader)
+    return progress?.kind === 'resting' ? undefined : progress?.page.disagreement
   }
 
-  async #run(): Promise<void> {
-    const bytes = await this.#step()
-    if (bytes > 0) this.runAfter(this.#pacer.charge(Math.max(bytes, MIN_PAGE_BYTES)))
+  isDue({ partition, leader }: Replica): boolean {
+    if (!leader) return false
+    const progress = this.#progress.get(leader) ?? BEGINNING
+    if ('until' in progress && progress.until > this.#deps.clock.monotonic()) return false
+    return (this.#deps.hosted(partition)?.replicas.length ?? 0) > 1
   }
 
-  /** Compares one page and returns its size. */
-  async #step(): Promise<number> {
-    const { clock, logger } = this.#deps
-    const hosted = this.#next()
-    if (!hosted) return 0
-    const progress = this.#progress.get(hosted.id)!
-    try {
-      return await this.#compare(hosted, progress)
-    } catch (error) {
-      logger.warn({ err: error, partition: hosted.id }, 'comparing replicas failed; retrying later')
-      progress.due = clock.monotonic() + this.#settings.retryMs
-      return 0
-    }
-  }
-
-  /** Returns the partition that has been due the longest. */
-  #next(): HostedPartition | undefined {
-    const now = this.#deps.clock.monotonic()
-    const search = ++this.#searches
-    let first: HostedPartition | undefined
-    let [earliest, led] = [Number.POSITIVE_INFINITY, 0]
-    for (const hosted of this.#deps.hosted()) {
-      if (!hosted.leader || hosted.replicas.length < 2) continue
-      let progress = this.#progress.get(hosted.id)
-      if (!progress) this.#progress.set(hosted.id, (progress = { due: now }))
-      progress.foundIn = search
-      led += 1
-      if (progress.due >= earliest) continue
-      earliest = progress.due
-      first = hosted
-    }
-    if (led < this.#progress.size)
-      for (const [id, { foundIn }] of this.#progress) if (foundIn !== search) this.#progress.delete(id)
-    return earliest <= now ? first : undefined
+  async step(replica: Replica): Promise<StepResult> {
+    const { leader } = replica
+    const hosted = this.#deps.hosted(replica.partition)
+    invariant(leader !== undefined && hosted !== undefined, 'only the leader of a partition compares its replicas')
+    const before = this.#progress.get(leader) ?? BEGINNING
+    const key = before.kind === 'resting' ? undefined : itemAt(before.page.from)
+    const share = key && leader.shareBefore(key)
+    const { progress, bytes } = await this.#compare(hosted, replica, before)
+    this.#progress.set(leader, progress)
+    const more = progress.kind === 'comparing' || progress.kind === 'confirming'
+    return { more, bytes: Math.max(bytes, MIN_PAGE_BYTES), progress: more ? share : undefined }
   }
 
   /**
-   * Replicas store the ciphertexts that their leader has made, so comparing those spares decrypting every item. They
-   * differ if the items were converted or encrypted again, and then the values decide.
+   * Compares one page. Replicas store the ciphertexts that their leader has made, so comparing those spares decrypting
+   * every item. They differ if the items were converted or encrypted again, and then the values decide.
    */
-  async #compare(hosted: HostedPartition, progress: Progress): Promise<number> {
+  async #compare(
+    hosted: HostedPartition,
+    replica: Replica,
+    before: Progress,
+  ): Promise<{ progress: Progress; bytes: number }> {
     const { node, clock, logger } = this.#deps
-    const { replica, replicas, id } = hosted
-    const { from, decrypted = 0 } = progress
-    const asStored = decrypted === 0 && replica!.encryption.state !== undefined
-    const page = { ...(from !== undefined && { from }), ...(asStored && { asStored }) }
-    const { position, rows } = await this.#comparison.compare(id, replicas, () => replica!.progress.applied, page)
+    const { replicas, id } = hosted
+    const page = before.kind === 'resting' ? FIRST_PAGE : before.page
+    const { from, decrypted } = page
+    const asStored = decrypted === 0 && replica.encryption.state !== undefined
+    const question = { ...(from !== undefined && { from }), ...(asStored && { asStored }) }
+    const { position, rows } = await this.#comparison.compare(id, replicas, () => replica.progress.applied, question)
     const own = rows.get(node)
     const verdict = findMajority(
       new Map([...rows].map(([name, { digest, next }]) => [name, `${digest} ${next}`])),
       replicas,
     )
-    if (!own || verdict.kind === 'alone') {
-      progress.due = clock.monotonic() + this.#settings.retryMs
-      return 0
-    }
+    const until = clock.monotonic() + this.retryMs
+    if (!own || verdict.kind === 'alone') return { progress: { kind: 'postponed', page, until }, bytes: 0 }
+    const { bytes, next } = own
     if (verdict.kind === 'same') {
-      this.bytes += own.bytes
-      const due = own.next === undefined ? this.#ended() : progress.due
-      this.#progress.set(id, { due, from: own.next, decrypted: Math.max(0, decrypted - 1) })
-      return own.bytes
+      this.bytes += bytes
+      if (next === undefined) return { progress: this.#ended(), bytes }
+      return { progress: { kind: 'comparing', page: { from: next, decrypted: Math.max(0, decrypted - 1) } }, bytes }
     }
-    if (asStored) {
-      progress.decrypted = DECRYPTED_PAGES
-      return own.bytes
-    }
-    // A mismatch counts only if a second comparison confirms it.
-    progress.needsRecheck = !progress.needsRecheck
-    if (progress.needsRecheck) return own.bytes
+    if (asStored) return { progress: { kind: 'comparing', page: { ...page, decrypted: DECRYPTED_PAGES } }, bytes }
+    if (before.kind !== 'confirming') return { progress: { kind: 'confirming', page }, bytes }
     this.differences += 1
-    progress.due = clock.monotonic() + this.#settings.retryMs
-    const about = { table: tableAt(progress.from), position }
+    const about = { table: tableAt(from), position }
     logger.error({ partition: id, ...about, ...verdict }, 'the replicas of a partition are not the same')
-    progress.disagreement = await this.#act(hosted, verdict, about)
-    return own.bytes
+    const disagreement = await this.#act(hosted, verdict, about)
+    return { progress: { kind: 'postponed', page: { ...page, disagreement }, until }, bytes }
   }
 
-  /** Counts a complete comparison and returns the time of the next one. */
-  #ended(): number {
+  #ended(): Progress {
     this.rounds += 1
-    return this.#deps.clock.monotonic() + this.#settings.intervalMs
+    return { kind: 'resting', until: this.#deps.clock.monotonic() + this.#intervalMs }
   }
 
   /** Stops the wrong replicas, or returns a description if the mismatch cannot be settled yet. */

@@ -3,35 +3,29 @@
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Position } from '../../../ports/log/log.ts'
+import { backfillDocument } from '../../partition/apply.ts'
 import { globalIndexes } from '../../partition/schema.ts'
-import type { Items } from '../../store/items.ts'
-import type { StoreReader } from '../../store/reader.ts'
-import type { StampReader } from '../../store/stamps.ts'
-import type { Applier } from '../applier.ts'
-import type { BackgroundPagesDeps } from '../background-pages.ts'
-import type { Batches } from '../batches.ts'
-import type { AppendPipeline } from '../pipeline.ts'
+import { type Backfill, type BackfillDeps, backfill } from '../backfill.ts'
 import type { Expiries } from '../streams/ttl.ts'
-import { type Backfilled, backfill, indexBackfill, type LatestVersions, wholeBackfill } from './backfill.ts'
+import {
+  type Backfilled,
+  indexBackfill,
+  type LatestVersions,
+  loadPage,
+  type RowSource,
+  wholeBackfill,
+} from './backfill-rows.ts'
 import type { IndexReceiver } from './receiver.ts'
 import type { IndexSenders } from './senders.ts'
 
-export type IndexBuildDeps = {
-  reader: StoreReader
-  items: Items
-  stamps: StampReader
-  applier: Applier
-  batches: Batches
+export type IndexBuildDeps = BackfillDeps & {
   receiver: IndexReceiver
-  pipeline: AppendPipeline
   senders: IndexSenders
   expiries: Expiries
   clock: Clock
-  pacing: BackgroundPagesDeps
   signal: Signal
 }
 
-const DELIVERY_CHECK_MS = 5
 const SPACE_CHECK_MS = 250
 /** The limit of undelivered pages. It is far below the backlog at which writes wait. */
 const MADE_PAGES = 4
@@ -48,39 +42,47 @@ export async function build(deps: IndexBuildDeps): Promise<string[]> {
   const made = globalIndexes(table).map(index => indexBackfill(table, index))
   if (handing !== undefined)
     made.push({ ...wholeBackfill(table, index, handing), versions: table.replica && versionsOf(deps) })
-  for (const rows of made) if (schema.backfill.includes(rows.id)) await makeRows(rows, deps)
+  for (const rows of made)
+    if (schema.backfill.includes(rows.id))
+      await makeRows(rows.id === handing ? 'resharding' : 'index-backfill', rows, deps)
   return schema.backfill
 }
 
-function versionsOf({ stamps, batches }: IndexBuildDeps): LatestVersions {
+function versionsOf({ store: { stamps }, batches }: IndexBuildDeps): LatestVersions {
   return {
     stamps,
     latest: key => ({ image: batches.current(key, batches.pending(key)).image(), stamp: batches.stamp(key) }),
   }
 }
 
-async function makeRows(rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
-  const { reader, applier, batches, receiver, pipeline, senders, clock } = deps
+async function makeRows(name: string, rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
+  const { store, applier, batches, receiver, senders, clock } = deps
   // The index may be deleted during its backfill.
   const signal = abortedWhen(() => deps.signal.aborted || !Object.hasOwn(applier.schema!.routes, rows.id))
-  const waiting: Position[] = []
-  await backfill(rows, {
-    reader,
-    items: deps.items,
-    pacing: deps.pacing,
-    proposeWrites: () => batches.proposeAll(),
+  const source: RowSource = {
+    items: store.items,
     latest: (key, applied) => receiver.latest(key, batches.latest(key, applied)),
-    async propose(body) {
-      waiting.push(await pipeline.propose(body))
-    },
-    async room() {
-      for (; !signal.aborted; await sleep(clock, batches.shortage ? SPACE_CHECK_MS : DELIVERY_CHECK_MS)) {
-        while (waiting.length > 0 && waiting[0]! <= senders.acknowledged(rows.id)) waiting.shift()
-        if (waiting.length < MADE_PAGES && !batches.shortage) return
-      }
-    },
+  }
+  const undelivered: Position[] = []
+
+  /** Resolves when the receivers have all entries up to `position`, or no longer exist. */
+  async function delivered(position: Position): Promise<void> {
+    // A split of the index replaces its senders, which ends a wait early.
+    while (senders.acknowledged(rows.id) < position && !signal.aborted) await senders.reached(rows.id, position)
+  }
+
+  const work: Backfill = {
+    name,
+    document: backfillDocument(rows.id),
     signal,
-  })
-  const { position } = applier.state
-  while (senders.acknowledged(rows.id) < position && !deps.signal.aborted) await sleep(clock, DELIVERY_CHECK_MS)
+    async load(range) {
+      const page = await loadPage(rows, source, range)
+      if (undelivered.length >= MADE_PAGES) await delivered(undelivered.shift()!)
+      while (batches.shortage && !signal.aborted) await sleep(clock, SPACE_CHECK_MS)
+      return page
+    },
+    logged: position => undelivered.push(position),
+  }
+  await backfill(work, deps)
+  await delivered(applier.state.position)
 }

@@ -1,5 +1,7 @@
 /** A leader's part in a global table: it offers its versions to other regions, and merges theirs. */
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { JobKind } from '../../../base/scheduler/job.ts'
+import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import { addUnits, noUnits } from '../../../data/capacity/units.ts'
 import { imageChange } from '../../partition/evaluate.ts'
 import {
@@ -32,6 +34,8 @@ import type { LeaderLease } from '../read-guard.ts'
 import type { Locks } from '../transactions/locks.ts'
 
 export type ReplicationDeps = {
+  partition: string
+  scheduler: Scheduler
   store: Store
   applier: Applier
   pipeline: AppendPipeline
@@ -48,7 +52,9 @@ export type ReplicationDeps = {
 
 /** Items are loaded in groups of this size, so that a page of large items does not load many more than it returns. */
 const GROUP_KEYS = 32
-const COLLECT_PAUSE_MS = 10
+const COLLECTION: JobKind = { name: 'tombstone-collection', priority: 'normal' }
+/** A collection that needs longer than this is not keeping up with the writes. */
+const COLLECT_URGENT_MS = 60_000
 /** A call ends well before the RPC deadline. */
 const COLLECT_MS = 3000
 
@@ -58,6 +64,8 @@ export class Replication {
   /** Most pulls bring the mark of the last page, which saves reading it. It is valid for one member ID. */
   #lastMark: OutboxMark | undefined
   #markedMember = ''
+  /** The monotonic time since which calls of `collect` have left work. */
+  #collectingSince: number | undefined
 
   constructor(deps: ReplicationDeps) {
     this.#deps = deps
@@ -176,13 +184,24 @@ export class Replication {
 
   /** Removes obsolete tombstones and outbox rows in small steps, and returns whether it has finished. */
   async collect(fence: RegionFence, obsolete: Obsolete): Promise<boolean> {
-    const { store, pipeline, clock } = this.#deps
-    for (const end = clock.monotonic() + COLLECT_MS; clock.monotonic() < end; await sleep(clock, COLLECT_PAUSE_MS)) {
+    const { partition, store, pipeline, clock, scheduler } = this.#deps
+    const begunAt = clock.monotonic()
+    const since = (this.#collectingSince ??= begunAt)
+    const hasWork = () => {
       this.#check(fence)
-      if (!(await store.stamps.has(obsolete))) return true
-      await pipeline.propose({ kind: 'collect', ...obsolete })
+      return store.stamps.has(obsolete)
     }
-    return false
+    let isLeft = await hasWork()
+    const step = async () => {
+      this.#check(fence)
+      await pipeline.propose({ kind: 'collect', ...obsolete })
+      isLeft = await hasWork()
+      return { more: isLeft && clock.monotonic() - begunAt < COLLECT_MS }
+    }
+    const isUrgent = () => clock.monotonic() - since > COLLECT_URGENT_MS
+    if (isLeft) await scheduler.run(COLLECTION, { partition, step, isUrgent })
+    if (!isLeft) this.#collectingSince = undefined
+    return !isLeft
   }
 
   #list({ replica: fence, from, to }: KeysRequest) {

@@ -1,6 +1,7 @@
 /** Reads and trims the stream records of a partition on its leader. */
 
-import { type Clock, sleep } from '../../../base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { PageSize } from '../../../base/scheduler/job.ts'
 import { untilWoken } from '../../../base/timeout.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/command.ts'
@@ -16,10 +17,6 @@ import type { LeaderLease } from '../read-guard.ts'
 import type { TraceParents } from '../trace-parents.ts'
 import { RecentChanges } from './recent-changes.ts'
 
-/** One log entry trims so few records that requests are not delayed. */
-const TRIM_ROWS = 200
-const TRIM_BYTES = 1024 * 1024
-const TRIM_PAUSE_MS = 10
 const LAST_SEQUENCE = 2n ** 63n - 1n
 
 export class Changes {
@@ -115,19 +112,23 @@ export class Changes {
     if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done()
   }
 
+  /** Whether `trim` might remove anything. This does not open an idle file. */
+  mayTrim(time: number, until: bigint = LAST_SEQUENCE): boolean {
+    const { changes } = this.#store
+    return changes.mayHaveBefore(time, until) || changes.streams().some(stream => isOver(stream, time, until))
+  }
+
   /**
-   * Removes the changes and ended streams older than `time` in small steps. Changes from `until` on are kept.
-   * @throws NotLeading
+   * Removes a page of the changes older than `time`, or after the last page the streams that ended before it. Changes
+   * from `until` on are kept. Returns whether it has removed anything. Errors: NotLeading.
    */
-  async trim(time: number, until: bigint = LAST_SEQUENCE): Promise<void> {
-    while (true) {
-      const upTo = await this.#store.changes.lastBefore(time, TRIM_ROWS, TRIM_BYTES, until)
-      const over = this.#store.changes.streams().filter(stream => isOver(stream, time, until))
-      if (upTo === undefined && over.length === 0) return
-      const streams = upTo === undefined ? over.map(({ label }) => label) : []
-      await this.#pipeline.propose({ kind: 'trim', upTo: upTo ?? this.#store.changes.trimmed(), streams })
-      await sleep(this.#clock, TRIM_PAUSE_MS)
-    }
+  async trim({ limit, maxBytes }: PageSize, time: number, until: bigint = LAST_SEQUENCE): Promise<boolean> {
+    const upTo = await this.#store.changes.lastBefore(time, limit, maxBytes, until)
+    const over = this.#store.changes.streams().filter(stream => isOver(stream, time, until))
+    if (upTo === undefined && over.length === 0) return false
+    const streams = upTo === undefined ? over.map(({ label }) => label) : []
+    await this.#pipeline.propose({ kind: 'trim', upTo: upTo ?? this.#store.changes.trimmed(), streams })
+    return true
   }
 
   #stateOf({ since, until }: StreamRow): ShardState {

@@ -3,38 +3,29 @@
  * expiry time has changed or a transaction has locked it.
  */
 
-import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { PageSize, StepResult } from '../../../base/scheduler/job.ts'
+import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import { type BackfillState, EXPIRIES } from '../../partition/apply.ts'
+import { EXPIRIES } from '../../partition/apply.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expired, expiryOf } from '../../partition/expiry.ts'
 import { expiryStamp } from '../../partition/versions.ts'
 import type { Expiry, Page } from '../../store/rows.ts'
-import type { Store } from '../../store/store.ts'
-import type { Applier } from '../applier.ts'
-import type { Batches } from '../batches.ts'
-import { pageAfter } from '../indexes/backfill.ts'
-import type { AppendPipeline } from '../pipeline.ts'
+import { type Backfill, type BackfillDeps, type BackfillPage, backfill } from '../backfill.ts'
 import type { Locks } from '../transactions/locks.ts'
-
-/** The sweep pauses after this many deletions, and longer while there are writes, so that requests are not delayed. */
-const SWEEP_ROWS = 50
-const PAUSE_MS = 5
-const BUSY_PAUSE_MS = 25
 
 /** In a global table, an item's writer deletes it. The other regions wait this long, and then do so too. */
 const OTHER_REGION_SECONDS = 60
 
 const NO_KEY = Buffer.alloc(0)
 
-export type ExpiryDeps = {
-  store: Store
-  applier: Applier
-  pipeline: AppendPipeline
-  batches: Batches
+/** A sweep deletes the items that expire before `before`. The partition had `items` items when it began. */
+type Sweep = { after: Expiry; before: number; items: number }
+
+export type ExpiryDeps = BackfillDeps & {
   locks: Locks
   clock: Clock
   /** Resolves when the index senders have room for more rows. */
@@ -44,6 +35,8 @@ export type ExpiryDeps = {
 
 export class Expiries {
   readonly #deps: ExpiryDeps
+  /** This is set between the pages of a sweep. */
+  #sweep: Sweep | undefined
 
   constructor(deps: ExpiryDeps) {
     this.#deps = deps
@@ -56,22 +49,30 @@ export class Expiries {
     return this.#deps.store.expiries.mayBeDue(from, before)
   }
 
-  /** Deletes all expired items and reports the size of each batch to `deleted`. @throws NotLeading */
-  async sweep(deleted: (items: number) => void): Promise<void> {
-    const { store, batches, clock, room } = this.#deps
+  /** Whether items arrive faster than the current sweep deletes them. */
+  get isBehind(): boolean {
+    return this.#sweep !== undefined && this.#deps.applier.state.items > this.#sweep.items
+  }
+
+  /** Deletes the next page of expired items, and reports their number to `deleted`. Errors: NotLeading; Throttled. */
+  async sweep(size: PageSize, deleted: (items: number) => void): Promise<StepResult> {
+    const { store, applier, batches, clock, room } = this.#deps
+    const { items, bytes } = applier.state
     const { from, before } = expired(clock.now())
-    for (let after: Expiry = { expires: from, key: NO_KEY }; this.#maySweep(); ) {
-      const due = await store.expiries.due(after, before, SWEEP_ROWS)
-      if (due.length === 0) return
-      await store.items.beforeChanging(due.map(({ key }) => key))
-      if (!this.#maySweep()) return
-      const isBusy = batches.waitingBytes > 0
-      const numbers = due.flatMap(({ key }) => this.#delete(key as Buffer) ?? [])
-      if (numbers.length > 0) await batches.after(numbers.at(-1), () => deleted(numbers.length))
-      after = due.at(-1)!
-      await sleep(clock, isBusy ? BUSY_PAUSE_MS : PAUSE_MS)
-      await room()
-    }
+    const sweep = this.#sweep ?? { after: { expires: from, key: NO_KEY }, before, items }
+    this.#sweep = undefined
+    if (!this.#maySweep()) return { more: false }
+    // The index does not know the sizes of the items, so their average stands in.
+    const limit = Math.min(size.limit, Math.ceil((size.maxBytes * (items + 1)) / (bytes + 1)))
+    const due = await store.expiries.due(sweep.after, sweep.before, limit)
+    if (due.length === 0) return { more: false }
+    await store.items.beforeChanging(due.map(({ key }) => key))
+    if (!this.#maySweep()) return { more: false }
+    const numbers = due.flatMap(({ key }) => this.#delete(key as Buffer) ?? [])
+    if (numbers.length > 0) await batches.after(numbers.at(-1), () => deleted(numbers.length))
+    await room()
+    if (due.length === limit) this.#sweep = { ...sweep, after: due.at(-1)! }
+    return { more: this.#sweep !== undefined }
   }
 
   #maySweep(): boolean {
@@ -99,28 +100,22 @@ export class Expiries {
     return batches.add(effect)
   }
 
-  /**
-   * Backfills the expiry index for items written before TTL was enabled. Later writes carry their own expiry time. The
-   * cursor is logged with each page, so a new leader resumes the backfill.
-   */
+  /** Backfills the expiry index for items written before TTL was enabled. Later writes carry their own expiry time. */
   async build(): Promise<void> {
-    const { store, applier, pipeline, batches, clock, signal } = this.#deps
-    while (!signal.aborted) {
-      const schema = applier.schema
-      // If a newer schema is pending, its adoption calls this method again.
-      if (!schema || schema.version !== batches.schemaVersion || schema.table.timeToLive === undefined) return
-      const { done, cursor } = store.reader.document<BackfillState>(EXPIRIES) ?? {}
-      if (done) return
-      const read = await store.items.scan(pageAfter(cursor))
-      if (signal.aborted || schema.version !== batches.schemaVersion) continue
-      // There must be no await until the page is proposed, or its stale rows could overwrite a newer write.
-      batches.proposeAll()
-      await pipeline.propose({ kind: 'expiries', ...this.#expiriesOf(read()) })
-      await sleep(clock, 1)
+    const { store, applier, batches, signal } = this.#deps
+    const { schema } = applier
+    if (schema?.table.timeToLive === undefined) return
+    const work: Backfill = {
+      name: 'ttl-backfill',
+      document: EXPIRIES,
+      // The adoption of a newer schema calls this method again.
+      signal: abortedWhen(() => signal.aborted || schema.version !== batches.schemaVersion),
+      load: range => store.items.scan(range).then(read => () => this.#expiriesOf(read())),
     }
+    await backfill(work, this.#deps)
   }
 
-  #expiriesOf(page: Page): { rows: Expiry[]; cursor: Buffer | undefined } {
+  #expiriesOf(page: Page): BackfillPage {
     const { batches } = this.#deps
     const { key: keys, timeToLive } = batches.table
     const rows: Expiry[] = []
@@ -131,6 +126,9 @@ export class Expiries {
       const expires = image && expiryOf(parseJson<Item>(image.json), timeToLive!)
       if (expires !== undefined) rows.push({ key: last, expires })
     }
-    return { rows, cursor: page.cut ? last : undefined }
+    return {
+      entry: { kind: 'expiries', rows, cursor: page.cut ? last : undefined },
+      read: { items: page.rows.length, bytes: page.bytes },
+    }
   }
 }

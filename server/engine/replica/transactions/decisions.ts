@@ -5,14 +5,12 @@
  */
 
 import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
+import type { PageSize, StepResult } from '../../../base/scheduler/job.ts'
 import type { DecisionRow } from '../../store/rows.ts'
 import type { NumberedDecision, TransactionReader } from '../../store/transactions.ts'
 import type { Batches } from '../batches.ts'
 import type { Held, Peers } from './peers.ts'
 
-const SWEEP_MS = 60_000
 /** This exceeds the commit window, with a margin for clock skew. */
 const KEEP_MS = 10 * 60_000
 const PAGE = 500
@@ -24,26 +22,33 @@ export type DecisionDeps = {
   batches: Batches
   peers: Peers
   clock: Clock
-  logger: Logger
 }
+
+/** A sweep deletes what had expired at `time`: first the tokens, and then the decisions after the number `after`. */
+type Sweep = { kind: 'tokens'; time: number } | { kind: 'decisions'; time: number; after: number }
 
 export class Decisions {
   readonly #deps: DecisionDeps
-  readonly #sweeps: Periodic
-  /** Whether `schedule` was called since the last sweep began. */
-  #isScheduled = false
+  /** This is set between the pages of a sweep. */
+  #sweep: Sweep | undefined
   #stopped = false
 
   constructor(deps: DecisionDeps) {
     this.#deps = deps
-    const onError = (err: Error) => deps.logger.debug({ err }, 'deleting old transaction decisions was interrupted')
-    this.#sweeps = new Periodic(deps.clock, SWEEP_MS, () => this.#sweepUntilEmpty(), onError)
   }
 
-  /** Starts sweeping until no decisions or tokens are left. */
-  schedule(): void {
-    this.#isScheduled = true
-    if (!this.#stopped) this.#sweeps.start()
+  /** Whether there are any decisions or tokens. This needs no access to the file. */
+  get exist(): boolean {
+    return !this.#stopped && !this.#deps.store.isEmpty()
+  }
+
+  /** Deletes the next page of expired tokens or old decisions. Errors: NotLeading. */
+  async sweep({ limit }: PageSize): Promise<StepResult> {
+    const sweep = this.#sweep ?? { kind: 'tokens', time: this.#deps.clock.now() }
+    this.#sweep = undefined
+    const next = await (sweep.kind === 'tokens' ? this.#sweepTokens(sweep, limit) : this.#sweepDecisions(sweep, limit))
+    if (this.exist) this.#sweep = next
+    return { more: this.#sweep !== undefined }
   }
 
   /** Resolves when all participants have resolved all decisions. The caller must prevent new decisions. */
@@ -65,39 +70,26 @@ export class Decisions {
 
   stop(): void {
     this.#stopped = true
-    this.#sweeps.stop()
   }
 
-  async #sweepUntilEmpty(): Promise<void> {
-    this.#isScheduled = false
-    await this.#sweep()
-    if (!this.#stopped && !this.#isScheduled && this.#deps.store.isEmpty()) this.#sweeps.stop()
+  async #sweepTokens({ time }: Sweep, limit: number): Promise<Sweep> {
+    const tokens = await this.#deps.store.expiredTokens(time, limit)
+    if (this.#stopped || tokens.length === 0) return { kind: 'decisions', time, after: 0 }
+    await this.#forget(time, [], tokens)
+    return { kind: 'tokens', time }
   }
 
-  async #sweep(): Promise<void> {
-    const { store, clock } = this.#deps
-    const now = clock.now()
-    while (true) {
-      const tokens = await store.expiredTokens(now, PAGE)
-      if (this.#stopped || tokens.length === 0) break
-      await this.#forget(now, [], tokens)
-    }
-    for (let after = 0; !this.#stopped; ) {
-      const page = (await this.#page(after)).filter(({ time }) => time < now - KEEP_MS)
-      if (page.length === 0) return
-      const resolved = await this.#resolved(page)
-      await this.#forget(
-        now,
-        resolved.map(({ transaction }) => transaction),
-        [],
-      )
-      after = page.at(-1)!.number
-    }
+  async #sweepDecisions(sweep: Sweep & { kind: 'decisions' }, limit: number): Promise<Sweep | undefined> {
+    const page = (await this.#page(sweep.after, limit)).filter(({ time }) => time < sweep.time - KEEP_MS)
+    if (page.length === 0) return undefined
+    const resolved = (await this.#resolved(page)).map(({ transaction }) => transaction)
+    await this.#forget(sweep.time, resolved, [])
+    return { ...sweep, after: page.at(-1)!.number }
   }
 
   /** Returns no decisions once the leader has stopped. */
-  async #page(after: number): Promise<NumberedDecision[]> {
-    const page = await this.#deps.store.decisions(after, PAGE)
+  async #page(after: number, limit = PAGE): Promise<NumberedDecision[]> {
+    const page = await this.#deps.store.decisions(after, limit)
     return this.#stopped ? [] : page
   }
 

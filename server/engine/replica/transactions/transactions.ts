@@ -46,10 +46,10 @@ export type TransactionDeps = {
 }
 
 export class Transactions {
+  readonly decisions: Decisions
   readonly #deps: TransactionDeps
   readonly #participant: Participant
   readonly #decider: Decider
-  readonly #decisions: Decisions
   readonly #watches: ReadValidation
 
   constructor(deps: TransactionDeps) {
@@ -57,7 +57,7 @@ export class Transactions {
     const shared = { ...deps, store: store.transactions, evaluator: new Evaluator(batches, locks) }
     this.#deps = deps
     this.#participant = new Participant(shared)
-    this.#decisions = new Decisions(shared)
+    this.decisions = new Decisions(shared)
     this.#decider = new Decider(shared)
     this.#watches = new ReadValidation(store.reader, locks, clock, epoch)
   }
@@ -65,7 +65,6 @@ export class Transactions {
   /** Restores the previous leader's state. Call it when the whole log is applied. */
   load(): void {
     this.#participant.load()
-    if (!this.#deps.store.transactions.isEmpty()) this.#decisions.schedule()
   }
 
   applied(entry: EntryBody): void {
@@ -85,13 +84,7 @@ export class Transactions {
 
   async commit(request: CommitRequest): Promise<CommitAnswer> {
     await this.#open(request)
-    if (request.participants.length > 0 || request.token) this.#decisions.schedule()
     return this.#decider.commit(request)
-  }
-
-  /** Makes sure that stored tokens are deleted when they have expired. */
-  sweepTokens(): void {
-    this.#decisions.schedule()
   }
 
   abandon(transaction: string): void {
@@ -109,7 +102,6 @@ export class Transactions {
   async outcome(transaction: string, participant: ParticipantName): Promise<TransactionResult | 'running'> {
     const read = () => {
       this.#deps.leaderLease.check()
-      this.#decisions.schedule()
       return this.#decider.outcome(transaction, participant)
     }
     return this.#deps.store.items.with([], read, { transaction })
@@ -144,13 +136,13 @@ export class Transactions {
   async settled(): Promise<void> {
     const { batches, applier } = this.#deps
     await batches.drained()
-    await this.#decisions.settled()
-    await this.#decisions.forgotten(() => applier.schema?.retired === true)
+    await this.decisions.settled()
+    await this.decisions.forgotten(() => applier.schema?.retired === true)
   }
 
   stop(): void {
     this.#participant.stop()
-    this.#decisions.stop()
+    this.decisions.stop()
   }
 
   /** Errors: NotLeading (INV-R7, INV-G2). */

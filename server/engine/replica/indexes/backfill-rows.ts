@@ -1,43 +1,23 @@
-/**
- * Fills a new global index, or the successors of a split or merge, from existing rows. Writes after the schema entry
- * send their own rows. The backfill reads the older rows page by page and logs each page as an entry, in order with the
- * writes. The entry includes the cursor, so a new leader continues from there.
- */
+/** Makes the pages of a backfill for a new global index, or for the successors of a split or merge. */
 
-import { sleep } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
+import type { PageSize } from '../../../base/scheduler/job.ts'
 import { globalIndexKey, rowKey } from '../../../data/codec/key.ts'
-import { hashRange } from '../../../data/codec/range.ts'
 import { vectorRowKey } from '../../../data/codec/vector-row.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { IndexSchema, TableSchema } from '../../../data/model/schema.ts'
-import { type BackfillState, backfillDocument } from '../../partition/apply.ts'
-import type { BackfillRow, EntryBody } from '../../partition/entry.ts'
+import type { BackfillRow } from '../../partition/entry.ts'
 import { indexRow } from '../../partition/indexes.ts'
 import type { Items } from '../../store/items.ts'
 import { boundsOf } from '../../store/ranges.ts'
-import type { StoreReader } from '../../store/reader.ts'
 import type { Image, Page, RowRange, Stamp } from '../../store/rows.ts'
 import type { StampReader } from '../../store/stamps.ts'
-import { BackgroundPages, type BackgroundPagesDeps, type PageSize } from '../background-pages.ts'
+import type { BackfillPage } from '../backfill.ts'
 
-const PAUSE_MS = 1
-const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
-const REST_FACTOR = 5
-
-export type BackfillDeps = {
-  reader: StoreReader
+export type RowSource = {
   items: Items
-  pacing: BackgroundPagesDeps
-  /** Proposes the evaluated writes, so that a page never contains a row whose write could be lost without it. */
-  proposeWrites(): void
   /** Returns a row's image as the next write would see it. */
   latest(key: Buffer, applied: Image): Image | undefined
-  propose(body: EntryBody): Promise<void>
-  /** Resolves when the receivers have caught up enough for another page, or no longer exist. */
-  room(): Promise<void>
-  signal: Signal
 }
 
 /** The target of a backfill. `id` names its route, and `rowOf` returns an item's row there, if it has one. */
@@ -52,8 +32,6 @@ export type Backfilled = {
 
 /** `latest` returns a row as the next write would see it. */
 export type LatestVersions = { stamps: StampReader; latest(key: Buffer): { image?: Image; stamp?: Stamp } }
-
-type BackfillPage = { rows: BackfillRow[]; cursor: Buffer | undefined }
 
 export function indexBackfill(table: TableSchema, index: IndexSchema): Backfilled {
   return {
@@ -70,26 +48,12 @@ export function wholeBackfill({ key }: TableSchema, index: IndexSchema | undefin
   return { id, keyOf, rowOf: (row, image) => ({ key: row, image }) }
 }
 
-/** Resolves when the rows are all logged, or when stopped. */
-export async function backfill(made: Backfilled, deps: BackfillDeps): Promise<void> {
-  const pages = new BackgroundPages(FULL_PAGE, REST_FACTOR, deps.pacing)
-  while (!deps.signal.aborted) {
-    const state = deps.reader.document<BackfillState>(backfillDocument(made.id)) ?? {}
-    if (state.done) return
-    const size = await pages.next()
-    if (deps.signal.aborted) return
-    const read = await loadPage(made, deps, pageAfter(state.cursor, size))
-    await deps.room()
-    if (deps.signal.aborted) return
-    deps.proposeWrites()
-    await deps.propose({ kind: 'backfill', index: made.id, ...read() })
-    // A log in memory answers without a turn of the event loop, in which requests could arrive.
-    await sleep(deps.pacing.clock, PAUSE_MS)
-  }
-}
-
 /** Resolves with a function that returns the page as it is when it is called. */
-async function loadPage(made: Backfilled, deps: BackfillDeps, range: RowRange & PageSize): Promise<() => BackfillPage> {
+export async function loadPage(
+  made: Backfilled,
+  deps: RowSource,
+  range: RowRange & PageSize,
+): Promise<() => BackfillPage> {
   const { versions } = made
   if (!versions) {
     const read = await deps.items.scan(range)
@@ -102,25 +66,22 @@ async function loadPage(made: Backfilled, deps: BackfillDeps, range: RowRange & 
   return () => {
     const rows: BackfillRow[] = []
     let bytes = 0
+    const pageUpTo = (cursor: Buffer | undefined): BackfillPage => ({
+      entry: { kind: 'backfill', index: made.id, rows, cursor },
+      read: { items: rows.length, bytes },
+    })
     for (const key of keys) {
       const { image, stamp } = versions.latest(key)
       if (image || stamp?.deletedAt !== undefined) rows.push({ key, image, stamp })
       bytes += image?.size ?? 0
-      if (bytes >= range.maxBytes) return { rows, cursor: key }
+      if (bytes >= range.maxBytes) return pageUpTo(key)
     }
     // `until` follows the last listed key by one zero byte.
-    return { rows, cursor: listed.until.equals(to) ? undefined : listed.until.subarray(0, -1) }
+    return pageUpTo(listed.until.equals(to) ? undefined : listed.until.subarray(0, -1))
   }
 }
 
-/** Returns the range of a backfill's next page. */
-export function pageAfter(cursor: string | undefined, size = FULL_PAGE): RowRange & PageSize {
-  const after = cursor === undefined ? undefined : Buffer.from(cursor, 'base64')
-  return { ...hashRange(0, 2 ** 32), after, ...size }
-}
-
-/** There must be no await between proposing the writes and the page, or an old row could overwrite a newer write. */
-function rowsOf(made: Backfilled, deps: BackfillDeps, page: Page): BackfillPage {
+function rowsOf(made: Backfilled, deps: RowSource, page: Page): BackfillPage {
   const rows: BackfillRow[] = []
   let last: Buffer | undefined
   for (const applied of page.rows) {
@@ -129,5 +90,8 @@ function rowsOf(made: Backfilled, deps: BackfillDeps, page: Page): BackfillPage 
     const row = image && made.rowOf(last, image)
     if (row) rows.push({ key: row.key, image: { json: row.image.json, size: row.image.size } })
   }
-  return { rows, cursor: page.cut ? last : undefined }
+  return {
+    entry: { kind: 'backfill', index: made.id, rows, cursor: page.cut ? last : undefined },
+    read: { items: page.rows.length, bytes: page.bytes },
+  }
 }
