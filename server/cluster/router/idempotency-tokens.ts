@@ -36,6 +36,8 @@ const SWEEP_MS = 30_000
 /** The first transaction waits this long for the hidden table to be created. */
 const READY_MS = 5000
 const READY_CHECK_MS = 5
+/** A stall of this process can use up the time, while the creation needs many turns of the event loop. */
+const READY_CHECKS = 50
 const SWEEP_ROWS = 500
 const SWEEP_PAUSE_MS = 20
 
@@ -151,7 +153,7 @@ export class IdempotencyTokens extends Periodic {
     const { leaders, clock, metadata } = this.#deps
     const end = clock.monotonic() + READY_MS
     for (const { id } of table.partitions) {
-      const schedule = { pauseMs: READY_CHECK_MS, limitMs: end - clock.monotonic() }
+      const schedule = { pauseMs: READY_CHECK_MS, limitMs: end - clock.monotonic(), minAttempts: READY_CHECKS }
       if (!(await poll(clock, schedule, () => metadata.get(leaderKey(id)).then(isReady))))
         throw internalServerError(NO_LEADER)
     }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
@@ -13,7 +14,7 @@ const MINUTE = 60_000
 const REALM = { account: '1', region: 'r' }
 
 /** Creates the token table with immediate leaders and manual sweeps. */
-async function begin(t: ExecutionContext, partitions = 2) {
+async function begin(t: ExecutionContext, partitions = 2, beforeLeading = async () => {}) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   t.teardown(() => metadata.close())
   const time = movableClock()
@@ -26,6 +27,7 @@ async function begin(t: ExecutionContext, partitions = 2) {
   const clock = { ...time.clock, after }
   const town = new PartitionGroup(t, clock)
   const lead = async (record: PartitionRecord) => {
+    await beforeLeading()
     await town.build(record.id, record.schema)
     const leader = { node: 'n', epoch: 1, schemaVersion: 1, built: [], closed: false }
     await metadata.commit({ guards: [], puts: [{ key: leaderKey(record.id), value: JSON.stringify(leader) }] })
@@ -131,4 +133,13 @@ test("a guest's token that an earlier version filed under the owner is honoured 
   time.advance(12 * MINUTE)
   t.deepEqual(await ofGuest(), tokenInAccount(token('a'), GUEST))
   t.false(await directory.renew(inherited, 'home'), 'an earlier version finds the token taken')
+})
+
+test('the first claim waits for the new table although the process has stalled meanwhile', async t => {
+  const { directory, time } = await begin(t, 1, async () => {
+    await sleep(20)
+    time.advance(MINUTE)
+    await sleep(20)
+  })
+  t.is(await directory.claim(token('a'), 'home'), undefined)
 })
