@@ -45,7 +45,7 @@ import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf, standingOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
-import { Shrinker } from './space/shrinker.ts'
+import { shrinkerJobs } from './space/shrinker.ts'
 import { SpaceGuard } from './space/space-guard.ts'
 import { tokenCleanup } from './token-cleanup.ts'
 import { Turns } from './turns.ts'
@@ -93,7 +93,6 @@ export class PartitionHost {
   readonly scheduler: Scheduler
   readonly scrubber: Scrubber
   readonly space: SpaceGuard
-  readonly shrinker: Shrinker
   readonly recovery: ReplicaRecovery
   readonly logWatch: Periodic
   readonly logEnds: Periodic | undefined
@@ -172,7 +171,7 @@ export class PartitionHost {
     this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
-    this.shrinker = new Shrinker({ ...this.#deps, hosted, level: () => this.space.diskLevel })
+    for (const job of shrinkerJobs({ ...this.#deps, level: () => this.space.diskLevel })) this.addJob(job)
     const isCopied = (partition: string) => (this.#hosted.get(partition)?.outgoingCopies ?? 0) > 0
     if (deps.encryption?.isEnabled)
       for (const job of reencryptionJobs({ ...deps.encryption.settings, logs, files, isCopied })) this.addJob(job)

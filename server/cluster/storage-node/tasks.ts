@@ -13,7 +13,6 @@ export function storageNodeTasks(host: PartitionHost, checkpoints?: CheckpointSc
     host.formatUpgrade,
     host.diskUsage,
     host.space,
-    host.shrinker,
     checkpoints,
   ].filter(task => task !== undefined)
 }

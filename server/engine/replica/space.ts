@@ -30,13 +30,22 @@ export class ReplicaSpace {
     return this.#store.garbage.hasClearedRows
   }
 
-  /** Deletes a page of those rows. Errors: those of the disk. */
-  async sweep(): Promise<void> {
-    await this.#maintain(({ garbage }) => garbage.loadCleared())
+  /** Deletes up to `limit` of those rows. Errors: those of the disk. */
+  async sweep(limit: number): Promise<void> {
+    await this.#maintain(({ garbage }) => garbage.loadCleared(limit))
   }
 
   /** See `Database.compact`. */
   compact(isThorough: boolean): Promise<void> {
     return this.#store.compact(isThorough)
+  }
+
+  get hasSlowSpan(): boolean {
+    return this.#store.keyspace.database.hasSlowSpan
+  }
+
+  /** See `Database.compactSlowSpan`. */
+  compactSlowSpan(): Promise<boolean> {
+    return this.#store.compactSlowSpan()
   }
 }

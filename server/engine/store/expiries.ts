@@ -16,7 +16,7 @@ export class ExpiryReader {
   constructor({ tables }: FileParts) {
     this.#tables = tables
     this.#next = tables.remember(['expiry'], () => {
-      const [first] = tables.get('expiry').index.rows({ from: [this.#from], isQueue: true })
+      const [first] = tables.get('expiry').index.rows({ from: [this.#from] })
       return nextOf(this.#from, first)
     })
   }
@@ -33,7 +33,7 @@ export class ExpiryReader {
    */
   async due(after: Expiry, time: number, limit: number): Promise<Expiry[]> {
     const isFirst = after.key.length === 0
-    const bounds = { after: [after.expires, after.key], isQueue: isFirst }
+    const bounds = { after: [after.expires, after.key] }
     return this.#tables.get('expiry').index.load(bounds, { rows: limit }, rows => {
       const due: Expiry[] = []
       let first: Rows['expiry'] | undefined

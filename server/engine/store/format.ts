@@ -4,7 +4,7 @@
  */
 import { NewerFormatError } from '../../base/fatal-error.ts'
 
-/** The newest format that this version reads. Format 5 added vector indexes and global tables. */
+/** The newest format that this version reads. Format 5 added vector indexes and global tables, and 6 RocksDB and cells. */
 export const FORMAT = 6
 
 /** From this format on, a node keeps its partitions in RocksDB. Earlier ones have SQLite files (conversion/). */

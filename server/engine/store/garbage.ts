@@ -5,7 +5,6 @@ import type { Tables } from './tables/tables.ts'
 
 const DELETED = 'deleted'
 const CLEARABLE = ['expiry', 'stamp', 'outbox'] as const
-const SWEEP_ROWS = 500
 /** A row takes about this much more than its value, and so does the mark of its deletion. */
 const ROW_BYTES = 50
 /** The engine's own compactions keep the remains of the log tail below this size. */
@@ -66,8 +65,8 @@ export class Garbage {
     return CLEARABLE.some(name => this.#tables.settings.get(`generations:${name}`) && this.#tables.get(name).cleared)
   }
 
-  /** Loads a page of cleared rows, and returns the change that deletes them. Errors: those of `Loader`. */
-  async loadCleared(): Promise<() => void> {
+  /** Loads up to `limit` cleared rows, and returns the change that deletes them. Errors: those of `Loader`. */
+  async loadCleared(limit: number): Promise<() => void> {
     const cleared = CLEARABLE.map(name => this.#tables.get(name).cleared).find(Boolean)
     if (!cleared) return () => {}
     const spans = cleared.spans.toSorted((a, b) => (a.from < b.from ? -1 : 1))
@@ -75,10 +74,8 @@ export class Garbage {
     const sweep = [this.#keyspace.undone, ...spans.map(({ to }) => to)].join()
     const after = this.#sweptTo?.sweep === sweep ? this.#sweptTo.key : ''
     for (const { from, to } of spans) {
-      const extent = { from: from > after ? from : `${after}\0`, to, rows: SWEEP_ROWS, bytes: Number.POSITIVE_INFINITY }
-      const rows = await this.#loader.span(extent, 'background', rows =>
-        Iterator.from(rows()).take(SWEEP_ROWS).toArray(),
-      )
+      const extent = { from: from > after ? from : `${after}\0`, to, rows: limit, bytes: Number.POSITIVE_INFINITY }
+      const rows = await this.#loader.span(extent, 'background', rows => Iterator.from(rows()).take(limit).toArray())
       if (rows.length === 0) continue
       return () => {
         for (const [key, value] of rows) {

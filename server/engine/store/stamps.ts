@@ -34,7 +34,7 @@ export function hasStamps(tables: Tables): boolean {
 
 /** The newest row of the outbox always stays, because the next one continues its numbers. */
 function removableOutbox(tables: Tables): Bounds {
-  return { to: [tables.get('outbox').count.last], isQueue: true }
+  return { to: [tables.get('outbox').count.last] }
 }
 
 /** Runs `use` when the rows that `StampWriter.collect` examines are in memory. Errors: those of `Loader`. */
@@ -45,8 +45,8 @@ export function withOldest<T>(
 ): Later<T> {
   const amount = { rows: COLLECT_ROWS }
   const withOutbox = (tombstones: () => Generator<Rows['stamp']>) =>
-    tables.get('outbox').load({ isQueue: true }, amount, outbox => use(tombstones, outbox), priority)
-  return tables.get('stamp').index.load({ isQueue: true }, amount, withOutbox, priority) as Later<T>
+    tables.get('outbox').load({}, amount, outbox => use(tombstones, outbox), priority)
+  return tables.get('stamp').index.load({}, amount, withOutbox, priority) as Later<T>
 }
 
 export class StampReader {
@@ -58,7 +58,7 @@ export class StampReader {
     this.#parts = parts
     this.#oldest = tables.remember(['stamp', 'outbox'], () =>
       hasStamps(tables)
-        ? this.#timesOf(tables.get('stamp').index.rows({ isQueue: true }), tables.get('outbox').rows({ isQueue: true }))
+        ? this.#timesOf(tables.get('stamp').index.rows(), tables.get('outbox').rows())
         : this.#timesOf([], []),
     )
   }
@@ -157,7 +157,7 @@ export class StampWriter {
   collect({ tombstonesBefore, outboxBefore }: Obsolete): void {
     if (!hasStamps(this.#tables)) return
     const [stamps, outbox] = [this.#tables.get('stamp'), this.#tables.get('outbox')]
-    const tombstones = stamps.index.rows({ to: [tombstonesBefore], isQueue: true })
+    const tombstones = stamps.index.rows({ to: [tombstonesBefore] })
     for (const row of tombstones.take(COLLECT_ROWS).toArray()) stamps.delete(row)
     const oldest = outbox.rows(removableOutbox(this.#tables)).take(COLLECT_ROWS).toArray()
     for (const row of oldest.slice(0, oldest.findLastIndex(([, time]) => time < outboxBefore) + 1)) outbox.delete(row)

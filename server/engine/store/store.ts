@@ -124,10 +124,15 @@ export class Store implements FileParts {
     compacted()
   }
 
-  async #afterCommit(work: (database: Database) => Promise<void>): Promise<void> {
+  /** See `Database.compactSlowSpan`. Errors: those of the disk. */
+  compactSlowSpan(): Promise<boolean> {
+    return this.#afterCommit(database => database.compactSlowSpan())
+  }
+
+  async #afterCommit<T>(work: (database: Database) => Promise<T>): Promise<T> {
     await this.commit()
     this.keyspace.check()
-    await work(this.keyspace.database).catch(error => {
+    return work(this.keyspace.database).catch(error => {
       throw this.keyspace.failed(error)
     })
   }

@@ -52,8 +52,7 @@ export class TransactionReader {
   async decisions(after: number, limit: number): Promise<NumberedDecision[]> {
     const decisions = this.#tables.get('decision')
     const { last } = decisions.count
-    const rows =
-      after >= last ? [] : await decisions.page({ after: [after], to: [last + 1], isQueue: after === 0 }, limit)
+    const rows = after >= last ? [] : await decisions.page({ after: [after], to: [last + 1] }, limit)
     return rows.map(row => ({ ...decisionOf(row), number: row[0] }))
   }
 
@@ -61,7 +60,7 @@ export class TransactionReader {
   async expiredTokens(time: number, limit: number): Promise<string[]> {
     const tokens = this.#tables.get('token')
     const { last } = tokens.count
-    const rows = last === 0 ? [] : await tokens.page({ to: [last + 1], isQueue: true }, limit)
+    const rows = last === 0 ? [] : await tokens.page({ to: [last + 1] }, limit)
     return rows.filter(([, , , expires]) => expires <= time).map(([, token]) => token)
   }
 

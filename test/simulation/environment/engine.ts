@@ -86,6 +86,8 @@ function create(path: string, checkpoint: Checkpoint, rows: Buffer): void {
 }
 
 class SimDatabase implements Database {
+  readonly largeValueBytes = 0
+  readonly hasSlowSpan = false
   isSuspended = false
   isBusy = false
   readonly layerRows: number
@@ -253,6 +255,10 @@ class SimDatabase implements Database {
         this.#synced(commits)
       })
     })
+  }
+
+  async compactSlowSpan(): Promise<boolean> {
+    return false
   }
 
   copy(to: string): Promise<void> {

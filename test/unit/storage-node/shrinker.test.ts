@@ -1,9 +1,10 @@
 /** When a node compacts a partition. */
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import type { HostedPartition } from '../../../server/cluster/storage-node/hosted-partition.ts'
+import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import type { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
-import { type DiskLevel, Shrinker } from '../../../server/cluster/storage-node/space/shrinker.ts'
+import { type DiskLevel, shrinkerJobs } from '../../../server/cluster/storage-node/space/shrinker.ts'
+import type { Replica } from '../../../server/engine/replica/replica.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 const MIB = 1024 * 1024
@@ -30,19 +31,20 @@ function start(
       calls.push(isThorough ? 'thorough' : 'light')
       space.deletedBytes = space.reusableBytes = 0
     },
+    hasSlowSpan: false,
+    async compactSlowSpan() {
+      space.hasSlowSpan = false
+      return calls.push('span') > 0
+    },
   }
   const replica = { partition: 'p', space, closed: false }
-  const hosted = { id: 'p', replica, holds: () => true } as unknown as HostedPartition
   const files = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
-  const shrinker = new Shrinker({
-    clock,
-    logger: { ...silent, warn: () => void calls.push('warning') },
-    files: files as unknown as PartitionFiles,
-    hosted: () => [hosted],
-    level: () => level,
-  })
-  shrinker.start()
-  t.teardown(() => shrinker.stop())
+  const logger = { ...silent, warn: () => void calls.push('warning') }
+  const scheduler = new Scheduler({ clock, logger })
+  for (const job of shrinkerJobs({ logger, files: files as unknown as PartitionFiles, level: () => level }))
+    scheduler.add(job, { all: () => [replica as unknown as Replica], has: () => !replica.closed })
+  scheduler.start()
+  t.teardown(() => scheduler.stop())
   return { clock, calls, replica }
 }
 
@@ -88,4 +90,24 @@ test('a compaction that ends because its replica closes is not reported', async 
   }
   await clock.advance(10_000)
   t.deepEqual([replica.closed, calls], [true, []])
+})
+
+test('a compaction without room that frees nothing is reported, and is not repeated at once', async t => {
+  const { clock, calls, replica } = start(t, { level: 'full', bytes: 100, deleted: 40, room: 10 })
+  replica.space.compact = async () => void calls.push('in vain')
+  await clock.advance(59_000)
+  t.deepEqual(calls, ['in vain', 'warning'])
+})
+
+test('a slow span is compacted if the disk has room for that', async t => {
+  for (const [bytes, room, expected] of [
+    [100, 100, 'span'],
+    [100, 99, ''],
+    [10_000, 2048, 'span'],
+  ] as const) {
+    const { clock, calls, replica } = start(t, { bytes, room })
+    replica.space.hasSlowSpan = true
+    await clock.advance(10_000)
+    t.is(calls.join(), expected)
+  }
 })

@@ -207,7 +207,7 @@ test.serial(
       return { waitedMs } as never
     }
     t.teardown(() => Object.defineProperties(Thread.prototype, { call: { value: call }, backlog: { get } }))
-    const read = () => threads.read(1, undefined as never, undefined as never, { fillCache: false })
+    const read = () => threads.read(1, undefined as never, undefined as never)
     const sizeUnderLoad = async () => {
       await read()
       const running = Array.from({ length: 10 }, read)

@@ -8,7 +8,6 @@ import { HeldDatabase } from '../../helpers/held-database.ts'
 import { randomOf } from '../../helpers/random.ts'
 import { memoryStore, storeOn } from '../../helpers/stores.ts'
 
-const QUEUE = { isQueue: true }
 const keyOf = (n: number) => Buffer.from(String(n).padStart(4, '0'))
 const order = <T>(a: T, b: T) => (a < b ? -1 : a > b ? 1 : 0)
 
@@ -39,27 +38,7 @@ test('keys have the order of their columns', t => {
   t.deepEqual(['a', 'a\xfe', 'a\xff\xff'].map(endOf), ['b', 'a\xff', 'b'])
 })
 
-test('a queue is read from its first row, not from the remains of the deleted ones', async t => {
-  const database = new HeldDatabase()
-  const store = storeOn(database)
-  const { index } = store.tables.get('expiry')
-  for (let n = 0; n < 10; n++) store.writer.expiries.set(keyOf(n), n)
-  for (let n = 0; n < 6; n++) store.writer.expiries.set(keyOf(n), null)
-  await store.commit()
-  const range = database.range.bind(database)
-  let start = ''
-  database.range = span => {
-    start = span.from
-    return range(span)
-  }
-  const firstTime = () => index.rows(QUEUE).take(1).toArray()[0]![1]
-  t.deepEqual([firstTime(), start], [6, index.keyOf()])
-  t.deepEqual([firstTime(), start], [6, index.keyOf(6, keyOf(6))])
-  store.writer.expiries.set(keyOf(2), 2)
-  t.deepEqual([firstTime(), start], [2, index.keyOf(2, keyOf(2))])
-})
-
-test('the gap of a queue hides no row after insertions, undone deletions, clearing and slow reads', async t => {
+test('an index shows its rows after insertions, undone deletions, clearing and slow reads', async t => {
   for (let seed = 0; seed < 30; seed++) {
     const random = randomOf(seed, 2)
     const database = new HeldDatabase()
@@ -84,18 +63,18 @@ test('the gap of a queue hides no row after insertions, undone deletions, cleari
       const n = random.below(8)
       const from = random.pick([0, 0, random.below(20)])
       const to = random.pick([20, random.below(20)])
-      const bounds = { ...QUEUE, from: [from], to: [to] }
+      const bounds = { from: [from], to: [to] }
       const action = random.pick(['put', 'put', 'pop', 'pop', 'undo', 'read', 'load', 'commit', 'rare'] as const)
       if (action === 'put') expiries.set(keyOf(n), model.set(n, random.below(20)).get(n)!)
       if (action === 'pop')
-        for (const [key] of index.rows(QUEUE).take(1).toArray()) {
+        for (const [key] of index.rows().take(1).toArray()) {
           expiries.set(key, null)
           model.delete(Number(String(key)))
         }
       if (action === 'undo')
         undo(store, () => {
           for (const n of model.keys()) expiries.set(keyOf(n), null)
-          t.deepEqual([...index.rows(QUEUE)], [])
+          t.deepEqual([...index.rows()], [])
         })
       if (action === 'read') check(index.rows(bounds), from, to)
       if (action === 'load') loads.push(index.load(bounds, { rows: 2 }, rows => check(rows(), from, to)))
@@ -173,7 +152,7 @@ test('the sweep deletes all cleared rows and no other, despite restarts, undone 
     database.afterRead = () => {}
     let pages = 0
     while (store.garbage.hasClearedRows) {
-      const sweep = await store.garbage.loadCleared()
+      const sweep = await store.garbage.loadCleared(500)
       pages += 1
       if (pages === 3 && disturbance === 'clear') {
         clear(store)

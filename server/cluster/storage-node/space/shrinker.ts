@@ -1,79 +1,90 @@
 /**
- * Returns the space of deleted rows to the disk. The engine frees it only in a compaction, and compacts by itself only
- * as far as new writes push it. A compaction rewrites the partition's files while the replica serves, so it must be
- * worth that. The less room the disk has, the less is enough.
+ * The jobs that remove what deleted rows leave behind. The engine does that only in a compaction, and compacts by itself
+ * only as far as new writes push it. A compaction rewrites files while the replica serves, so it must be worth that.
  */
-import { sleep } from '../../../base/clock.ts'
-import { Periodic } from '../../../base/periodic.ts'
+import type { Job } from '../../../base/scheduler/job.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
+import { SPAN_COMPACTION_BYTES } from '../../../engine/store/engines/engine.ts'
 import type { HostedDeps } from '../deps.ts'
-import type { HostedPartition } from '../hosted-partition.ts'
+import { NoRoom } from '../partition-files.ts'
 
 const MIB = 1024 * 1024
 const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
-const SWEEP_PAUSE_MS = 10
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
-/** A compaction must free this many bytes, and this share of the files. */
+/** A compaction must free this many bytes, and this share of the files. The less room the disk has, the less is enough. */
 const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
   roomy: { bytes: 8 * MIB, share: 0.25 },
   tight: { bytes: MIB, share: 0.25 },
   full: { bytes: MIB, share: 0.02 },
 }
 
-type ShrinkerDeps = Pick<HostedDeps, 'files' | 'clock' | 'logger'> & {
-  hosted(): Iterable<HostedPartition>
-  level(): DiskLevel
+type ShrinkerDeps = Pick<HostedDeps, 'files' | 'logger'> & { level(): DiskLevel }
+
+export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
+  return [cleanup, compaction(deps), spanCompaction(deps)]
 }
 
-export class Shrinker extends Periodic {
-  readonly #deps: ShrinkerDeps
+/** Deletes the rows of tables that were cleared. */
+const cleanup: Job<Replica> = {
+  name: 'cleanup',
+  priority: 'low',
+  everyMs: INTERVAL_MS,
+  retryMs: RETRY_MS,
+  warning: 'obsolete rows could not be deleted; it will be tried again',
+  isDue: ({ space }) => space.hasClearedRows,
+  async step({ space }, { limit }) {
+    await space.sweep(limit)
+    return { more: true }
+  },
+}
 
-  constructor(deps: ShrinkerDeps) {
-    super(deps.clock, INTERVAL_MS, () => this.#round())
-    this.#deps = deps
+/** Returns the space of deleted rows to the disk. */
+function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
+  const freeable = ({ space }: Replica) => (level() === 'roomy' ? space.deletedBytes : space.reusableBytes)
+  return {
+    name: 'compaction',
+    priority: 'high',
+    lane: 'compaction',
+    everyMs: INTERVAL_MS,
+    retryMs: RETRY_MS,
+    warning: 'a partition file could not be shrunk; it will be tried again',
+    isDue(replica) {
+      const { bytes, share } = WORTHWHILE[level()]
+      return freeable(replica) >= Math.max(bytes, replica.space.bytes * share) && !replica.space.hasClearedRows
+    },
+    async step(replica) {
+      const { space, partition } = replica
+      const [before, expected] = [space.bytes, freeable(replica)]
+      const isThorough = await files.hasRoomFor(before - expected)
+      await space.compact(isThorough)
+      await files.measure([partition])
+      const bytes = before - space.bytes
+      if (bytes > 0) logger.info({ partition, bytes }, 'a partition file has returned the space of its deleted items')
+      else if (!isThorough && freeable(replica) >= expected)
+        throw new NoRoom('the disk has too little room for a compaction that frees the deleted items')
+      return { more: false }
+    },
   }
+}
 
-  async #round(): Promise<void> {
-    const { hosted, logger } = this.#deps
-    for (const partition of [...hosted()]) {
-      const { replica } = partition
-      if (!replica || !this.#mayWorkOn(partition, replica)) continue
-      if (!replica.space.hasClearedRows && this.#freedBytes(replica) === 0) continue
-      await this.#shrink(partition, replica).catch(err => {
-        if (!this.#mayWorkOn(partition, replica)) return
-        logger.warn({ err, partition: partition.id }, 'a partition file could not be shrunk; it will be tried again')
-        this.runAfter(RETRY_MS)
-      })
-    }
-  }
-
-  #mayWorkOn(hosted: HostedPartition, replica: Replica): boolean {
-    return this.isStarted && hosted.holds(replica) && !replica.closed && !replica.damage
-  }
-
-  /** Returns what a compaction would free, or 0 if that is not worthwhile. */
-  #freedBytes({ space }: Replica): number {
-    const level = this.#deps.level()
-    const freed = level === 'roomy' ? space.deletedBytes : space.reusableBytes
-    return freed >= Math.max(WORTHWHILE[level].bytes, space.bytes * WORTHWHILE[level].share) ? freed : 0
-  }
-
-  async #shrink(hosted: HostedPartition, replica: Replica): Promise<void> {
-    const { files, clock, logger } = this.#deps
-    const { space, partition } = replica
-    while (this.#mayWorkOn(hosted, replica) && space.hasClearedRows) {
-      await space.sweep()
-      await sleep(clock, SWEEP_PAUSE_MS)
-    }
-    const freed = this.#freedBytes(replica)
-    if (freed === 0 || !this.#mayWorkOn(hosted, replica)) return
-    const before = space.bytes
-    await space.compact(await files.hasRoomFor(before - freed))
-    await files.measure([partition])
-    const bytes = Math.max(0, before - space.bytes)
-    logger.info({ partition, bytes }, 'a partition file has returned the space of its deleted items')
+/** Removes the deleted keys that slow down the ranges of a span. */
+function spanCompaction({ files, logger }: ShrinkerDeps): Job<Replica> {
+  return {
+    name: 'span-compaction',
+    priority: 'high',
+    lane: 'compaction',
+    everyMs: 1000,
+    retryMs: RETRY_MS,
+    isDue: ({ space }) => space.hasSlowSpan,
+    warning: 'the deleted keys of a slow range could not be removed; it will be tried again',
+    async step({ space, partition }) {
+      // Ranges skip the deleted keys meanwhile, or run on a thread.
+      if (!(await files.hasRoomFor(Math.min(space.bytes, SPAN_COMPACTION_BYTES)))) return { more: false }
+      if (await space.compactSlowSpan()) logger.debug({ partition }, 'the deleted keys of a slow range were removed')
+      return { more: false }
+    },
   }
 }

@@ -26,7 +26,12 @@ export type Priority = 'writes' | 'requests' | 'scans' | 'background'
 
 export type Later<T> = T | Promise<T>
 
-/** Keys that begin with a zero byte belong to the engine. The rows of this span are read when a database is opened. */
+/** The compaction of a span needs room for a copy of the database, or for this much. */
+export const SPAN_COMPACTION_BYTES = 2 * 1024 ** 3
+
+/**
+ * Keys that begin with the byte 0 or 0xFF belong to the engine. The rows of this span are read when a database is opened.
+ */
 export const RESIDENT: Span = { from: '\x01', to: '\x02' }
 
 export interface Engine {
@@ -45,12 +50,16 @@ export interface Database {
   readonly bytes: number
   /** The part of `bytes` that is known to be garbage. */
   readonly garbageBytes: number
+  /** The part of `bytes` in values that are stored apart from their keys. */
+  readonly largeValueBytes: number
+  /** Whether deleted keys slow down a span enough for `compactSlowSpan`. */
+  readonly hasSlowSpan: boolean
   /** Whether `resume` should be awaited before a read. Otherwise the read opens the files on the calling thread. */
   readonly isSuspended: boolean
   /** Whether the files are being closed or opened anew. A read then fails as stalled, and `resume` waits. */
   readonly isBusy: boolean
 
-  /** `get` and `range` wait for the disk on the calling thread. A range shows the state at its beginning. */
+  /** `get` and `range` wait for the disk on the calling thread. A range must end before the next `write` begins. */
   get(key: Key): Buffer | undefined
   range(span: Span): Iterable<Row>
   /** Works like `get`, but returns a promise instead of waiting. */
@@ -71,9 +80,11 @@ export interface Database {
   checkpoint(): Promise<void>
   /**
    * Frees the space of deleted and replaced values. If it `isThorough`, no byte of them remains, but it needs room for a
-   * copy of the others. Closing the database ends it.
+   * copy of the others. Otherwise it takes longer, and needs about a quarter of that. Closing the database ends it.
    */
   compact(isThorough: boolean): Promise<void>
+  /** Removes the deleted keys of the slowest span. Returns false if it turns out not to be slow. */
+  compactSlowSpan(): Promise<boolean>
   /** Creates a database at `to` that has all earlier writes. */
   copy(to: string): Promise<void>
 

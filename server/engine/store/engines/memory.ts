@@ -10,6 +10,8 @@ export const memoryEngine: Engine = {
 export class MemoryDatabase implements Database {
   bytes = 0
   garbageBytes = 0
+  largeValueBytes = 0
+  hasSlowSpan = false
   isSuspended = false
   isBusy = false
   protected rows = new SortedRows<Buffer>()
@@ -44,6 +46,10 @@ export class MemoryDatabase implements Database {
 
   async copy(_to: string): Promise<void> {
     throw new Error('a partition in memory has no files to copy')
+  }
+
+  async compactSlowSpan(): Promise<boolean> {
+    return false
   }
 
   async sync(): Promise<void> {}

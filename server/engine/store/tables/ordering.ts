@@ -7,14 +7,7 @@ import type { Value } from './definitions.ts'
 import { encodeKey, endOf } from './keys.ts'
 
 /** `from` and `to` are the first columns of a key, and `after` is a whole key. `to` and `after` are exclusive. */
-export type Bounds = {
-  from?: Value[]
-  after?: Value[]
-  to?: Value[]
-  reverse?: boolean
-  /** Rows are deleted from this end, and the read need not pass their remains again. It must not be reversed. */
-  isQueue?: boolean
-}
+export type Bounds = { from?: Value[]; after?: Value[]; to?: Value[]; reverse?: boolean }
 
 /** How much of a range is loaded. */
 export type Amount = { rows?: number; bytes?: number }
@@ -30,8 +23,6 @@ export class Ordering<R extends Value[]> {
   readonly #loader: Loader
   readonly #prefix: () => Key
   readonly #columns: number[]
-  /** The engine keeps a mark for each deleted key until a compaction. This span is known to hold nothing else. */
-  #gap: (Span & { undone: number }) | undefined
 
   constructor(keyspace: Keyspace, loader: Loader, prefix: () => Key, columns: number[]) {
     this.#keyspace = keyspace
@@ -53,15 +44,12 @@ export class Ordering<R extends Value[]> {
   set(row: Value[], value: Buffer | null): void {
     const parts = this.#columns.map((column): Value => row[column]!)
     if (parts.includes(null)) return
-    const key = this.keyOf(...parts)
-    if (value && this.#gap && key >= this.#gap.from && key < this.#gap.to) this.#gap.to = key
-    this.#keyspace.set(key, value)
+    this.#keyspace.set(this.keyOf(...parts), value)
   }
 
   /** This waits for the disk, unless the table is resident or its rows were loaded a moment ago. */
   rows(bounds: Bounds = {}): Generator<R> {
-    const span = this.#spanOf(bounds)
-    return this.#decoded(this.#keyspace.range(span), bounds.isQueue ? span : undefined)
+    return decoded(this.#keyspace.range(this.#spanOf(bounds)))
   }
 
   /** Runs `use` when `amount` rows are in memory. It may call `rows` later too. Errors: those of `Loader`. */
@@ -71,11 +59,10 @@ export class Ordering<R extends Value[]> {
     use: (rows: () => Generator<R>) => T,
     priority: Priority = 'background',
   ): Later<T> {
-    const [span, prefix] = [this.#spanOf(bounds), this.#prefix()]
-    // The table may be cleared meanwhile, and a new row may shorten the gap.
-    const isSame = () => prefix === this.#prefix() && this.#spanOf(bounds).from >= span.from
-    return this.#loader.span({ ...span, rows, bytes }, priority, loaded =>
-      use(() => (isSame() ? this.#decoded(loaded(), bounds.isQueue ? span : undefined) : this.rows(bounds))),
+    const prefix = this.#prefix()
+    // The table may be cleared meanwhile.
+    return this.#loader.span({ ...this.#spanOf(bounds), rows, bytes }, priority, loaded =>
+      use(() => (prefix === this.#prefix() ? decoded(loaded()) : this.rows(bounds))),
     )
   }
 
@@ -84,34 +71,15 @@ export class Ordering<R extends Value[]> {
     return this.load(bounds, { rows: limit }, rows => rows().take(limit).toArray())
   }
 
-  #spanOf({ from = [], after, to, reverse, isQueue }: Bounds): Span {
-    const span = {
+  #spanOf({ from = [], after, to, reverse }: Bounds): Span {
+    return {
       from: after ? `${this.keyOf(...after)}\0` : this.keyOf(...from),
       to: to ? this.keyOf(...to) : endOf(this.#prefix()),
       reverse,
     }
-    const gap = isQueue ? this.#currentGap() : undefined
-    if (gap && span.from >= gap.from && span.from < gap.to) span.from = gap.to
-    return span
   }
+}
 
-  #currentGap(): Span | undefined {
-    return this.#gap?.undone === this.#keyspace.undone ? this.#gap : undefined
-  }
-
-  *#decoded(rows: Iterable<Row>, queue: Span | undefined): Generator<R> {
-    let unnoted = queue
-    for (const [key, value] of rows) {
-      if (unnoted) this.#noteGap(unnoted.from, key)
-      unnoted = undefined
-      yield packer.unpack(value)
-    }
-    if (unnoted && unnoted.from < unnoted.to) this.#noteGap(unnoted.from, unnoted.to)
-  }
-
-  #noteGap(from: Key, to: Key): void {
-    const gap = this.#currentGap()
-    const isAdjacent = gap !== undefined && from >= gap.from && from <= gap.to
-    this.#gap = { from: isAdjacent ? gap.from : from, to, undone: this.#keyspace.undone }
-  }
+function* decoded<R>(rows: Iterable<Row>): Generator<R> {
+  for (const [, value] of rows) yield packer.unpack(value)
 }

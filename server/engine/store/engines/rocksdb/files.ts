@@ -43,6 +43,7 @@ export class Files {
   /** The size of the files when they were last measured, and the bytes of the commits since then. */
   bytes = 0
   garbageBytes = 0
+  blobBytes = 0
   /** Whether the files are being closed, so that nothing may open them. */
   isBusy = false
   isOpeningForWriting = false
@@ -193,7 +194,8 @@ export class Files {
     const { handle } = this
     if (!handle) return
     const of = (property: string) => handle.rocks.getDBIntProperty(`rocksdb.${property}`) ?? 0
-    this.bytes = of('live-sst-files-size') + of('live-blob-file-size') + of('cur-size-all-mem-tables')
+    this.blobBytes = of('live-blob-file-size')
+    this.bytes = of('live-sst-files-size') + this.blobBytes + of('cur-size-all-mem-tables')
     this.garbageBytes = of('live-blob-file-garbage-size')
   }
 

@@ -3,16 +3,17 @@
  * needed, and end when they are idle.
  */
 import { Thread } from '../../../../base/thread.ts'
-import type { Extent } from '../engine.ts'
-import { type Opening, openHandle, type RangeOptions, rangeOf } from './binding.ts'
+import { type Opening, openHandle, rangeOf } from './binding.ts'
+import { blobFiles } from './blob-files.ts'
 import { SLOW_MS } from './slow-reads.ts'
-import { type PackedRows, threadMethods } from './thread-methods.ts'
+import { type PackedRows, type RangeRequest, threadMethods } from './thread-methods.ts'
+import { gapOf, timedRange } from './timed-range.ts'
 
 /** A thread takes about 15 MB, so it ends after one to two such periods without a read. */
 const IDLE_MS = 30_000
 
 export function newThread() {
-  return new Thread(threadMethods, openHandle, rangeOf)
+  return new Thread(threadMethods, openHandle, rangeOf, timedRange, gapOf, blobFiles)
 }
 
 /** `handles` are the IDs of the databases that the thread has open. */
@@ -42,8 +43,8 @@ export class RangeThreads {
   }
 
   /** The database must stay open until `release` has resolved. */
-  async read(id: number, opening: Opening, extent: Extent, options: RangeOptions): Promise<PackedRows> {
-    const read = await this.#choose(id).call('read', id, opening, extent, options)
+  async read(id: number, opening: Opening, request: RangeRequest): Promise<PackedRows> {
+    const read = await this.#choose(id).call('read', id, opening, request)
     this.#hasWaited = read.waitedMs >= SLOW_MS
     return read
   }

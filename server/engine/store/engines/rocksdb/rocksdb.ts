@@ -3,20 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import { isDamage, isStalled, stalledError } from '../../failure.ts'
 import type { Change, Database, Engine, Extent, Key, Later, Priority, ReadAhead, Row, Span } from '../engine.ts'
-import { type RangeOptions, rangeOf } from './binding.ts'
 import { changesOf, nextMark } from './commit-marks.ts'
+import { Compactions } from './compactions.ts'
 import { classified } from './errors.ts'
 import { Files } from './files.ts'
 import { createCheckpointFile, openFolder, recordCommits, rowsFolder } from './folder.ts'
 import type { Handle } from './handle.ts'
-import { SlowReads } from './slow-reads.ts'
-import { unpackRows } from './thread-methods.ts'
+import { Ranges } from './ranges.ts'
 import { Threads } from './threads.ts'
 
-const KIB = 1024
-const MIB = 1024 * KIB
-/** A smaller database is assumed to be in memory, until its reads show otherwise. */
-const LARGE_BYTES = 4 * MIB
+const MIB = 1024 * 1024
 /** Opening a database reads the indexes of all its files, which are about 1 % of them. A larger one stays open. */
 const SUSPENDED_BYTES = 128 * MIB
 /** Bounds the reads that queue up behind a disk that does not answer. */
@@ -24,15 +20,6 @@ const MAX_BACKLOG = 8192
 /** RocksDB lets 64 GB of compaction pile up and then stops writes. So each commit waits this long per GB above one. */
 const PAUSE_MS_PER_GB = 10
 const MEASURE_BYTES = 4 * MIB
-
-/** Without reading ahead, each block of 4 KB would be a read of its own. Only requests fill the cache. */
-const RANGE_OPTIONS: Record<Priority | 'direct', RangeOptions> = {
-  direct: { fillCache: true },
-  writes: { fillCache: true, readaheadSize: 32 * KIB },
-  requests: { fillCache: true, readaheadSize: 32 * KIB },
-  scans: { fillCache: false, readaheadSize: 256 * KIB },
-  background: { fillCache: false, readaheadSize: 128 * KIB },
-}
 
 export class RocksEngine implements Engine {
   readonly #threads = new Threads()
@@ -54,7 +41,8 @@ class RocksPartition implements Database {
   readonly #partition: string
   readonly #files: Files
   readonly #threads: Threads
-  readonly #slowReads = new SlowReads()
+  readonly #ranges: Ranges
+  readonly #compactions: Compactions
   /** INV-F2: syncs run one at a time, because the system reports a lost write to only one of them. */
   readonly #inSyncTurn = pLimit(1)
   #durableCommits: number
@@ -67,7 +55,9 @@ class RocksPartition implements Database {
     this.#files = files
     this.#threads = threads
     this.#durableCommits = durableCommits
-    if (files.bytes >= LARGE_BYTES) this.#slowReads.assumeCold()
+    const ranges = (this.#ranges = new Ranges(threads))
+    this.#compactions = new Compactions({ path, threads, ranges, files, writing: work => this.#writing(work) })
+    ranges.opened(files.bytes)
   }
 
   get bytes(): number {
@@ -76,6 +66,10 @@ class RocksPartition implements Database {
 
   get garbageBytes(): number {
     return this.#files.garbageBytes
+  }
+
+  get largeValueBytes(): number {
+    return this.#files.blobBytes
   }
 
   get isSuspended(): boolean {
@@ -98,13 +92,10 @@ class RocksPartition implements Database {
   *range(span: Span): Generator<Row> {
     const handle = this.#files.readable()
     if (!handle) return
-    const start = performance.now()
     try {
-      yield* rangeOf(handle.rocks, span, RANGE_OPTIONS.direct)
+      yield* this.#ranges.read(handle, span)
     } catch (error) {
       throw this.#readError(error)
-    } finally {
-      this.#slowReads.observe(performance.now() - start)
     }
   }
 
@@ -125,14 +116,7 @@ class RocksPartition implements Database {
 
   readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {
     const { handle, bytes } = this.#files
-    // Nothing has read the rows of a background task lately, so they are on the disk even if those of requests are not.
-    const isRequest = priority === 'requests' || priority === 'scans'
-    if (!handle || !(this.#slowReads.isCold || (!isRequest && bytes >= LARGE_BYTES))) return undefined
-    const reading = this.#threads.ranges[priority].read(handle.id, handle.opening, extent, RANGE_OPTIONS[priority])
-    return handle.keepFor(reading).then(({ rows, isComplete, waitedMs }) => {
-      if (isRequest) this.#slowReads.observeThread(waitedMs)
-      return { rows: unpackRows(rows), isComplete }
-    })
+    return handle && this.#ranges.readAhead(handle, bytes, extent, priority)
   }
 
   isOverloaded(priority: Priority): boolean {
@@ -144,6 +128,7 @@ class RocksPartition implements Database {
     const mark = nextMark(files.mark)
     let bytes = 0
     files.attempted = mark
+    this.#ranges.committing(changes)
     if (this.#pauseMs >= 1) await sleep(this.#pauseMs)
     await this.#writing(({ rocks }) =>
       rocks.transaction(
@@ -160,6 +145,7 @@ class RocksPartition implements Database {
     files.mark = mark
     files.attempted = undefined
     files.wrote(bytes)
+    this.#ranges.committed(changes)
     this.#unmeasuredBytes += bytes
     if (this.#unmeasuredBytes >= MEASURE_BYTES || this.#pauseMs >= 1) this.#measure()
   }
@@ -196,20 +182,20 @@ class RocksPartition implements Database {
   }
 
   async compact(isThorough: boolean): Promise<void> {
-    const { compactions, inCompactionTurn } = this.#threads
-    const compact = async ({ opening, isClosing }: Handle) => {
-      await compactions.call('compact', opening, isThorough, isClosing).catch(error => {
-        throw Atomics.load(isClosing, 0) ? stalledError(`${this.#path} was closed during its compaction`) : error
-      })
-    }
-    await inCompactionTurn(async () => {
-      try {
-        await this.#writing(compact)
-      } finally {
-        if (inCompactionTurn.pendingCount === 0) await compactions.close()
-      }
+    await this.#compactions.whole(isThorough)
+    this.#measure()
+  }
+
+  get hasSlowSpan(): boolean {
+    return this.#compactions.hasSlowSpan
+  }
+
+  async compactSlowSpan(): Promise<boolean> {
+    const isCompacted = await this.#compactions.slowSpan().catch(error => {
+      throw this.#readError(error)
     })
     this.#measure()
+    return isCompacted
   }
 
   /** The copy shares the unchanging files with this database through hard links. */
@@ -247,7 +233,7 @@ class RocksPartition implements Database {
 
   async resume(): Promise<void> {
     await this.#files.resume()
-    if (this.bytes >= LARGE_BYTES) this.#slowReads.assumeCold()
+    this.#ranges.opened(this.bytes)
   }
 
   close(): Promise<void> {

@@ -1,6 +1,7 @@
 /**
- * Detects that a database's ranges are coming from the disk instead of from memory. The binding can tell that in advance
- * for a key, but not for a range, and a range that is in memory costs about twice as much on another thread.
+ * Detects that a database's ranges are slow as a whole, usually because they come from the disk. The binding can tell
+ * that in advance for a key, but not for a range, and a range that is in memory costs about twice as much on another
+ * thread. slow-spans.ts covers slow parts of a database.
  */
 import { readByThisThread } from './device-reads.ts'
 
@@ -19,6 +20,7 @@ export class SlowReads {
   readonly #threads = new Waits()
   #count: number
   #wasDevice = false
+  #wasWasteful = false
   #coldUntil = 0
   #missingProofs = 0
 
@@ -44,20 +46,26 @@ export class SlowReads {
     this.#missingProofs = FAST_READS
   }
 
-  /** Notes the time for which a thread's read has waited for a device. */
+  /** Notes the time for which a thread's read has waited for a device, or has wasted otherwise. */
   observeThread(ms: number): void {
     if (ms < SLOW_MS) this.#missingProofs -= 1
     else if (this.#threads.addUp(ms) >= WAIT_MS) this.markCold()
     else if (this.isCold) this.assumeCold()
   }
 
-  /** Notes a read of the request thread. A busy CPU also makes reads slow, so two in a row must coincide with I/O. */
-  observe(ms: number): void {
+  /**
+   * Notes a read of the request thread, of which its rows do not explain `wastedMs`. A busy CPU also makes a read slow.
+   * So it counts only if the previous read was wasteful too, or if it and the previous slow one coincide with I/O.
+   */
+  observe(ms: number, wastedMs = 0): void {
+    const wasWasteful = this.#wasWasteful
+    this.#wasWasteful = wastedMs >= SLOW_MS
     if (ms < SLOW_MS) return
     const [before, wasDevice] = [this.#count, this.#wasDevice]
     this.#count = this.#deviceReads()
     this.#wasDevice = this.#count > before
-    if (!wasDevice || !this.#wasDevice || this.#direct.addUp(ms) < WAIT_MS) return
+    const counts = (wasDevice && this.#wasDevice) || (wasWasteful && this.#wasWasteful)
+    if (!counts || this.#direct.addUp(ms) < WAIT_MS) return
     this.#direct = new Waits()
     this.markCold()
   }

@@ -2,18 +2,32 @@
 import type * as Binding from '@harperfast/rocksdb-js'
 import type { Extent, Row, Span } from '../engine.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
+import type { blobFiles } from './blob-files.ts'
+import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 
 /** The memory that all databases of the process share. */
 export type Budget = { cacheBytes: number; writeBufferBytes: number }
 
-/** Each row is the length of its key, that of its value, the key and the value. One buffer is the cheapest to send. */
-export type PackedRows = { rows: Uint8Array; isComplete: boolean; waitedMs: number }
+/** `parts` are those of the extent that may have rows. */
+export type RangeRequest = { extent: Extent; parts: Span[]; options: RangeOptions }
 
-export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
+/** Each row is the length of its key, that of its value, the key and the value. One buffer is the cheapest to send. */
+export type PackedRows = { rows: Uint8Array; isComplete: boolean; cost: Cost; waitedMs: number; gap?: Gap }
+
+export function threadMethods(
+  open: typeof openHandle,
+  range: typeof rangeOf,
+  timed: typeof timedRange,
+  findGap: typeof gapOf,
+  blobsOf: typeof blobFiles,
+) {
+  const blobs = blobsOf()
   const fs = process.getBuiltinModule('node:fs')
   const { dirname, join } = process.getBuiltinModule('node:path')
   const handles = new Map<number, RocksDatabase>()
   const RELEASING = '.releasing'
+  /** A shorter step that coincides with a read of a device has most likely waited for it. */
+  const DEVICE_MS = 5
 
   function handleOf(id: number, opening: Opening): RocksDatabase {
     if (!handles.has(id)) handles.set(id, open(opening))
@@ -98,17 +112,24 @@ export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
 
     /** Opens a database, and returns the rows of the spans. */
     open(id: number, opening: Opening, spans: Span[]): Uint8Array[] {
+      const earlier = opening.writeBufferBytes === undefined ? [] : blobs.namesIn(opening.folder)
       const database = handleOf(id, opening)
+      if (earlier.length > 0) blobs.deleteUnfinished(opening.folder, earlier, blobs.live(database))
       return spans.map(span => pack([...range(database, span, { fillCache: false })]))
     },
 
     /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless the process read a device. */
-    read(id: number, opening: Opening, extent: Extent, options: RangeOptions): PackedRows {
+    read(id: number, opening: Opening, { extent, parts, options }: RangeRequest): PackedRows {
       const database = handleOf(id, opening)
-      const [start, blocks] = [performance.now(), process.resourceUsage().fsRead]
-      const { taken, isComplete } = take(range(database, extent, options), extent)
-      const waitedMs = process.resourceUsage().fsRead > blocks ? performance.now() - start : 0
-      return { rows: pack(taken), isComplete, waitedMs }
+      const cost: Cost = { ms: 0, wastedMs: 0 }
+      const blocks = process.resourceUsage().fsRead
+      const { taken, isComplete } = take(timed(range, database, parts, options, cost), extent)
+      const waitedMs = process.resourceUsage().fsRead > blocks ? cost.ms : 0
+      const { slowest } = cost
+      const hasGaps = slowest?.part.from !== extent.from || slowest.part.to !== extent.to
+      const mayBeGap = slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
+      const gap = mayBeGap ? findGap(range, database, slowest) : undefined
+      return { rows: pack(taken), isComplete, cost, waitedMs, gap }
     },
 
     /** Closes a handle that is not the last one of its database. */
@@ -124,14 +145,17 @@ export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
       handles.delete(id)
       if (!database) return
       const { path, readOnly } = database
+      if (readOnly) return void database.close()
+      const live = blobs.live(database)
+      let isReleased = false
       try {
         database.close()
-      } catch (error) {
-        if (readOnly) throw error
+      } catch {
         release(database, path)
-        return
+        isReleased = true
       }
-      if (readOnly || keepsLogs || !fs.existsSync(path)) return
+      blobs.deleteUnfinished(path, blobs.namesIn(path), live)
+      if (isReleased || keepsLogs || !fs.existsSync(path)) return
       for (const name of fs.readdirSync(path)) if (name.startsWith('LOG')) fs.rmSync(join(path, name))
     },
 
@@ -143,19 +167,6 @@ export function threadMethods(open: typeof openHandle, range: typeof rangeOf) {
         join(folder, `${String(Math.max(...wals.map(name => Number.parseInt(name, 10)))).padStart(6, '0')}.log`),
       )
       return true
-    },
-
-    /** Closing a handle cancels its compaction, and waits for that. It happens when `isCancelled[0]` is set. */
-    async compact(opening: Opening, isThorough: boolean, isCancelled: Int32Array): Promise<void> {
-      const database = open(opening)
-      const timer = setInterval(() => Atomics.load(isCancelled, 0) && database.close(), 20)
-      try {
-        await database.flush({ allowWriteStall: true })
-        await database.compact({ bottommost: isThorough })
-      } finally {
-        clearInterval(timer)
-        database.close()
-      }
     },
   }
 }

@@ -3,10 +3,14 @@ import { createRequire } from 'node:module'
 import { availableParallelism } from 'node:os'
 import pLimit from 'p-limit'
 import { memoryLimit } from '../../../../base/memory-limit.ts'
+import { Thread } from '../../../../base/thread.ts'
 import type { Priority } from '../engine.ts'
-import type { Opening } from './binding.ts'
+import { type Opening, openHandle, rangeOf } from './binding.ts'
+import { blobFiles } from './blob-files.ts'
+import { compactionMethods } from './compaction-methods.ts'
 import { newThread, RangeThreads } from './range-threads.ts'
 import type { Budget } from './thread-methods.ts'
+import { timedRange } from './timed-range.ts'
 
 const MIB = 1024 * 1024
 
@@ -25,7 +29,7 @@ export class Threads {
   }
   /** This thread opens and closes all databases, and holds the first and last handle of each. */
   readonly files = newThread()
-  readonly compactions = newThread()
+  readonly compactions = new Thread(compactionMethods, openHandle, rangeOf, timedRange, blobFiles)
   readonly inCompactionTurn = pLimit(1)
   /** The lookups that are waiting for Node's thread pool. */
   fetches = 0

@@ -1,0 +1,105 @@
+/** The calls of the thread that compacts. The function is self-contained, as base/thread.ts requires. */
+import type { Span } from '../engine.ts'
+import type { Opening, openHandle, RocksDatabase, rangeOf } from './binding.ts'
+import type { blobFiles } from './blob-files.ts'
+import type { Cost, timedRange } from './timed-range.ts'
+
+/** The work ends when `isCancelled[0]` is set. */
+export type Target = { opening: Opening; isCancelled: Int32Array }
+
+export function compactionMethods(
+  open: typeof openHandle,
+  range: typeof rangeOf,
+  timed: typeof timedRange,
+  blobs: typeof blobFiles,
+) {
+  const { live } = blobs()
+  const SAMPLE = { rows: 2048, bytes: 2 * 1024 * 1024 }
+  /** The keys of all rows lie between these two (../engine.ts). */
+  const [LOWEST, HIGHEST] = ['\0', '\xff']
+  /** A value of this size goes to a blob file. */
+  const FILLER = Buffer.alloc(2048)
+  /** A compaction collects the oldest quarter of the blob files, rounded down. */
+  const COLLECTED_FROM = 4
+
+  /** Closing a handle cancels its compaction, and waits for that. */
+  async function using<T>({ opening, isCancelled }: Target, work: (database: RocksDatabase) => Promise<T>): Promise<T> {
+    const database = open(opening)
+    const timer = setInterval(() => Atomics.load(isCancelled, 0) && database.close(), 20)
+    try {
+      return await work(database)
+    } finally {
+      clearInterval(timer)
+      database.close()
+    }
+  }
+
+  const flush = (database: RocksDatabase) => database.flush({ allowWriteStall: true })
+  const count = (database: RocksDatabase, property: string) => database.getDBIntProperty(`rocksdb.${property}`) ?? 0
+
+  function sample(database: RocksDatabase, span: Span): number {
+    const cost: Cost = { ms: 0, wastedMs: 0 }
+    let [rows, bytes] = [0, 0]
+    for (const [, value] of timed(range, database, [span], { fillCache: false }, cost)) {
+      bytes += value.length
+      if (++rows >= SAMPLE.rows || bytes >= SAMPLE.bytes) break
+    }
+    return cost.wastedMs
+  }
+
+  /** Only deleted keys waste time in both passes. The first one may also wait for the disk. */
+  const wastedMs = (database: RocksDatabase, span: Span) => Math.min(sample(database, span), sample(database, span))
+
+  /** Moves the live values of the oldest blob files to a new one, which frees the rest of them. */
+  async function collectOldest(database: RocksDatabase): Promise<void> {
+    for (let files = count(database, 'num-blob-files'); files < COLLECTED_FROM; files++) {
+      database.putSync(HIGHEST, FILLER)
+      await flush(database)
+    }
+    // A file with these keys overlaps all others. RocksDB would otherwise skip them, and the values that they name.
+    database.removeSync(LOWEST)
+    database.removeSync(HIGHEST)
+    await flush(database)
+    await database.compact()
+  }
+
+  return {
+    /** Rewrites all files at once. */
+    compactThoroughly: (target: Target): Promise<void> =>
+      using(target, async database => {
+        await flush(database)
+        await database.compact({ bottommost: true })
+      }),
+
+    /** Rewrites the blob files in rounds, each of which needs room for the live values of a quarter of them. */
+    compactInRounds: (target: Target): Promise<void> =>
+      using(target, async database => {
+        await flush(database)
+        await database.compact()
+        const newest = live(database).at(-1) ?? 0
+        for (let [oldest] = live(database); oldest !== undefined && oldest <= newest; ) {
+          if (count(database, 'live-blob-file-garbage-size') === 0) return
+          await collectOldest(database)
+          const [next] = live(database)
+          // A round has no effect if it does not reach the keys of those values.
+          if (next === oldest) return
+          oldest = next
+        }
+      }),
+
+    /** Returns the time that a range at the beginning of the span wastes. */
+    measure: (target: Target, span: Span): Promise<number> => using(target, async database => wastedMs(database, span)),
+
+    /**
+     * Removes the deleted keys of a span that has wasted `ms`. RocksDB moves a file that overlaps no other to the last
+     * level as it is. Rewriting that level also copies all large values of its files, so it is only the second attempt.
+     */
+    compactSpan: (target: Target, span: Span, ms: number, mayRewriteAll: boolean): Promise<void> =>
+      using(target, async database => {
+        const bounds = { start: span.from, end: span.to }
+        await flush(database)
+        await database.compact(bounds)
+        if (mayRewriteAll && wastedMs(database, span) > ms / 2) await database.compact({ ...bounds, bottommost: true })
+      }),
+  }
+}

@@ -1,0 +1,98 @@
+/** The compactions that Tavola starts in one database, in addition to RocksDB's own. A process runs one at a time. */
+import { stalledError } from '../../failure.ts'
+import { SPAN_COMPACTION_BYTES } from '../engine.ts'
+import type { Target } from './compaction-methods.ts'
+import type { Handle } from './handle.ts'
+import type { Ranges } from './ranges.ts'
+import type { Threads } from './threads.ts'
+
+const MIB = 1024 * 1024
+/**
+ * A span must have wasted this much, for each MiB that its compaction may rewrite. Even without any reads, a delete
+ * therefore causes at most 512 bytes of writes.
+ */
+const WASTED_MS_PER_MIB = 0.5
+const LEAST_WASTED_MS = 10
+/** After the compaction of a span, the next one waits this many times as long as it has taken. */
+const REST_FACTOR = 4
+/** A span that wastes less than this when it is measured was slow for another reason, or has been compacted. */
+const SLOW_SPAN_MS = 1
+
+export type CompactionDeps = {
+  path: string
+  threads: Threads
+  ranges: Ranges
+  files: { readonly bytes: number; readonly handle: Handle | undefined }
+  /** Runs `work` with the handle for writes. */
+  writing(work: (handle: Handle) => Promise<void>): Promise<void>
+}
+
+export class Compactions {
+  readonly #deps: CompactionDeps
+  #restsUntil = 0
+
+  constructor(deps: CompactionDeps) {
+    this.#deps = deps
+  }
+
+  get hasSlowSpan(): boolean {
+    const { ranges, files } = this.#deps
+    const { worst } = ranges.slowSpans
+    if (!worst || !files.handle) return false
+    const rewrittenMib = Math.min(files.bytes, SPAN_COMPACTION_BYTES) / MIB
+    const isWorthwhile = worst.wastedMs >= Math.max(LEAST_WASTED_MS, rewrittenMib * WASTED_MS_PER_MIB)
+    return isWorthwhile && performance.now() >= this.#restsUntil
+  }
+
+  whole(isThorough: boolean): Promise<void> {
+    const { threads, ranges, writing } = this.#deps
+    const method = isThorough ? 'compactThoroughly' : 'compactInRounds'
+    return this.#inTurn(async () => {
+      await writing(handle => this.#on(handle, target => threads.compactions.call(method, target)))
+      ranges.slowSpans.forget()
+    })
+  }
+
+  /** Returns whether the worst span was still slow, and has been compacted. */
+  slowSpan(): Promise<boolean> {
+    const { threads, ranges, files, writing } = this.#deps
+    const { compactions } = threads
+    return this.#inTurn(async () => {
+      const [{ handle }, { worst }] = [files, ranges.slowSpans]
+      if (!handle || !worst) return false
+      const span = { from: worst.from, to: worst.to }
+      const start = performance.now()
+      try {
+        const ms = await handle.keepFor(this.#on(handle, target => compactions.call('measure', target, span)))
+        const isSlow = ms >= SLOW_SPAN_MS
+        const isSmall = files.bytes <= SPAN_COMPACTION_BYTES
+        const compact = (target: Target) => compactions.call('compactSpan', target, span, ms, isSmall)
+        if (isSlow) await writing(handle => this.#on(handle, compact))
+        ranges.slowSpans.settled(worst)
+        ranges.gaps.compacted(span)
+        return isSlow
+      } finally {
+        const now = performance.now()
+        this.#restsUntil = now + REST_FACTOR * (now - start)
+      }
+    })
+  }
+
+  /** The thread ends when no further compaction is waiting. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const { compactions, inCompactionTurn } = this.#deps.threads
+    return inCompactionTurn(async () => {
+      try {
+        return await work()
+      } finally {
+        if (inCompactionTurn.pendingCount === 0) await compactions.close()
+      }
+    })
+  }
+
+  #on<T>({ opening, isClosing }: Handle, call: (target: Target) => Promise<T>): Promise<T> {
+    return call({ opening, isCancelled: isClosing }).catch(error => {
+      throw Atomics.load(isClosing, 0) ? stalledError(`${this.#deps.path} was closed during its compaction`) : error
+    })
+  }
+}

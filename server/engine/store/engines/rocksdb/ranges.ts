@@ -1,0 +1,102 @@
+/** Reads the ranges of one database, chooses their thread, and learns from their cost. See ../../README.md. */
+import type { Change, Extent, Priority, ReadAhead, Row, Span } from '../engine.ts'
+import { type RangeOptions, rangeOf } from './binding.ts'
+import { Gaps } from './gaps.ts'
+import type { Handle } from './handle.ts'
+import { SLOW_MS, SlowReads } from './slow-reads.ts'
+import { SlowSpans, VERY_SLOW_MS } from './slow-spans.ts'
+import { unpackRows } from './thread-methods.ts'
+import type { Threads } from './threads.ts'
+import { type Cost, type Gap, gapOf, timedRange } from './timed-range.ts'
+
+const KIB = 1024
+/** A smaller database is assumed to be in memory, until its reads show otherwise. */
+const LARGE_BYTES = 4 * KIB * KIB
+
+/** Without reading ahead, each block of 4 KB would be a read of its own. Only requests fill the cache. */
+const RANGE_OPTIONS: Record<Priority | 'direct', RangeOptions> = {
+  direct: { fillCache: true },
+  writes: { fillCache: true, readaheadSize: 32 * KIB },
+  requests: { fillCache: true, readaheadSize: 32 * KIB },
+  scans: { fillCache: false, readaheadSize: 256 * KIB },
+  background: { fillCache: false, readaheadSize: 128 * KIB },
+}
+
+export class Ranges {
+  readonly slowSpans = new SlowSpans()
+  readonly gaps = new Gaps(lost => lost.ms >= SLOW_MS && this.slowSpans.suspect(lost))
+  readonly #slowReads = new SlowReads()
+  readonly #threads: Threads
+
+  constructor(threads: Threads) {
+    this.#threads = threads
+  }
+
+  /** Call this when the files have been opened. */
+  opened(bytes: number): void {
+    if (bytes >= LARGE_BYTES) this.#slowReads.assumeCold()
+  }
+
+  /** Call this before a commit, and `committed` when it has succeeded. */
+  committing(changes: Change[]): void {
+    this.gaps.committing(changes)
+  }
+
+  committed(changes: Change[]): void {
+    this.gaps.committed()
+    this.slowSpans.countDeletes(changes)
+  }
+
+  /** Reads on the calling thread. */
+  *read({ rocks }: Handle, span: Span): Generator<Row> {
+    const cost: Cost = { ms: 0, wastedMs: 0 }
+    let [isComplete, hasFailed] = [false, false]
+    try {
+      yield* timedRange(rangeOf, rocks, this.gaps.partsOf(span), RANGE_OPTIONS.direct, cost)
+      isComplete = true
+    } catch (error) {
+      hasFailed = true
+      throw error
+    } finally {
+      const { slowest } = cost
+      // Finding a gap takes as long as passing it. A wide one is left to the next range, which runs on a thread.
+      const mayRepeat = slowest && !hasFailed && (slowest.ms < VERY_SLOW_MS || this.slowSpans.isHot(span))
+      const gap = mayRepeat ? gapOf(rangeOf, rocks, slowest) : undefined
+      if (gap) this.gaps.add(gap)
+      this.#slowReads.observe(cost.ms, this.#observe(span, isComplete, cost, gap))
+    }
+  }
+
+  /** Works like `Database.readAhead`, in a database of `bytes`. */
+  readAhead(handle: Handle, bytes: number, extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {
+    const isRequest = priority === 'requests' || priority === 'scans'
+    const isLong = priority === 'scans' || priority === 'background'
+    // Nothing has read the rows of a background task lately, so they are on the disk even if those of requests are not.
+    const isCold = this.#slowReads.isCold || (!isRequest && bytes >= LARGE_BYTES)
+    if (!isCold && !this.slowSpans.isHot(extent) && !(isLong && this.slowSpans.hasManyDeletes)) return undefined
+    const watch = this.gaps.watch()
+    const request = { extent, parts: this.gaps.partsOf(extent), options: RANGE_OPTIONS[priority] }
+    return handle
+      .keepFor(this.#threads.ranges[priority].read(handle.id, handle.opening, request))
+      .finally(() => this.gaps.unwatch(watch))
+      .then(({ rows, isComplete, cost, waitedMs, gap }) => {
+        if (gap) this.gaps.add(gap, watch)
+        // No compaction shortens a wait for the disk.
+        const wastedMs = waitedMs > 0 && !gap ? 0 : this.#observe(extent, isComplete, cost, gap)
+        if (isRequest) this.#slowReads.observeThread(Math.max(waitedMs, wastedMs))
+        return { rows: unpackRows(rows), isComplete }
+      })
+  }
+
+  /** Returns the time that the same range will waste again. */
+  #observe(span: Span, isComplete: boolean, cost: Cost, gap: Gap | undefined): number {
+    const wastedMs = cost.wastedMs - (gap ? cost.slowest!.ms : 0)
+    if (gap) this.slowSpans.addWaste(gap, gap.ms)
+    const { last, slowest } = cost
+    // The slowest step may have passed deleted keys beyond the last row.
+    const isWhole = wastedMs < SLOW_MS || isComplete || last === undefined || slowest?.key === last
+    const covered = isWhole ? span : span.reverse ? { ...span, from: last } : { ...span, to: `${last}\0` }
+    this.slowSpans.observe(covered, wastedMs)
+    return wastedMs
+  }
+}
