@@ -13,6 +13,8 @@ export type PartitionStatistics = RowStatistics & {
   heat: LoadSample
   /** The lowest and highest key hash, if there are items. */
   hashes?: { least: number; greatest: number }
+  /** The part of `bytes` in items whose values are stored apart from their keys. It is an estimate. */
+  largeBytes?: number
   /** A leader sets this while it has rows that its global indexes have not received yet. */
   indexesLag?: true
 }
@@ -28,7 +30,7 @@ export function shareBefore(key: Buffer, { ends }: Pick<Store, 'ends'>): number 
 /** Unless the replica `leads`, its file may be closed. */
 export function statisticsOf(
   { schema, state }: Applier,
-  { reader, ends: itemEnds }: Store,
+  { reader, ends: itemEnds, keyspace }: Store,
   load: LoadSampler,
   leads: boolean,
 ): PartitionStatistics {
@@ -40,5 +42,8 @@ export function statisticsOf(
   }
   const ends = leads ? itemEnds.get() : undefined
   const hashes = ends && { least: hashOfRow(ends.first), greatest: hashOfRow(ends.last) }
-  return { items, bytes, local, heat: load.read(), ...(hashes && { hashes }) }
+  // Stream records and the log tail have large values too, so only the items that the other files cannot hold count.
+  const { bytes: fileBytes, largeValueBytes } = keyspace.database
+  const largeBytes = Math.min(largeValueBytes, bytes - (fileBytes - largeValueBytes))
+  return { items, bytes, local, heat: load.read(), ...(hashes && { hashes }), ...(largeBytes > 0 && { largeBytes }) }
 }

@@ -18,6 +18,8 @@ async function given(
   room: Record<string, (number | undefined)[]>,
   record = table(),
   bytes = [10e9, 20e9],
+  largeBytes = 0,
+  splitBytes = 1e9,
 ) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   t.teardown(() => metadata.close())
@@ -30,7 +32,13 @@ async function given(
     return changed
   }
   const place = (id: string) => record.partitions.findIndex(slice => slice.id === id)
-  const statistics = (id: string) => ({ items: 1, bytes: bytes[place(id)] ?? 0, local: {}, heat: { requests: 0 } })
+  const statistics = (id: string) => ({
+    items: 1,
+    bytes: bytes[place(id)] ?? 0,
+    largeBytes,
+    local: {},
+    heat: { requests: 0 },
+  })
   const growth = new AutoSplit(
     {
       ...{ metadata, clock, random: systemRandom, logger: silent },
@@ -42,7 +50,7 @@ async function given(
           record.partitions.map(({ id }, i) => ({ ...replica, partition: id, bytes: bytes[i]!, room: room[node]![i] })),
       },
     },
-    { splitBytes: 1e9, splitRate: 0, idleMs: 0 },
+    { splitBytes, splitRate: 0, idleMs: 0 },
   )
   const [small, large] = record.partitions.map(({ id }) => [id])
   return { growth, split, small, large }
@@ -72,5 +80,16 @@ test('a small table is merged unless it has a stream, which does not keep its in
     const { growth, split } = await given(t, {}, record, [1, 1])
     await growth.check()
     t.deepEqual(split, [partitions.map(({ id }) => id)])
+  }
+})
+
+test('a partition is split at 2 GiB of large items', async t => {
+  for (const [largeBytes, splits] of [
+    [2.1e9, 0],
+    [2.2e9, 1],
+  ] as const) {
+    const { growth, split } = await given(t, {}, table(), [3e9, 3e9], largeBytes, 10e9)
+    await growth.check()
+    t.is(split.length, splits)
   }
 })

@@ -14,7 +14,15 @@ import type { Placement } from '../../state/placement.ts'
 import { listNodes } from '../../state/records.ts'
 import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
 import { beginResharding, type Cuts } from './resharding.ts'
-import { isBusy, isIdle, type Load, nextCuts, type SplitPolicy, weightOfVectors } from './split-policy.ts'
+import {
+  isBusy,
+  isIdle,
+  type Load,
+  nextCuts,
+  type SplitPolicy,
+  weightOfItems,
+  weightOfVectors,
+} from './split-policy.ts'
 
 export type AutoSplitDeps = {
   tables: Tables
@@ -147,7 +155,7 @@ export class AutoSplit extends Periodic {
     const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
     if (!statistics) return
     const { heat: load, hashes } = statistics
-    const bytes = hasVectors ? weightOfVectors(statistics, this.#policy) : statistics.bytes
+    const bytes = (hasVectors ? weightOfVectors : weightOfItems)(statistics, this.#policy)
     const at = clock.monotonic()
     const before = this.#samples.get(id) ?? { requests: load.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
     const passed = at - before.at

@@ -49,6 +49,19 @@ export function weightOfVectors(
   return Math.max(bytes, (items / MAX_VECTORS) * splitBytes)
 }
 
+/**
+ * Each compaction copies a quarter of a partition's large items, so the cost of writing one grows with their total.
+ */
+const MAX_LARGE_BYTES = 2 * 1024 ** 3
+
+/** Returns the size that counts for any other partition. MAX_LARGE_BYTES weigh as much as a full partition. */
+export function weightOfItems(
+  { bytes, largeBytes = 0 }: { bytes: number; largeBytes?: number },
+  { splitBytes }: Pick<SplitPolicy, 'splitBytes'>,
+): number {
+  return Math.max(bytes, (largeBytes / MAX_LARGE_BYTES) * splitBytes)
+}
+
 export function isBusy(rate: number, { splitRate }: Pick<SplitPolicy, 'splitRate'>): boolean {
   return splitRate > 0 && rate > splitRate
 }
