@@ -5,7 +5,7 @@
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { next, ofCommit, own, VERSION_0_3 } from './upgrade/builds.ts'
+import { next, ofCommit, own, VERSION_0_3, VERSION_0_4 } from './upgrade/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
 
 const PORTS = 60
@@ -35,6 +35,7 @@ const isRight = await runUpgrades({
   isShort: values.short,
   before,
   isVersion03,
+  hasSameFormat: values.from.startsWith(VERSION_0_4.slice(0, 7)),
   now: own,
   next: following,
   report,

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { connect, create, fill, type Plain, tableRequest } from '../api/api.ts'
 import { streamsClient, withStream } from '../api/streams.ts'
-import { type Build, ofCommit } from '../campaigns/upgrade/builds.ts'
+import { type Build, ofCommit, VERSION_0_4 } from '../campaigns/upgrade/builds.ts'
 import { filesWith, MARKER, newKey, writeKeys } from '../encryption/helpers.ts'
 import { type LaunchOptions, launchTavola, spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
@@ -125,6 +125,25 @@ for (const [commit, isEncrypted] of [
     await goBack(t, args, commit, contents)
     t.deepEqual(await (await start(t, args)).contents(), contents)
   })
+
+test('data of 0.4 opens unchanged, and 0.4 opens it again afterwards', async t => {
+  const [folder, build] = [await tempFolder(t), await ofCommit(VERSION_0_4)]
+  t.teardown(() => build.remove())
+  const args = ['--data-dir', join(folder, 'data'), '--partitions', '2']
+  args.push('--encryption-key-file', await writeKeys(join(folder, 'key'), newKey()))
+  const released = await start(t, args, build)
+  await released.create(40_000)
+  const before = await released.contents()
+  await released.kill('SIGKILL')
+
+  const server = await start(t, args)
+  t.deepEqual(await server.contents(), before)
+  await server.count()
+  await eventually(() => server.counters('global'), Array(10).fill(1))
+  const after = await server.contents()
+  await server.kill()
+  t.deepEqual(await (await start(t, args, build)).contents(), after)
+})
 
 for (const commit of builds.keys())
   test(`${commit} leaves a prepared transaction and an expired item, and both are finished`, async t => {

@@ -9,9 +9,10 @@ import { plant } from '../faults/planted.ts'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** The commits of the first released version and of the latest. */
+/** The commits of the first released version, of the last with SQLite files, and of the first with RocksDB. */
 export const RELEASED = '58eddbf'
 export const VERSION_0_3 = 'edcc1d84'
+export const VERSION_0_4 = '6341913f'
 
 /** A build has the path of its `bin/tavola.js`. */
 export type Build = { main: string; remove(): Promise<void> }

@@ -29,6 +29,8 @@ export type UpgradeOptions = {
   before: Build
   /** Whether `before` has bypasses and shared streams, so that no log is moved. */
   isVersion03: boolean
+  /** Whether `before` has the format of `now`, so that nothing is migrated. */
+  hasSameFormat: boolean
   now: Build
   next: Build
   report(line: string): void
@@ -120,11 +122,21 @@ async function migrate(roll: Roll, { before, now, isVersion03, isShort }: Upgrad
   await roll.step('and again to this build', [second], now)
 }
 
+/** Each process can return to the earlier version at any time. */
+async function replace(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
+  const { storage, servers } = roll.cluster
+  await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
+  await roll.step('all storage nodes to this build', storage, now)
+  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
+  await roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
+  for (const text of [CONVERTED, NEWER]) roll.expectNone(text)
+}
+
 async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
   const { now, next } = options
   const { storage, servers } = roll.cluster
   const [first, second, third] = storage as [Server, Server, Server]
-  await migrate(roll, options)
+  await (options.hasSameFormat ? replace : migrate)(roll, options)
   roll.forgetLogs()
   if (options.isShort) return
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
