@@ -1,6 +1,10 @@
 import test from 'ava'
+import { silent } from '../../../server/base/logger.ts'
 import { hashOfRow } from '../../../server/data/codec/key.ts'
 import type { PartitionSlice } from '../../../server/data/model/table.ts'
+import { IndexSender } from '../../../server/engine/replica/indexes/sender.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { until } from '../../helpers/wait.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import { ALL_HASHES, BY_OWNER, INDEXED, item, key, N, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
@@ -71,6 +75,40 @@ test('rows wait for an index partition that is down, and the log is not trimmed'
   await until(() => fed.outcome === 'done')
   t.is(leader.acknowledged(), log.end())
   t.deepEqual([...indexes.rows('all').values()].map(row => row.owner!.S).sort(), ['other', 'owner 1'])
+})
+
+test('a sender asks seldom and does not warn while no row waits, and at once when one does', async t => {
+  const clock = new ManualClock()
+  const indexes = new NotedIndexes()
+  const warnings: string[] = []
+  const logger = { ...silent, warn: (_: object, message: string) => warnings.push(message) }
+  let calls = 0
+  const consumed = (partition: string) => {
+    calls += 1
+    return indexes.consumed(partition)
+  }
+  const { log } = await lead()
+  const deps = { log, indexes: { consumed, feed: indexes.feed.bind(indexes) }, clock, logger }
+  const row = { key: Buffer.from('0123'), image: undefined }
+  const start = () =>
+    new IndexSender({ ...deps, maxFormat: FORMAT }, 'source', { id: 'all', ...ALL_HASHES }, () => [], {
+      since: 0,
+      start: 0,
+    })
+  indexes.away = true
+  const [opened, down] = [start(), start()]
+  await clock.advance(30_000)
+  t.true(calls < 80)
+  t.deepEqual(warnings, [])
+  down.push(1, [row])
+  await clock.advance(5200)
+  t.is(warnings.length, 1)
+  down.stop()
+  opened.push(1, [row])
+  await clock.advance(2)
+  indexes.away = false
+  await clock.advance(2)
+  t.is(opened.acknowledged, 1)
 })
 
 test('entries without index rows are acknowledged too', async t => {

@@ -5,8 +5,7 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortedWhen } from '../../../base/signal.ts'
+import { doubling } from '../../../base/retry.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { PartitionLog, Position } from '../../../ports/log/log.ts'
 import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
@@ -18,7 +17,12 @@ const FEED_BYTES = 512 * 1024
 /** The size counted for each row in addition to its image. */
 const ROW_BYTES = 100
 const CATCH_UP_BYTES = 1024 * 1024
-const RETRY_MS = 100
+/**
+ * How failed calls are repeated, and after what time a warning is logged. While nothing is known to wait, the receiver is
+ * usually just being opened, together with hundreds of others.
+ */
+const URGENT = { pauseMs: doubling(1, 100), warnMs: 5000 }
+const IDLE = { pauseMs: doubling(50, 1000), warnMs: 60_000 }
 
 export type IndexSenderDeps = {
   log: PartitionLog
@@ -48,7 +52,7 @@ export class IndexSender {
   #sent: Position = 0
   #last: Position
   #stopped = false
-  readonly #signal = abortedWhen(() => this.#stopped)
+  /** Ends a wait for rows, or a pause after a failure while nothing was waiting. */
   #wake: (() => void) | undefined
   #waiting: { position: Position; resolve: () => void }[] = []
 
@@ -108,6 +112,7 @@ export class IndexSender {
   /** Resolves when `position` is acknowledged or the sender stops. Returns undefined if that is already so. */
   reached(position: Position): Promise<void> | undefined {
     if (this.#stopped || this.acknowledged >= position) return undefined
+    this.#wake?.()
     return new Promise(resolve => this.#waiting.push({ position, resolve }))
   }
 
@@ -174,12 +179,34 @@ export class IndexSender {
   }
 
   /** Retries until `work` succeeds or the sender stops, because the receiver may be starting or moving. */
-  #untilDone(work: () => Promise<void>): Promise<void> {
+  async #untilDone(work: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#deps
-    const onError = (err: Error, attempts: number) => {
-      if (attempts % 50 === 0)
-        logger.warn({ err, index: this.#slice.id }, 'a global index partition cannot be reached; its rows wait')
+    let failures: { pace: typeof URGENT; count: number; warnAt: number } | undefined
+    while (!this.#stopped) {
+      try {
+        return await work()
+      } catch (err) {
+        if (this.#stopped) return
+        const pace = this.#queue.length > 0 || this.#waiting.length > 0 ? URGENT : IDLE
+        const now = clock.monotonic()
+        if (failures?.pace !== pace) failures = { pace, count: 0, warnAt: now + pace.warnMs }
+        if (now >= failures.warnAt) {
+          failures.warnAt = now + pace.warnMs
+          logger.warn({ err, index: this.#slice.id }, 'a global index partition cannot be reached; its rows wait')
+        }
+        await this.#pause(pace.pauseMs(++failures.count), pace === IDLE)
+      }
     }
-    return retryUntilAborted(clock, { pauseMs: RETRY_MS, signal: this.#signal, onError }, work)
+  }
+
+  #pause(ms: number, mayEndEarly: boolean): Promise<void> {
+    return new Promise(resolve => {
+      const cancel = this.#deps.clock.after(ms, resolve)
+      if (!mayEndEarly) return
+      this.#wake = () => {
+        cancel()
+        resolve()
+      }
+    })
   }
 }
