@@ -1,0 +1,184 @@
+/**
+ * `npm run bench -- crowded` measures one process with many tables: its memory, threads and descriptors while all of them
+ * are written, and the time of a restart. It needs Linux.
+ *
+ * The process runs as in a pod of 1 GiB: it is told that limit, and has the heap and the image's allocator settings of
+ * such a pod. The limit is not enforced, so that a peak above it can be shown.
+ */
+import { randomBytes } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { launch } from '../scripts/process.ts'
+import { waitFor, waitForSuccess } from '../test/helpers/wait.ts'
+import { ask, Connection, encodeRequest, Refusal } from './client.ts'
+import { atLeast, checkoutOf, choose } from './options.ts'
+import { drop, freePort, makeFolder, readProc, unpin } from './process.ts'
+
+const { values } = parseArgs({
+  options: {
+    /** `written`, `restart`, or both. */
+    rows: { type: 'string' },
+    'written-tables': { type: 'string', default: '1000' },
+    /** Each of these has two global indexes. */
+    'restart-tables': { type: 'string', default: '500' },
+    connections: { type: 'string', default: '8' },
+    /** A folder with its packages installed, or a commit. */
+    checkout: { type: 'string', default: join(import.meta.dirname, '..') },
+  },
+})
+
+const POD_MIB = 1024
+const RESTART_SECONDS = 10
+const ROUNDS = 4
+const ITEMS = 25
+const TEXT = { S: randomBytes(3750).toString('base64') }
+const PATIENCE = { limitMs: 600_000, pauseMs: 20 }
+
+unpin()
+const main = resolve(await checkoutOf(values.checkout), 'bin/tavola.js')
+const port = await freePort()
+
+async function start(folder: string) {
+  const limit = `data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`
+  const node = [process.execPath, `--max-old-space-size=${POD_MIB / 2}`, '--import', limit]
+  const flags = ['--port', `${port}`, '--data-dir', folder, '--processes', '1', '--log-level', 'warn']
+  const env = { ...process.env, MALLOC_ARENA_MAX: '2', MALLOC_MMAP_THRESHOLD_: '131072' }
+  const server = launch([...node, main, ...flags], { env })
+  const retries = () => !server.hasEnded()
+  await waitForSuccess('the server answers', () => ask(port, 'ListTables', {}), { ...PATIENCE, retries })
+  const warnings = () => (server.stdout() + server.stderr()).split('\n').filter(line => line.startsWith('{'))
+  return { ...server, warnings }
+}
+
+type Call = (operation: string, body: object) => Promise<Buffer>
+
+/** Visits the tables on `--connections` connections. No request is repeated. */
+async function forEachTable(count: number, visit: (call: Call, table: string) => Promise<unknown>) {
+  const result = { failed: 0, slowestMs: 0 }
+  let next = 0
+  const work = async () => {
+    const connection = await Connection.open(port)
+    const call: Call = async (operation, body) => {
+      const begin = performance.now()
+      const answer = await connection.send(encodeRequest(port, operation, body)).catch(error => {
+        if (!(error instanceof Refusal) || error.status < 500) throw error
+        result.failed += 1
+        return Buffer.alloc(0)
+      })
+      result.slowestMs = Math.max(result.slowestMs, performance.now() - begin)
+      return answer
+    }
+    while (next < count) await visit(call, `table-${next++}`)
+    connection.close()
+  }
+  await Promise.all(Array.from({ length: atLeast('--connections', values.connections, 1) }, work))
+  return result
+}
+
+async function create(call: Call, TableName: string, indexes: string[] = []): Promise<void> {
+  const keyOf = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }]
+  const global = indexes.map(name => ({
+    IndexName: name,
+    KeySchema: keyOf(name),
+    Projection: { ProjectionType: 'ALL' },
+  }))
+  await call('CreateTable', {
+    TableName,
+    AttributeDefinitions: ['pk', ...indexes].map(AttributeName => ({ AttributeName, AttributeType: 'S' })),
+    KeySchema: keyOf('pk'),
+    BillingMode: 'PAY_PER_REQUEST',
+    ...(global.length > 0 && { GlobalSecondaryIndexes: global }),
+  })
+  const isActive = async () => (await call('DescribeTable', { TableName })).includes('"TableStatus":"ACTIVE"')
+  await waitFor(`${TableName} is active`, isActive, Boolean, PATIENCE)
+}
+
+async function measureWritten(folder: string): Promise<void> {
+  const count = atLeast('--written-tables', values['written-tables'], 1)
+  const server = await start(folder)
+  const field = (name: string) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(readProc(`${server.pid}/status`))?.[1])
+  const most = { threads: 0, descriptors: 0 }
+  const sampler = setInterval(() => {
+    most.threads = Math.max(most.threads, field('Threads'))
+    most.descriptors = Math.max(most.descriptors, readdirSync(`/proc/${server.pid}/fd`).length)
+  }, 250)
+  const results = [await forEachTable(count, create)]
+  const begin = performance.now()
+  for (let round = 0; round < ROUNDS; round++) {
+    const puts = Array.from({ length: ITEMS }, (_, i) => ({
+      PutRequest: { Item: { pk: { S: `${round}-${i}` }, TEXT } },
+    }))
+    const write = async (call: Call, table: string) => {
+      if ((await call('BatchWriteItem', { RequestItems: { [table]: puts } })).includes('PutRequest'))
+        throw new Error(`${table} has left items unprocessed`)
+    }
+    results.push(await forEachTable(count, write))
+  }
+  const writeSeconds = secondsSince(begin)
+  const check = async (call: Call, TableName: string) => {
+    const answer = await call('Scan', { TableName, Select: 'COUNT', ConsistentRead: true })
+    if (answer.length > 0 && JSON.parse(answer.toString()).Count !== ROUNDS * ITEMS)
+      throw new Error(`${TableName} has lost items: ${answer}`)
+  }
+  results.push(await forEachTable(count, check))
+  clearInterval(sampler)
+  const peakMib = field('VmHWM') / 1024
+  const failed = results.reduce((sum, { failed }) => sum + failed, 0)
+  const warnings = server.warnings()
+  console.log(`Writing 500 KB to each of ${count} tables: ${writeSeconds.toFixed(1)} s.`)
+  console.log(`Peak: ${peakMib.toFixed(0)} MiB, ${most.threads} threads, ${most.descriptors} descriptors.`)
+  console.log(`The slowest request took ${Math.max(...results.map(({ slowestMs }) => slowestMs)).toFixed(0)} ms.`)
+  judge(`under ${POD_MIB} MiB`, peakMib < POD_MIB, failed, warnings)
+  await server.kill('SIGKILL')
+}
+
+async function measureRestart(folder: string): Promise<void> {
+  const count = atLeast('--restart-tables', values['restart-tables'], 1)
+  const value = { S: 'only' }
+  const first = await start(folder)
+  let begin = performance.now()
+  const filled = await forEachTable(count, async (call, TableName) => {
+    await create(call, TableName, ['first', 'second'])
+    await call('PutItem', { TableName, Item: { pk: value, first: value, second: value } })
+  })
+  console.log(`Creating and writing ${count} tables with two indexes: ${secondsSince(begin).toFixed(1)} s.`)
+  begin = performance.now()
+  await first.kill()
+  console.log(`Stopping: ${secondsSince(begin).toFixed(1)} s.`)
+  begin = performance.now()
+  const second = await start(folder)
+  const seconds = secondsSince(begin)
+  const read = await forEachTable(count, async (call, TableName) => {
+    const condition = { KeyConditions: { second: { ComparisonOperator: 'EQ', AttributeValueList: [value] } } }
+    const answer = await call('Query', { TableName, IndexName: 'second', ...condition })
+    if (answer.length > 0 && !answer.includes(value.S)) throw new Error(`an index of ${TableName} has lost its item`)
+  })
+  console.log(
+    `Starting: ${seconds.toFixed(1)} s. An index of each table was read after ${secondsSince(begin).toFixed(1)} s.`,
+  )
+  const warnings = [...first.warnings(), ...second.warnings()]
+  judge(`a start in under ${RESTART_SECONDS} s`, seconds < RESTART_SECONDS, filled.failed + read.failed, warnings)
+  await second.kill('SIGKILL')
+}
+
+function judge(goal: string, isReached: boolean, failed: number, warnings: string[]): void {
+  const verdict = isReached && failed === 0 && warnings.length === 0 ? 'met' : 'MISSED'
+  console.log(`${failed} requests failed, and ${warnings.length} warnings were logged. Goal (${goal}): ${verdict}.`)
+  if (warnings.length > 0) console.log(`The first warning: ${warnings[0]!.slice(0, 600)}`)
+}
+
+function secondsSince(begin: number): number {
+  return (performance.now() - begin) / 1000
+}
+
+const ROWS = new Map([
+  ['written', measureWritten],
+  ['restart', measureRestart],
+])
+for (const measure of choose('--rows', values.rows, ROWS)) {
+  const folder = await makeFolder()
+  await measure(folder)
+  await drop(folder)
+}
