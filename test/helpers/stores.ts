@@ -23,7 +23,7 @@ export function rocksEngine(t: ExecutionContext): RocksEngine {
   return engine
 }
 
-/** This engine also closes the databases that are still open. The binding would otherwise flush them at exit. */
+/** This engine also closes the databases that are still open. */
 export class TidyEngine extends RocksEngine {
   readonly #opened: Database[] = []
 

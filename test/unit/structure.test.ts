@@ -196,7 +196,10 @@ test('item-files and what it imports use nothing that a browser lacks', t => {
 })
 
 test('the environment is read in one place', t => {
-  const readers = sources.filter(source => /\bprocess\.(env|argv)\b/.test(source.text)).map(source => source.file)
+  // Setting a variable for a library reads nothing.
+  const readers = sources
+    .filter(source => /\bprocess\.(env|argv)\b(?!\.\w+ = )/.test(source.text))
+    .map(source => source.file)
   t.deepEqual(
     readers.filter(file => file !== join('main', 'cli', 'config.ts')),
     [],

@@ -60,6 +60,7 @@ export class Applier {
 
   constructor(store: Store, clock: Clock = systemClock) {
     store.loader.access = { clock, refusal: message => new NotLeading(message) }
+    store.keyspace.committer = () => store.commit()
     this.#clock = clock
     this.#store = store
     this.#state = store.reader.state()
@@ -95,10 +96,10 @@ export class Applier {
     this.#owed = Math.max(this.#owed, position)
   }
 
-  /** Whether the store takes changes now. It does not while too many are waiting for a commit. */
+  /** Whether the store takes changes now. It does not while too many are waiting for a commit, here or in the process. */
   get #isReady(): boolean {
     const { keyspace } = this.#store
-    return !keyspace.isOverfull && !keyspace.database.isBusy
+    return !keyspace.isOverfull && !keyspace.database.isBusy && !keyspace.database.layers?.isExhausted
   }
 
   /**
@@ -107,17 +108,25 @@ export class Applier {
    */
   async whenReady(entries: ApplicableEntry[], work: () => void, options: WaitOptions = {}): Promise<void> {
     const { signal, onError, waitsForDisk } = options
+    const { keyspace } = this.#store
+    const { database } = keyspace
     let deadline: number | undefined
     try {
       let awaited: Promise<unknown> | undefined = this.#loadAll(entries)
       while (!signal?.aborted) {
         if (!awaited && this.#isReady) return work()
-        awaited ??= this.#store.keyspace.isOverfull ? this.#store.commit() : undefined
+        awaited ??= keyspace.isOverfull ? this.#store.commit() : undefined
+        const commits = database.layers?.commits
+        const waitsForOthers = !awaited && !database.isBusy
+        database.layers?.relieve()
         deadline ??= this.#clock.monotonic() + TIMEOUT_MS
         const waitedFrom = this.#clock.monotonic()
         if (await this.#waitBriefly(awaited)) awaited = undefined
         const now = this.#clock.monotonic()
-        if (now - waitedFrom > STARVED_MS) deadline += now - waitedFrom - RETRY_MS
+        // The disk is not stalled while it serves the other partitions that this one is waiting for.
+        if (waitsForOthers && database.layers?.commits !== commits) deadline = now + TIMEOUT_MS
+        else if (database.holdup === 'queue') deadline += now - waitedFrom
+        else if (now - waitedFrom > STARVED_MS) deadline += now - waitedFrom - RETRY_MS
         if (now >= deadline && !waitsForDisk && (awaited || !this.#isReady)) throw this.#stalled()
       }
     } catch (error) {
@@ -155,7 +164,10 @@ export class Applier {
 
   #stalled(): Error {
     this.#isStalled = true
-    return stalledError(`${this.#store.path} cannot be written: its disk is stalled`)
+    const { path, keyspace } = this.#store
+    const isWriteStall = keyspace.database.holdup === 'compaction'
+    const reason = isWriteStall ? 'RocksDB holds back writes until its compactions catch up' : 'its disk is stalled'
+    return stalledError(`${path} cannot be written: ${reason}`)
   }
 
   /** The applied schema, which is undefined before the first schema entry. */
@@ -189,6 +201,7 @@ export class Applier {
     this.#isStalled = false
     if (schema?.index?.vector) this.onVectors(entries)
     this.#commitIfFull()
+    this.#store.keyspace.database.layers?.relieve()
   }
 
   /** After a failure, the node's checkpoint task repeats the commit and reports its error. */

@@ -61,6 +61,7 @@ export class LogTail {
     this.#pending.push({ position, bytes })
     this.#pendingBytes += bytes.length
     this.#last = position
+    this.#parts.keyspace.expect(this.#pendingBytes)
     if (this.#pendingBytes >= Math.min(ROW_BYTES, this.#maxBytes * ROW_SHARE)) this.save()
   }
 
@@ -77,6 +78,7 @@ export class LogTail {
     this.#bytes += joined.length
     this.#pending = []
     this.#pendingBytes = 0
+    this.#parts.keyspace.expect(0)
     this.#removeWhile(position => this.#bytes > this.#maxBytes && position < this.#last)
   }
 

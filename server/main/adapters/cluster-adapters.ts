@@ -120,12 +120,13 @@ export async function openMetadata(options: ClusterOptions, tls: Tls | undefined
   }
 }
 
-/** Errors: FatalError, if the log can't be reached, or the data folder not be used. */
+/** Errors: FatalError, if the log can't be reached, RocksDB not be loaded, or the data folder not be used. */
 export async function openStorageBackend(
   options: ClusterOptions & LogOptions,
   metadata: Metadata,
   tls: Tls | undefined,
 ): Promise<StorageBackend> {
+  const engine = new RocksEngine(options.logger)
   const folder = await partitionsFolder(options.dataDir)
   const logs = await openLogs(options, metadata, tls)
   const logService = logServiceOf(options, tls)
@@ -134,7 +135,7 @@ export async function openStorageBackend(
     logs,
     logService,
     logSpace,
-    engine: new RocksEngine(),
+    engine,
     folder,
     diskMetrics: { folder: options.dataDir },
   }

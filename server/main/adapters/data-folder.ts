@@ -8,6 +8,7 @@ import { systemFiles } from '../../base/filesystem.ts'
 import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
 import { memoryEngine } from '../../engine/store/engines/memory.ts'
+import { checkPath } from '../../engine/store/engines/rocksdb/library.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { LocalLogStore } from '../../ports/log/local/local.ts'
 import { MemoryLogStore } from '../../ports/log/memory.ts'
@@ -29,6 +30,7 @@ export function inMemoryData(): DataFolder {
 
 /** Errors: FatalError. */
 export async function openDataFolder(dataDir: string, logger: Logger): Promise<DataFolder> {
+  const engine = new RocksEngine(logger)
   const folder = await partitionsFolder(dataDir)
   const path = join(dataDir, 'metadata.db')
   // Without the metadata, all partitions would look like orphans.
@@ -40,7 +42,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
     const logFolder = join(dataDir, 'log')
     const logs = await LocalLogStore.open(logFolder, logger)
     const diskMetrics = { folder: dataDir, log: { folder: logFolder } }
-    return { metadata, logs, engine: new RocksEngine(), folder, diskMetrics }
+    return { metadata, logs, engine, folder, diskMetrics }
   } catch (error) {
     await metadata.close()
     throw isOfSystem(error) ? unusable(dataDir, error) : error
@@ -49,6 +51,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
 
 /** Returns the folder for partition files, creating it if necessary. Errors: FatalError. */
 export async function partitionsFolder(dataDir: string): Promise<string> {
+  checkPath(dataDir)
   const folder = join(dataDir, 'partitions')
   try {
     await mkdir(folder, { recursive: true })

@@ -2,6 +2,8 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { openHandle } from '../../../server/engine/store/engines/rocksdb/binding.ts'
+import { loadLibrary } from '../../../server/engine/store/engines/rocksdb/library.ts'
 import { rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
@@ -30,9 +32,26 @@ test('a database whose creation was interrupted is created anew', async t => {
   t.deepEqual([database.get('key'), database.get('other')], [undefined, VALUE])
 })
 
-test('a database with durable commits is never created anew', async t => {
+test('a missing or damaged file of options is replaced, and the rows stay', async t => {
   const { open, rows, deleteOptions } = await closedDatabase(t, true)
-  deleteOptions()
+  const garble = () => {
+    for (const name of readdirSync(rows)) if (name.startsWith('OPTIONS')) writeFileSync(join(rows, name), '\0 garbage')
+  }
+  for (const [round, spoil] of [deleteOptions, garble].entries()) {
+    spoil()
+    const database = await open()
+    t.deepEqual(database.get('key'), VALUE)
+    await database.suspend()
+    spoil()
+    await database.write([[`key ${round}`, VALUE]])
+    await database.close()
+  }
+  t.is([...(await open()).range({ from: 'a', to: 'z' })].length, 3)
+})
+
+test('a database with durable commits is never created anew', async t => {
+  const { open, rows } = await closedDatabase(t, true)
+  rmSync(join(rows, 'CURRENT'))
   const names = readdirSync(rows)
   await t.throwsAsync(open(), { code: 'DAMAGED' })
   t.deepEqual(readdirSync(rows), names)
@@ -58,4 +77,18 @@ test('a partition whose folder was deleted while it was open can be created agai
   const { database: again } = await engine.open(path, 'p')
   await again.write([['other', VALUE]])
   t.deepEqual([again.get('key'), again.get('other')], [undefined, VALUE])
+})
+
+test('closing a read-only handle leaves the files that a writable one has created since', async t => {
+  const { open, rows } = await closedDatabase(t, true)
+  const reader = openHandle({ binding: loadLibrary(), folder: rows, threads: 2 })
+  const database = await open()
+  await database.write([['large', Buffer.alloc(5000, 1)]])
+  await database.compact(true)
+  await database.write([['logged', VALUE]])
+  const names = readdirSync(rows)
+  reader.close()
+  t.deepEqual(readdirSync(rows), names)
+  await database.close()
+  t.is([...(await open()).range({ from: 'a', to: 'z' })].length, 3)
 })

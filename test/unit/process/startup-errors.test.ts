@@ -54,6 +54,22 @@ function setFormat(path: string, format: number): void {
   database.close()
 }
 
+test('a library that cannot be loaded prevents the start, except in memory', async t => {
+  const reason = 'version GLIBCXX_3.4.30 not found'
+  const hook = `const { dlopen } = process
+    process.dlopen = (module, path, ...rest) => {
+      if (path.includes('rocksdb')) throw new Error('${reason}')
+      return dlopen(module, path, ...rest)
+    }`
+  const through = ['env', `NODE_OPTIONS=--import=data:text/javascript;base64,${btoa(hook)}`]
+  const folder = await tempFolder(t)
+  await refuses(t, ['--data-dir', folder], /library cannot be loaded \(version GLIBCXX.*glibc 2\.34.*GCC 12/, through)
+  t.deepEqual(await readdir(folder), [])
+  const inMemory = launchTavola(['--in-memory'], { through })
+  await inMemory.ready
+  t.is((await inMemory.kill()).code, 0)
+})
+
 test('a folder in use is refused, and the other process keeps running', async t => {
   const dataDir = await dataFolder(t)
   const first = await spawnTavola(['--data-dir', dataDir])

@@ -3,6 +3,7 @@ import { InvariantViolation } from '../../../server/base/invariant.ts'
 import { SCHEMA } from '../../../server/engine/partition/apply.ts'
 import { type EntryBody, encodeEntry } from '../../../server/engine/partition/entry.ts'
 import { Applier } from '../../../server/engine/replica/applier.ts'
+import type { Holdup } from '../../../server/engine/store/engines/engine.ts'
 import { MemoryDatabase } from '../../../server/engine/store/engines/memory.ts'
 import type { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
@@ -42,6 +43,19 @@ test('the time for which the process did not run is not blamed on the disk', asy
   t.deepEqual(errors, [])
   await time.advance(5000)
   t.regex(errors[0]!.message, /its disk is stalled/)
+})
+
+test('a wait for other databases is not blamed on the disk, and a write stall is named', async t => {
+  const clock = new ManualClock()
+  const database = Object.assign(new MemoryDatabase(), { isBusy: true, holdup: 'queue' as Holdup })
+  const errors: Error[] = []
+  void new Applier(storeOn(database), clock).replayNext(chain(epoch), { onError: error => errors.push(error) })
+  await clock.advance(8000)
+  database.holdup = 'compaction'
+  await clock.advance(4000)
+  t.deepEqual(errors, [])
+  await clock.advance(1100)
+  t.regex(errors[0]!.message, /cannot be written: RocksDB holds back writes/)
 })
 
 test('entries advance the state in order', t => {

@@ -228,6 +228,15 @@ test('only requests give up on a slow disk, and two timeouts in a row report a s
   t.is(patient.outcome, 'done')
 })
 
+test('a request that waits behind the openings of other databases does not blame the disk', async t => {
+  const { database, loader, clock } = given()
+  Object.assign(database, { holdup: 'queue', afterRead: () => new Promise(nothing) })
+  loader.onStall = error => t.fail(error.message)
+  const request = async () => loader.with(['a'], () => t.fail(), 'requests')
+  for (let i = 0; i < 3; i++)
+    await Promise.all([t.throwsAsync(request, { message: /other partitions are being opened/ }), clock.advance(4000)])
+})
+
 test('reads are refused while too many are waiting, unless they need no disk', t => {
   const { database, keyspace, loader } = given()
   database.isOverloaded = () => true

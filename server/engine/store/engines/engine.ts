@@ -2,6 +2,7 @@
  * A storage engine keeps one database of ordered keys for each partition. RocksDB serves all partitions on disks.
  * test/contract/engine/ holds the engines to this contract.
  */
+import type { LayerBudget } from './layer-budget.ts'
 
 /** Each character of a key stands for one byte, so `<` compares keys in the order of their bytes. */
 export type Key = string
@@ -34,12 +35,31 @@ export const SPAN_COMPACTION_BYTES = 2 * 1024 ** 3
  */
 export const RESIDENT: Span = { from: '\x01', to: '\x02' }
 
+/**
+ * Why a database makes its callers wait, although its disk may be well. With `queue`, other databases are being opened or
+ * closed first. With `compaction`, the engine holds back writes until it has caught up.
+ */
+export type Holdup = 'queue' | 'compaction'
+
+/** What the databases of an engine use together. `memory` and `budgets` are bytes. */
+export type EngineUsage = {
+  memory: { block_cache: number; write_buffers: number; uncommitted: number; file_indexes: number }
+  budgets: { block_cache: number; write_buffers: number; uncommitted: number }
+  open: { reading: number; writing: number }
+  rangeThreads: number
+  /** The databases whose holdup is `compaction`, and the number of times that this began. */
+  stalled: number
+  writeStalls: number
+  backgroundErrors: number
+}
+
 export interface Engine {
   /**
    * Opens or creates a partition's database, and returns it with the rows of RESIDENT.
    * Errors: damage; FatalError if it is another partition's or too new; those of the disk.
    */
   open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }>
+  usage?(): EngineUsage
   /** Ends the threads. All databases must be closed. */
   close(): Promise<void>
 }
@@ -58,6 +78,9 @@ export interface Database {
   readonly isSuspended: boolean
   /** Whether the files are being closed or opened anew. A read then fails as stalled, and `resume` waits. */
   readonly isBusy: boolean
+  readonly holdup?: Holdup
+  /** The databases of an engine share it. Without one, only the limits of each keyspace apply. */
+  readonly layers?: LayerBudget
 
   /** `get` and `range` wait for the disk on the calling thread. A range must end before the next `write` begins. */
   get(key: Key): Buffer | undefined

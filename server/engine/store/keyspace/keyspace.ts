@@ -10,11 +10,20 @@
  * one. Rows that another thread has read are therefore brought up to date with the layers since that read began.
  */
 import { type Database, type Key, RESIDENT, type ReadAhead, type Row, type Span } from '../engines/engine.ts'
+import type { LayerHolder } from '../engines/layer-budget.ts'
 import { isDamage, SyncFailed } from '../failure.ts'
 import { merge } from './merge.ts'
 import { SortedRows } from './sorted-rows.ts'
+import { ValueBlocks } from './value-blocks.ts'
 
-export type Layer = { rows: SortedRows<Buffer | null>; bytes: number; next: Layer | undefined }
+/** `bytes` are those of all changes, including replaced ones. `keyBytes` are the keys' part of them. */
+export type Layer = {
+  rows: SortedRows<Buffer | null>
+  bytes: number
+  keyBytes: number
+  values: ValueBlocks
+  next: Layer | undefined
+}
 
 /** Values that were read from the database after `since` had become the oldest layer. */
 export type Fetched = { since: Layer; values: Map<Key, Buffer | undefined> }
@@ -25,11 +34,15 @@ const FULL_BYTES = 1024 * 1024
 /** While a commit is slow, changes must wait at this size. */
 const MAX_ROWS = 8192
 const MAX_BYTES = 8 * 1024 * 1024
+/** The memory of a row besides its key and value: their objects, and its place in the tree. */
+const ROW_BYTES = 200
 
-export class Keyspace {
+export class Keyspace implements LayerHolder {
   readonly database: Database
   /** Is called once, when damage is found. It returns the error that reads of the database throw from then on. */
   onDamage: (error: Error) => Error = error => error
+  /** Commits for the budget of the process. Without it, the owner of the keyspace decides alone when to commit. */
+  committer: (() => Promise<void>) | undefined
   /** Every access sets this, and whoever looks for idle files resets it. */
   wasUsed = true
   /** The number of calls of `atomically` that were undone. What is derived from rows is outdated when it grows. */
@@ -46,6 +59,8 @@ export class Keyspace {
   #committing: Promise<void> | undefined
   #fetched: Fetched | undefined
   #damage: Error | undefined
+  #isCounted = true
+  #expectedBytes = 0
 
   constructor(database: Database, resident: Row[]) {
     this.database = database
@@ -73,6 +88,34 @@ export class Keyspace {
 
   get isCommitting(): boolean {
     return this.#committing !== undefined
+  }
+
+  get committableBytes(): number {
+    const mayCommit = this.committer && this.hasChanges && !this.#committing && !this.failure
+    return mayCommit ? memoryOf(this.#open) + this.#expectedBytes : 0
+  }
+
+  /** The error stays in `failure`, and whoever repeats the commit reports it. */
+  commitEarly(): Promise<void> {
+    return this.committer!().catch(error => void (this.failure ??= error))
+  }
+
+  /** Counts the bytes that are held elsewhere until `beforeSealing` adds them. */
+  expect(bytes: number): void {
+    this.#expectedBytes = bytes
+    this.#count()
+  }
+
+  /** Call this when no further commit will follow. */
+  leaveBudget(): void {
+    this.#isCounted = false
+    this.database.layers?.hold(this, 0)
+  }
+
+  #count(): void {
+    if (!this.#isCounted) return
+    const sealed = this.#oldest === this.#open ? 0 : memoryOf(this.#oldest)
+    this.database.layers?.hold(this, sealed + memoryOf(this.#open) + this.#expectedBytes)
   }
 
   /** Take this before another thread begins to read. */
@@ -145,7 +188,8 @@ export class Keyspace {
   /** The value null deletes the key. */
   set(key: Key, value: Buffer | null): void {
     this.wasUsed = true
-    this.#open.rows.set(key, value)
+    this.#open.rows.set(key, value && this.#open.values.keep(value))
+    this.#open.keyBytes += key.length
     this.#open.bytes += key.length + (value?.length ?? 0)
     if (!isResident(key)) return
     if (value) this.#resident.set(key, value.toString('latin1'))
@@ -165,6 +209,8 @@ export class Keyspace {
       this.#resident = resident
       this.undone += 1
       throw error
+    } finally {
+      this.#count()
     }
   }
 
@@ -196,7 +242,9 @@ export class Keyspace {
     }
     this.failure = undefined
     this.committedBytes += layer.bytes
+    if (this.database.layers) this.database.layers.commits += 1
     this.#oldest = layer.next!
+    this.#count()
   }
 
   /** Throws if the files are damaged. */
@@ -208,6 +256,7 @@ export class Keyspace {
   failed(error: unknown): Error {
     if (!this.#damage && (isDamage(error) || error instanceof SyncFailed)) {
       this.#damage = error as Error
+      this.leaveBudget()
       this.#damage = this.onDamage(error as Error)
     }
     return this.#damage ?? (error as Error)
@@ -219,7 +268,11 @@ export function isResident(key: Key): boolean {
 }
 
 function newLayer(): Layer {
-  return { rows: new SortedRows(), bytes: 0, next: undefined }
+  return { rows: new SortedRows(), bytes: 0, keyBytes: 0, values: new ValueBlocks(), next: undefined }
+}
+
+function memoryOf({ rows, keyBytes, values }: Layer): number {
+  return rows.size > 0 ? rows.size * ROW_BYTES + keyBytes + values.bytes : 0
 }
 
 function bytesOf(value: string | undefined): Buffer | undefined {

@@ -40,6 +40,7 @@ export class Loader {
   /** Refuses all further reads. */
   close(): void {
     this.#isClosed = true
+    this.#keyspace.leaveBudget()
   }
 
   get isClosed(): boolean {
@@ -131,6 +132,10 @@ export class Loader {
     try {
       await withTimeout(clock, TIMEOUT_MS, outcome)
     } catch (error) {
+      if (this.#keyspace.database.holdup === 'queue')
+        throw this.access.refusal(
+          `${this.#path} cannot be opened yet: many other partitions are being opened or closed`,
+        )
       this.#timedOutAt ??= clock.monotonic()
       if (clock.monotonic() - this.#timedOutAt >= TIMEOUT_MS)
         this.onStall(stalledError(`${this.#path} cannot be read: its disk is stalled`))

@@ -10,7 +10,8 @@ export type RocksDatabase = Binding.RocksDatabase
 /** `binding` is the path of the library. A database without `writeBufferBytes` is opened read-only. */
 export type Opening = { binding: string; folder: string; writeBufferBytes?: number; threads: number }
 
-export function openHandle({ binding, folder, writeBufferBytes, threads }: Opening): RocksDatabase {
+export function openHandle(opening: Opening, mayRepair = true): RocksDatabase {
+  const { binding, folder, writeBufferBytes, threads } = opening
   const { RocksDatabase, Store } = process.getBuiltinModule('node:module').createRequire(binding)(
     binding,
   ) as typeof Binding
@@ -18,6 +19,7 @@ export function openHandle({ binding, folder, writeBufferBytes, threads }: Openi
     readOnly: writeBufferBytes === undefined,
     writeBufferSize: writeBufferBytes,
     maxWriteBufferNumber: 4,
+    // This is the least that the binding allows. A flushed buffer still stays until later writes; see write-buffers.ts.
     maxWriteBufferSizeToMaintain: 1,
     parallelismThreads: threads,
     // Ciphertext does not compress, and decompressing would slow down every read.
@@ -49,7 +51,22 @@ export function openHandle({ binding, folder, writeBufferBytes, threads }: Openi
     if (length <= 4096) return encodeKey.call(store, key)
     return Object.assign(Buffer.alloc(length, key as string, 'latin1'), { start: 0, end: length }) as never
   }
-  return RocksDatabase.open(store)
+  try {
+    return RocksDatabase.open(store)
+  } catch (error) {
+    if (!mayRepair || !/Failed to load persisted column family options/.test((error as Error).message)) throw error
+    replaceOptions()
+    return openHandle(opening, false)
+  }
+
+  /** The binding refuses a database without a readable file of options, but takes only the compression from it. */
+  function replaceOptions(): void {
+    const fs = process.getBuiltinModule('node:fs')
+    const sections = ['[Version]', 'rocksdb_version=11.0.0', 'options_file_version=1.1', '[DBOptions]']
+    for (const name of fs.readdirSync(folder)) if (name.startsWith('OPTIONS-')) fs.rmSync(`${folder}/${name}`)
+    const text = [...sections, '[CFOptions "default"]', 'compression=kNoCompression', ''].join('\n')
+    fs.writeFileSync(`${folder}/OPTIONS-000001`, text, { flush: true })
+  }
 }
 
 export type RangeOptions = { fillCache: boolean; readaheadSize?: number }

@@ -13,10 +13,11 @@
  */
 import { rm, statfs } from 'node:fs/promises'
 import { damageError, SyncFailed, stalledError } from '../../failure.ts'
-import { RESIDENT, type Row, type Span } from '../engine.ts'
+import { type Holdup, RESIDENT, type Row, type Span } from '../engine.ts'
 import { type Opening, rangeOf } from './binding.ts'
 import { isSame, MARKS, type Mark, marksIn, NO_COMMIT } from './commit-marks.ts'
 import { classified } from './errors.ts'
+import type { TurnKind } from './file-turns.ts'
 import { rowsFolder } from './folder.ts'
 import { Handle } from './handle.ts'
 import { unpackRows } from './thread-methods.ts'
@@ -54,6 +55,9 @@ export class Files {
   #writtenBytes = 0
   #hasLargeBuffer = false
   #resuming: Promise<void> | undefined
+  /** The openings and closings that are waiting for their turn. */
+  #queued = 0
+  #hasTurn = false
 
   constructor(path: string, threads: Threads) {
     this.#path = path
@@ -64,12 +68,26 @@ export class Files {
     return this.#exists && !this.handle
   }
 
+  get holdup(): Holdup | undefined {
+    if (this.#queued > 0 && !this.#hasTurn && this.#threads.turns.isAdvancing) return 'queue'
+    return this.handle?.isStalled ? 'compaction' : undefined
+  }
+
+  #inTurn<T>(kind: TurnKind, work: () => Promise<T>): Promise<T> {
+    this.#queued += 1
+    return this.#threads.turns.run(kind, () => {
+      this.#queued -= 1
+      this.#hasTurn = true
+      return work().finally(() => (this.#hasTurn = false))
+    })
+  }
+
   /** Opens the database for the first time, if there is one, and returns its resident rows. Errors: as `Engine.open`. */
   open(durableCommits: number): Promise<Row[]> {
     const { files } = this.#threads
     const folder = rowsFolder(this.#path)
-    return this.#threads.inTurn(async () => {
-      this.#exists = await files.call('exists', folder)
+    return this.#inTurn('other', async () => {
+      this.#exists = await files.call('exists', folder, durableCommits > 0)
       if (!this.#exists && durableCommits > 0) throw damageError('its rows are missing')
       while (this.#exists) {
         const { handle, rows } = await this.#attach(this.#threads.opening(folder), [MARKS, RESIDENT])
@@ -106,7 +124,7 @@ export class Files {
   }
 
   resume(): Promise<void> {
-    this.#resuming ??= this.#threads.inTurn(() => this.#resume()).finally(() => (this.#resuming = undefined))
+    this.#resuming ??= this.#inTurn('read', () => this.#resume()).finally(() => (this.#resuming = undefined))
     return this.#resuming
   }
 
@@ -135,7 +153,7 @@ export class Files {
 
   /** The read-only handle serves until the writable one is open. */
   openForWriting(): Promise<void> {
-    return this.#threads.inTurn(async () => {
+    return this.#inTurn('other', async () => {
       if (this.isWritable) return
       if (this.handle?.opening.writeBufferBytes !== undefined) await this.#detach()
       await this.#resume()
@@ -160,7 +178,7 @@ export class Files {
 
   /** Closes the files until their next use. With `handle`, it does so only if that is still the current one. */
   suspend(handle = this.handle): Promise<void> {
-    return this.#threads.inTurn(async () => {
+    return this.#inTurn('other', async () => {
       if (handle && handle === this.handle) await this.#detach()
     })
   }
@@ -168,7 +186,7 @@ export class Files {
   async close(): Promise<void> {
     this.#isClosed = true
     // The first opening for writing may be under way.
-    if (this.#exists || this.attempted || this.isOpeningForWriting) await this.#threads.inTurn(() => this.#detach())
+    if (this.#exists || this.attempted || this.isOpeningForWriting) await this.#inTurn('other', () => this.#detach())
   }
 
   async #detach(): Promise<void> {
@@ -186,6 +204,8 @@ export class Files {
 
   #use(handle: Handle): Handle {
     this.handle = handle
+    this.#threads.handles.add(handle)
+    if (handle.takesWrites) this.#threads.incidents.watch(handle)
     this.measure()
     return handle
   }

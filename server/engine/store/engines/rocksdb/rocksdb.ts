@@ -1,9 +1,24 @@
 /** The engine of all partitions on disks. Each partition has a RocksDB database of its own. See ../../README.md. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
+import { type Logger, silent } from '../../../../base/logger.ts'
 import { isDamage, isStalled, stalledError } from '../../failure.ts'
-import type { Change, Database, Engine, Extent, Key, Later, Priority, ReadAhead, Row, Span } from '../engine.ts'
-import { changesOf, nextMark } from './commit-marks.ts'
+import type {
+  Change,
+  Database,
+  Engine,
+  EngineUsage,
+  Extent,
+  Holdup,
+  Key,
+  Later,
+  Priority,
+  ReadAhead,
+  Row,
+  Span,
+} from '../engine.ts'
+import type { LayerBudget } from '../layer-budget.ts'
+import { changesOf, MARKS, nextMark } from './commit-marks.ts'
 import { Compactions } from './compactions.ts'
 import { classified } from './errors.ts'
 import { Files } from './files.ts'
@@ -11,18 +26,29 @@ import { createCheckpointFile, openFolder, recordCommits, rowsFolder } from './f
 import type { Handle } from './handle.ts'
 import { Ranges } from './ranges.ts'
 import { Threads } from './threads.ts'
+import type { BufferOwner } from './write-buffers.ts'
 
-const MIB = 1024 * 1024
-/** Opening a database reads the indexes of all its files, which are about 1 % of them. A larger one stays open. */
+const KIB = 1024
+const MIB = 1024 * KIB
+/** Opening a database reads the indexes of all its files. A larger one stays open. */
 const SUSPENDED_BYTES = 128 * MIB
 /** Bounds the reads that queue up behind a disk that does not answer. */
 const MAX_BACKLOG = 8192
-/** RocksDB lets 64 GB of compaction pile up and then stops writes. So each commit waits this long per GB above one. */
+/** RocksDB lets 64 GB of compaction pile up before it slows writes. So each commit waits this long per GB above one. */
 const PAUSE_MS_PER_GB = 10
 const MEASURE_BYTES = 4 * MIB
+/** Write buffers below this size are not worth releasing. An empty one has 2 KB. */
+const EMPTY_BUFFER_BYTES = 8 * KIB
+/** A read-only database is opened for writing only to free more memory than that takes. */
+const RECOVERED_BYTES = 512 * KIB
 
 export class RocksEngine implements Engine {
-  readonly #threads = new Threads()
+  readonly #threads: Threads
+
+  /** Errors: FatalError if RocksDB's library cannot be loaded. */
+  constructor(logger: Logger = silent) {
+    this.#threads = new Threads(logger)
+  }
 
   async open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }> {
     const { commits, isNew } = await openFolder(path, partition)
@@ -31,12 +57,16 @@ export class RocksEngine implements Engine {
     return { database: new RocksPartition(path, partition, files, this.#threads, commits), resident }
   }
 
+  usage(): EngineUsage {
+    return this.#threads.usage()
+  }
+
   close(): Promise<void> {
     return this.#threads.close()
   }
 }
 
-class RocksPartition implements Database {
+class RocksPartition implements Database, BufferOwner {
   readonly #path: string
   readonly #partition: string
   readonly #files: Files
@@ -48,6 +78,7 @@ class RocksPartition implements Database {
   #durableCommits: number
   #unmeasuredBytes = 0
   #pauseMs = 0
+  #releasing: Promise<void> | undefined
 
   constructor(path: string, partition: string, files: Files, threads: Threads, durableCommits: number) {
     this.#path = path
@@ -58,6 +89,7 @@ class RocksPartition implements Database {
     const ranges = (this.#ranges = new Ranges(threads))
     this.#compactions = new Compactions({ path, threads, ranges, files, writing: work => this.#writing(work) })
     ranges.opened(files.bytes)
+    threads.writeBuffers.add(this)
   }
 
   get bytes(): number {
@@ -78,6 +110,14 @@ class RocksPartition implements Database {
 
   get isBusy(): boolean {
     return this.#files.isBusy
+  }
+
+  get holdup(): Holdup | undefined {
+    return this.#files.holdup
+  }
+
+  get layers(): LayerBudget {
+    return this.#threads.layers
   }
 
   get(key: Key): Buffer | undefined {
@@ -126,28 +166,65 @@ class RocksPartition implements Database {
   async write(changes: Change[]): Promise<void> {
     const files = this.#files
     const mark = nextMark(files.mark)
-    let bytes = 0
     files.attempted = mark
     this.#ranges.committing(changes)
     if (this.#pauseMs >= 1) await sleep(this.#pauseMs)
-    await this.#writing(({ rocks }) =>
-      rocks.transaction(
-        transaction => {
-          for (const [key, value] of changesOf(mark).concat(changes)) {
-            if (value) transaction.putSync(key, value)
-            else transaction.removeSync(key)
-            bytes += key.length + (value?.length ?? 0)
-          }
-        },
-        { disableSnapshot: true, retryOnBusy: true },
-      ),
-    )
+    if (this.#releasing) await this.#releasing
+    await this.#threads.writeBuffers.makeRoom(() => this.#threads.writeBufferBytes)
+    const bytes = await this.#writing(handle => this.#commit(handle, changesOf(mark).concat(changes)))
+    this.#threads.writeBuffers.add(this)
     files.mark = mark
     files.attempted = undefined
     files.wrote(bytes)
     this.#ranges.committed(changes)
     this.#unmeasuredBytes += bytes
     if (this.#unmeasuredBytes >= MEASURE_BYTES || this.#pauseMs >= 1) this.#measure()
+  }
+
+  /** Returns the bytes of the changes. */
+  #commit({ rocks }: Handle, changes: Change[]): Promise<number> {
+    return this.#threads.inCommitTurn(async () => {
+      let bytes = 0
+      await rocks.transaction(
+        transaction => {
+          for (const [key, value] of changes) {
+            if (value) transaction.putSync(key, value)
+            else transaction.removeSync(key)
+            bytes += key.length + (value?.length ?? 0)
+          }
+        },
+        { disableSnapshot: true, retryOnBusy: true },
+      )
+      return bytes
+    })
+  }
+
+  releaseBuffers(): boolean {
+    const files = this.#files
+    const { handle } = files
+    if (files.attempted || this.#releasing) return true
+    if (!handle || handle.hasFailed) return false
+    const all = handle.property('size-all-mem-tables')
+    if (all < (handle.takesWrites ? EMPTY_BUFFER_BYTES : RECOVERED_BYTES)) return false
+    if (handle.takesWrites && all === handle.property('cur-size-all-mem-tables')) return true
+    this.#releasing = this.#release(handle)
+      .catch(error => {
+        // A database that was closed meanwhile has no buffers.
+        if (!isStalled(error)) this.#threads.incidents.failed(handle.opening.folder, error)
+      })
+      .finally(() => (this.#releasing = undefined))
+    return handle.takesWrites
+  }
+
+  /**
+   * Opening a database for writing flushes the rows of its write-ahead log. In a writable one, a write marks the flushed
+   * buffer as unneeded, and the next one frees it. Both delete a key that never exists, so they change no row and no mark.
+   */
+  async #release(handle: Handle): Promise<void> {
+    if (!handle.takesWrites) return this.#files.openForWriting()
+    await this.#writing(async handle => {
+      for (let i = 0; i < 2; i++) await this.#commit(handle, [[MARKS.from, null]])
+    })
   }
 
   #measure(): void {
@@ -234,9 +311,11 @@ class RocksPartition implements Database {
   async resume(): Promise<void> {
     await this.#files.resume()
     this.#ranges.opened(this.bytes)
+    this.#threads.writeBuffers.add(this)
   }
 
   close(): Promise<void> {
+    this.#threads.writeBuffers.delete(this)
     return this.#files.close()
   }
 }

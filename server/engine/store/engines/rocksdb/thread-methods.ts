@@ -1,12 +1,8 @@
 /** The calls to RocksDB that wait for the disk. The function is self-contained, as base/thread.ts requires. */
-import type * as Binding from '@harperfast/rocksdb-js'
 import type { Extent, Row, Span } from '../engine.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
 import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
-
-/** The memory that all databases of the process share. */
-export type Budget = { cacheBytes: number; writeBufferBytes: number }
 
 /** `parts` are those of the extent that may have rows. */
 export type RangeRequest = { extent: Extent; parts: Span[]; options: RangeOptions }
@@ -87,27 +83,14 @@ export function threadMethods(
   }
 
   return {
-    configure(binding: string, { cacheBytes, writeBufferBytes }: Budget): void {
-      const { RocksDatabase } = process.getBuiltinModule('node:module').createRequire(binding)(
-        binding,
-      ) as typeof Binding
-      RocksDatabase.config({
-        blockCacheSize: cacheBytes,
-        writeBufferManagerSize: writeBufferBytes,
-        writeBufferManagerFlushPolicy: 'largestAcrossDBs',
-        // Each database has one writer, so it needs no table of locks.
-        commitThreads: 1,
-        occValidation: 'serial',
-      })
-    },
-
     /**
-     * Returns whether the folder has a database, whose creation ends with its file of options. It also completes a
-     * `release` that a crash has interrupted.
+     * Returns whether the folder has a database, whose creation ends with its file of options. One that `isDurable` was
+     * created completely. It also completes a `release` that a crash has interrupted.
      */
-    exists(folder: string): boolean {
+    exists(folder: string, isDurable: boolean): boolean {
       restore(folder)
-      return fs.existsSync(join(folder, 'CURRENT')) && fs.readdirSync(folder).some(name => /^OPTIONS-\d+$/.test(name))
+      if (!fs.existsSync(join(folder, 'CURRENT'))) return false
+      return isDurable || fs.readdirSync(folder).some(name => /^OPTIONS-\d+$/.test(name))
     },
 
     /** Opens a database, and returns the rows of the spans. */

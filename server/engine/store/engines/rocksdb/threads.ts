@@ -1,24 +1,23 @@
 /** The threads and the memory that the databases of a process share. */
-import { createRequire } from 'node:module'
 import { availableParallelism } from 'node:os'
 import pLimit from 'p-limit'
-import { memoryLimit } from '../../../../base/memory-limit.ts'
+import type { Logger } from '../../../../base/logger.ts'
 import { Thread } from '../../../../base/thread.ts'
-import type { Priority } from '../engine.ts'
+import type { EngineUsage, Priority } from '../engine.ts'
+import { LayerBudget } from '../layer-budget.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
 import { compactionMethods } from './compaction-methods.ts'
+import { FileTurns } from './file-turns.ts'
+import type { Handle } from './handle.ts'
+import { Incidents } from './incidents.ts'
+import { loadLibrary, memoryShare } from './library.ts'
 import { newThread, RangeThreads } from './range-threads.ts'
-import type { Budget } from './thread-methods.ts'
 import { timedRange } from './timed-range.ts'
+import { WriteBuffers } from './write-buffers.ts'
 
-const MIB = 1024 * 1024
-
-/** The cache of blocks and the write buffers each take a sixteenth of the memory, within these limits. */
-function budgetOf(memory: number): Budget {
-  const bytes = Math.floor(Math.max(32 * MIB, Math.min(256 * MIB, memory / 16)))
-  return { cacheBytes: bytes, writeBufferBytes: bytes }
-}
+/** Commits that wait for the disk leave the rest of Node's thread pool to reads and to the log. */
+const COMMITS_AT_ONCE = 16
 
 export class Threads {
   readonly ranges: Record<Priority, RangeThreads> = {
@@ -33,21 +32,43 @@ export class Threads {
   readonly inCompactionTurn = pLimit(1)
   /** The lookups that are waiting for Node's thread pool. */
   fetches = 0
-  readonly #inTurn = pLimit(1)
-  readonly #binding = createRequire(import.meta.url).resolve('@harperfast/rocksdb-js')
-  #isConfigured = false
+  readonly turns = new FileTurns()
+  readonly inCommitTurn = pLimit(COMMITS_AT_ONCE)
+  readonly writeBuffers = new WriteBuffers(memoryShare())
+  readonly layers = new LayerBudget(2 * memoryShare())
+  readonly incidents: Incidents
+  /** The handles that the request thread has open. */
+  readonly handles = new Set<Handle>()
+  readonly #binding = loadLibrary()
   #lastId = 0
 
-  /**
-   * Runs `work`, which opens or closes a database, when no other does. The request thread's own handles then never wait
-   * for a lock that the binding holds while it uses the disk.
-   */
-  inTurn<T>(work: () => Promise<T>): Promise<T> {
-    return this.#inTurn(async () => {
-      if (!this.#isConfigured) await this.files.call('configure', this.#binding, budgetOf(memoryLimit()))
-      this.#isConfigured = true
-      return work()
-    })
+  /** Errors: FatalError if the library cannot be loaded. */
+  constructor(logger: Logger) {
+    this.incidents = new Incidents(logger)
+  }
+
+  /** The bytes of all write buffers. Any handle can tell them. */
+  get writeBufferBytes(): number {
+    const [any] = this.handles
+    return any?.allWriteBuffers ?? 0
+  }
+
+  usage(): EngineUsage {
+    const handles = [...this.handles]
+    const writing = handles.filter(({ opening }) => opening.writeBufferBytes !== undefined).length
+    return {
+      memory: {
+        block_cache: handles[0]?.property('block-cache-usage') ?? 0,
+        write_buffers: this.writeBufferBytes,
+        uncommitted: this.layers.bytes,
+        file_indexes: handles.reduce((sum, handle) => sum + handle.property('estimate-table-readers-mem'), 0),
+      },
+      budgets: { block_cache: memoryShare(), write_buffers: this.writeBuffers.budget, uncommitted: this.layers.limit },
+      open: { reading: handles.length - writing, writing },
+      rangeThreads: Object.values(this.ranges).reduce((sum, { size }) => sum + size, 0),
+      stalled: handles.filter(({ isStalled }) => isStalled).length,
+      ...this.incidents.counts,
+    }
   }
 
   nextId(): number {
