@@ -15,6 +15,7 @@ import { type ApiServerDeps, type ApiServerOptions, serveApi } from './api/api-s
 import { type EmbeddedRoutingOptions, embeddedRouting, LOCAL_NODE } from './api/routing.ts'
 import { type Seed, seedOnce } from './api/seeding.ts'
 import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { lockFolder } from './storage/folder-lock.ts'
 import { createStorageHost } from './storage/storage-host.ts'
 import { PIPE_LIMITS } from './workers/child.ts'
 
@@ -35,10 +36,11 @@ export type NodeOptions = CommonOptions &
 /** Errors: FatalError. */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { dataDir, logger, sweepMs, indexLagMs, publish, aroundLogs, seed, mount } = options
-  const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
-  if (aroundLogs) backend.logs = aroundLogs(backend.logs)
   const shutdown = new Shutdown()
   return shutdownOnError(shutdown, async () => {
+    if (dataDir !== undefined) shutdown.add(await lockFolder({ dataDir, logger }))
+    const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
+    if (aroundLogs) backend.logs = aroundLogs(backend.logs)
     const base = await openCommon(options, metadata, shutdown)
     const find = (partition: string) => host.leader(partition)
     const formats = () => new Map([[LOCAL_NODE, FORMAT]])

@@ -1,20 +1,21 @@
-/** A storage node with two real processes. */
+/** A storage node with two real processes, and its data folder. */
 
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { systemClock } from '../../server/base/clock.ts'
 import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
-import { LEADERS } from '../../server/ports/metadata/keys.ts'
+import { LEADERS, NODES } from '../../server/ports/metadata/keys.ts'
 import { connect, makeTable, refusal } from '../api/api.ts'
-import { spawnTavola } from '../helpers/process.ts'
+import { launchTavola, spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { eventually } from '../helpers/wait.ts'
 
-test('a crashed storage process is replaced, and no acknowledged write is lost', async t => {
+async function startEtcd(t: ExecutionContext) {
   t.timeout(180_000)
   const folder = await tempFolder(t)
   const etcd = new EtcdCluster({ binary: binariesHere().etcd, folder, port: await freePorts(2), members: 1 })
@@ -28,6 +29,11 @@ test('a crashed storage process is replaced, and no acknowledged write is lost',
     t.teardown(() => started.kill('SIGKILL'))
     return started
   }
+  return { folder, etcd, metadata, start }
+}
+
+test.serial('a crashed storage process is replaced, and no acknowledged write is lost', async t => {
+  const { metadata, start } = await startEtcd(t)
   const storage = await start(
     'storage',
     '--node=one',
@@ -66,4 +72,48 @@ test('a crashed storage process is replaced, and no acknowledged write is lost',
   }
   t.deepEqual(await eventually(missing, []), [])
   t.deepEqual(await storage.kill(), { code: 0, signal: null })
+})
+
+test.serial('a data folder serves one node at a time, and stays with its name', async t => {
+  const { folder, etcd, metadata, start } = await startEtcd(t)
+  const dataDir = join(folder, 'storage')
+  const node = (name: string) => ['storage', `--node=${name}`, '--log=etcd', '--rpc-port=0']
+  const refuses = async (command: string[], message: RegExp) => {
+    const flags = ['--port=0', `--data-dir=${dataDir}`, ...(command.length > 0 ? [`--etcd=${etcd.urls}`] : [])]
+    const launched = launchTavola(flags, { command })
+    const { code } = await Promise.race([launched.exit, launched.ready.then(() => launched.kill())])
+    t.is(code, 1)
+    t.regex(launched.stderr(), message)
+  }
+  const first = await start(...node('one'), '--processes=2', '--log-level=info')
+  const { db, docs } = connect((await start('server', '--processes=1')).endpoint)
+  await makeTable(db, { name: 'Kept', key: 'pk:N' })
+
+  const registered = await metadata.list(NODES)
+  for (const command of [node('one'), node('two'), []])
+    await refuses(command, /is in use: another Tavola process is running on it/)
+  t.deepEqual(await metadata.list(NODES), registered)
+  await docs.put({ TableName: 'Kept', Item: { pk: 1 } })
+
+  const child = Number(/"child":(\d+),"msg":"a storage process has started"/.exec(first.stderr())![1])
+  process.kill(child, 'SIGSTOP')
+  // The output ends only with the child.
+  const killed = first.kill('SIGKILL')
+  try {
+    await eventually(async () => (await metadata.list(NODES)).length, 0)
+    await refuses(node('one'), /is in use: an additional process of an earlier storage node is still running/)
+  } finally {
+    process.kill(child, 'SIGKILL')
+  }
+  await killed
+  await refuses(node('two'), /holds the partitions of the node one, not of two/)
+
+  // A folder of an earlier version has no name, and a wrong one must not stick to it.
+  await rm(join(dataDir, 'node'))
+  await (await start(...node('two'))).kill()
+  await start(...node('one'))
+  t.is(await readFile(join(dataDir, 'node'), 'utf8'), 'one\n')
+  const read = () =>
+    docs.get({ TableName: 'Kept', Key: { pk: 1 }, ConsistentRead: true }).then(({ Item }) => Item, String)
+  t.deepEqual(await eventually(read, { pk: 1 }), { pk: 1 })
 })

@@ -1,7 +1,17 @@
 /** Disks and files that fail: full, truncated and stalled. */
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
@@ -14,8 +24,10 @@ import {
   waitUntilTableNotExists,
 } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { silent } from '../../server/base/logger.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Database } from '../../server/engine/store/engines/engine.ts'
+import { lockFolder } from '../../server/main/storage/folder-lock.ts'
 import { Clients, request } from '../cluster/failover/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { Nodes } from '../helpers/nodes.ts'
@@ -86,6 +98,26 @@ test.serial('on a full disk others lead, nothing is lost, and the node recovers 
   for (let i = 0; i < 20; i++)
     t.deepEqual(await request(nodes, table, `big${i}`, { kind: 'get' }), { kind: 'value', value: `${i} ${value}` })
   await clients.verify(t)
+})
+
+test.serial('a data folder is locked on a full disk, and can be used if not even the lock can be created', async t => {
+  const folder = { dataDir: mounted(t, await tempFolder(t)), logger: silent }
+  const inUse = { message: /is in use/ }
+  fill(folder.dataDir)
+  const unlock = await lockFolder(folder)
+  await t.throwsAsync(lockFolder(folder), inUse)
+  unlock()
+
+  const { files, ffree } = statfsSync(folder.dataDir)
+  execFileSync('mount', ['-o', `remount,nr_inodes=${files - ffree}`, folder.dataDir])
+  const unlockAgain = await lockFolder(folder)
+  await t.throwsAsync(lockFolder(folder), inUse)
+  unlockAgain()
+
+  renameSync(join(folder.dataDir, 'lock'), join(folder.dataDir, 'other'))
+  const warnings: string[] = []
+  await lockFolder({ ...folder, logger: { ...silent, warn: (_, message) => void warnings.push(message) } })
+  t.regex(warnings.join(), /cannot create the lock/)
 })
 
 const LARGE = 'v'.repeat(20_000)

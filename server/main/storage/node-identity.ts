@@ -1,8 +1,9 @@
-/** Decides which installation the files of a storage node belong to, and records that in its data folder. */
+/** Decides which installation and node the files of a storage node belong to, and records that in its data folder. */
 
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { FatalError } from '../../base/fatal-error.ts'
 import { systemFiles } from '../../base/filesystem.ts'
 import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
@@ -13,7 +14,8 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { partitionsFolder } from '../adapters/data-folder.ts'
 import { type InstallationOptions, identifyAsNew } from '../installation.ts'
 
-const FILE = 'installation'
+const INSTALLATION = 'installation'
+const NODE = 'node'
 
 type NodeOptions = InstallationOptions & { node: string; dataDir: string; logger: Logger }
 
@@ -24,7 +26,7 @@ type NodeOptions = InstallationOptions & { node: string; dataDir: string; logger
 export async function storageMember(metadata: Metadata, options: NodeOptions): Promise<Member> {
   const { node, dataDir, installation } = options
   const partitions = new Set(await partitionFilesIn(dataDir))
-  const remembered = await readRemembered(dataDir)
+  const remembered = await recall(dataDir, INSTALLATION)
   const identify = async () => {
     if (partitions.size === 0) return installation ?? identifyAsNew(metadata)
     if (!(await knowsAny(metadata, partitions))) return remembered
@@ -40,21 +42,42 @@ export async function partitionFilesIn(dataDir: string): Promise<string[]> {
   return files.flatMap(file => /^([0-9a-f-]{36})(?:\.db)?$/.exec(file)?.[1] ?? [])
 }
 
+/** Refuses the partitions of another node. A folder without partitions may get a new name. Errors: FatalError. */
+export async function checkNodeName({ node, dataDir }: NodeOptions): Promise<void> {
+  const owner = await recall(dataDir, NODE)
+  if (owner === undefined || owner === node || (await partitionFilesIn(dataDir)).length === 0) return
+  throw new FatalError(
+    `The data folder ${dataDir} holds the partitions of the node ${owner}, not of ${node}. Use --node ${owner}, or another --data-dir. If ${owner} is gone for good, delete ${join(dataDir, NODE)}.`,
+  )
+}
+
+/**
+ * Records the installation and the node. A folder that has partitions, but no name, gets one only if the metadata knows a
+ * file under it. Otherwise one start under a wrong name would lock out the right one. Errors: MetadataUnavailable.
+ */
+export async function rememberIdentity(id: string, metadata: Metadata, options: NodeOptions): Promise<void> {
+  const { node, dataDir } = options
+  if ((await recall(dataDir, INSTALLATION)) !== id) await remember(INSTALLATION, id, options)
+  if ((await recall(dataDir, NODE)) === node) return
+  const marks = new Set((await partitionFilesIn(dataDir)).map(partition => `${CREATED_FILES}${partition}/${node}`))
+  const isOwn = marks.size === 0 || (await metadata.list(CREATED_FILES)).some(({ key }) => marks.has(key))
+  if (isOwn) await remember(NODE, node, options)
+}
+
 /** A full disk does not stop the node, because its files also identify the installation. */
-export async function rememberInstallation(id: string, { dataDir, logger }: NodeOptions): Promise<void> {
-  if ((await readRemembered(dataDir)) === id) return
-  const path = join(dataDir, FILE)
+async function remember(file: string, value: string, { dataDir, logger }: NodeOptions): Promise<void> {
+  const path = join(dataDir, file)
   try {
-    await systemFiles.write(`${path}.new`, Readable.from([Buffer.from(`${id}\n`)]))
+    await systemFiles.write(`${path}.new`, Readable.from([Buffer.from(`${value}\n`)]))
     await systemFiles.rename(`${path}.new`, path)
   } catch (error) {
-    logger.warn({ err: error }, 'cannot record the ID of the installation in the data folder')
+    logger.warn({ err: error }, `cannot record the ${file} in the data folder`)
   }
 }
 
-/** Without a readable file, the node accepts only an etcd that knows its partitions. */
-async function readRemembered(dataDir: string): Promise<string | undefined> {
-  const text = await readFile(join(dataDir, FILE), 'utf8').catch(() => '')
+/** An unreadable file counts as none. The node then accepts only an etcd that knows its partitions. */
+async function recall(dataDir: string, file: string): Promise<string | undefined> {
+  const text = await readFile(join(dataDir, file), 'utf8').catch(() => '')
   return text.trim() || undefined
 }
 

@@ -37,13 +37,26 @@ import { whenReachable } from '../waiting.ts'
 import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
 import { cpuMeter } from '../workers/load.ts'
 import { CallCounts } from '../workers/partition-balance.ts'
-import { rememberInstallation, storageMember } from './node-identity.ts'
+import { lockFolder, lockFolderAsChild } from './folder-lock.ts'
+import { checkNodeName, rememberIdentity, storageMember } from './node-identity.ts'
 import { RecoveryAgent } from './recovery-agent.ts'
 
 type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & InstallationOptions
 
 /** Starts the main process, which starts the others. Errors: FatalError. */
 export async function startStorageNode(options: Options): Promise<RunningStorage> {
+  const unlock = await lockFolder(options)
+  try {
+    await checkNodeName(options)
+    const node = await joinAndStart(options)
+    return { ...node, close: () => node.close().finally(unlock) }
+  } catch (error) {
+    unlock()
+    throw error
+  }
+}
+
+async function joinAndStart(options: Options): Promise<RunningStorage> {
   const tls = await readTls(options.tls, options.logger)
   const etcd = await whenReachable(options, () => openMetadata(options, tls))
   const encryption = await openTableKeys({ metadata: etcd, clock: systemClock, logger: options.logger }, options)
@@ -61,9 +74,9 @@ export async function startStorageNode(options: Options): Promise<RunningStorage
   if (!(await agent.copy.start(metadata, found).catch(explainUnreachable))) {
     // etcd is suspended now, so the next attempt waits for the recovery.
     await metadata.close()
-    return startStorageNode(options)
+    return joinAndStart(options)
   }
-  await rememberInstallation(found.id, options)
+  await rememberIdentity(found.id, metadata, options).catch(explainUnreachable)
   const backend = await waitForLog(options, metadata, () => openStorageBackend(options, metadata, tls))
   const childOptions = { ...options, installation: found.id }
   const node = await startStorage({ ...options, tls, childOptions }, { ...backend, metadata, agent })
@@ -105,6 +118,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   const { channel, pipe, shutdown } = main
   const options = main.options as Options
   const { node, installation, logger } = options
+  lockFolderAsChild(options)
   const tls = await readTls(options.tls, logger)
   const metadata = new InstallationGuard(
     { metadata: await openMetadata(options, tls), clock: systemClock, logger },

@@ -73,11 +73,7 @@ test('a library that cannot be loaded prevents the start, except in memory', asy
 test('a folder in use is refused, and the other process keeps running', async t => {
   const dataDir = await dataFolder(t)
   const first = await spawnTavola(['--data-dir', dataDir])
-  await refuses(
-    t,
-    ['--data-dir', dataDir],
-    /metadata\.db is in use: another Tavola process is running on this data folder/,
-  )
+  await refuses(t, ['--data-dir', dataDir], /The data folder .* is in use: another Tavola process is running on it/)
   t.is((await fetch(`${first.endpoint}/healthz`)).status, 200)
   await first.kill('SIGKILL')
   const second = await spawnTavola(['--data-dir', dataDir])
