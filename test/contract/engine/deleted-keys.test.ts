@@ -26,15 +26,15 @@ async function opened(t: ExecutionContext) {
   return { database: await open(), open, bytesOf, folder: join(path, 'rows') }
 }
 
-/** Leaves one row before the deleted ones, like a job that is stuck, and one after them. */
+/**
+ * Leaves one row before the deleted keys, like a job that is stuck, and one after them. With several commits, RocksDB's
+ * own compactions would remove an unknown part of them.
+ */
 async function runQueue(database: Database): Promise<string[]> {
-  await database.write([[keyOf(0), VALUE]])
-  for (let first = 1; first <= DELETED; first += 5000) {
-    const keys = Array.from({ length: 5000 }, (_, at) => keyOf(first + at))
-    for (const value of [VALUE, null]) await database.write(keys.map(key => [key, value]))
-  }
-  await database.write([[keyOf(DELETED + 1), VALUE]])
-  return [keyOf(0), keyOf(DELETED + 1)]
+  const left = [keyOf(0), keyOf(DELETED + 1)]
+  const deletes = Array.from({ length: DELETED }, (_, at): Change => [keyOf(at + 1), null])
+  await database.write([...left.map((key): Change => [key, VALUE]), ...deletes])
+  return left
 }
 
 test.serial('the first range after many deletes runs on a thread, and later ones skip the deleted keys', async t => {
