@@ -7,10 +7,12 @@ import type { JobStatistics } from '../base/scheduler/scheduler.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { Leader } from '../engine/replica/leader.ts'
+import type { Engine } from '../engine/store/engines/engine.ts'
 import type { VectorThreads } from '../engine/vectors/vector-threads.ts'
 import type { AppendMeter } from '../ports/log/append-meter.ts'
 import type { Definition, Reading } from './definition.ts'
 import { type SpaceSource, spaceMetrics } from './space-metrics.ts'
+import { storeMetrics } from './store-metrics.ts'
 
 /** The sources of a storage node's metrics. The help texts below explain them. */
 export type PartitionSources = {
@@ -30,6 +32,7 @@ export type PartitionSources = {
   /** Items deleted because they had expired, by the table's UUID. */
   expired(): ReadonlyMap<string, number>
   jobs: ReadonlyMap<string, JobStatistics>
+  engine?: Pick<Engine, 'usage'>
   /** Undefined if changes are not published. */
   publishing: { published: ReadonlyMap<string, number>; lags(): Map<string, number> } | undefined
   /** It is undefined in memory mode. `log` is given if the log is on the same disk. */
@@ -48,6 +51,7 @@ export function partitionMetrics(sources: PartitionSources): Definition[] {
     ...conversion(sources),
     ...vectors(sources),
     ...spaceMetrics(sources.space),
+    ...storeMetrics(sources.engine),
     ...expiry(sources),
     ...publishing(sources),
     ...log(sources),

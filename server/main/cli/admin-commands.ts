@@ -55,7 +55,7 @@ const sharedOptions = () => [...clusterOptions(), ...commonOptions()]
 function defineStatus(command: Command) {
   command.description(`Shows the state of the cluster, its problems and the repairs in progress. ${SOURCES}`)
   const json = flagOnly('--json', 'print JSON').default(false)
-  const partitions = flagOnly('--partitions', 'also list every partition').default(false)
+  const partitions = flagOnly('--partitions', 'also list every partition and background job').default(false)
   const read = addSettings(command, [...apiOptions(), json, partitions, ...sharedOptions()])
   return () => ({ ...read(), role: 'status' as const })
 }

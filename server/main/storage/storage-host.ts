@@ -178,6 +178,7 @@ export function createStorageHost(
     jobs: host.scheduler.statistics,
     publishing: published?.publishing,
     disk: diskMetrics,
+    engine,
   }
   return { host, sources, start }
 }

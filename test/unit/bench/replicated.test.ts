@@ -44,6 +44,12 @@ test('the p99 during a job is compared with that without it, and an unfinished j
   ])
 })
 
+test('an index is judged by its items per second, which an unfinished one lacks', t => {
+  const verdict = (more: Partial<Turn>) => textsOf([resultOf('index', 'tavola', [5], more)]).at(-1)
+  t.is(verdict({ isJobFinished: true, itemsPerSecond: 3500 }), 'index, at least 3000 items per second: 3500 true')
+  t.is(verdict({ isJobFinished: false }), 'index, at least 3000 items per second: 0 false')
+})
+
 test('each connection has one call at a time, and a rejected call counts as an error', async t => {
   const answers: PromiseWithResolvers<void>[] = []
   const call = () => {

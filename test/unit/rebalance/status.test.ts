@@ -215,6 +215,34 @@ Partitions
   )
 })
 
+test('long jobs are shown with their progress, and those that end last come first', async t => {
+  const backfill = { job: 'index-backfill', runningMs: 60_000, progress: 0.25, remainingMs: 180_000 }
+  const scrub = { job: 'scrub', runningMs: 5000, progress: 0.5, remainingMs: 900_000 }
+  const a = [
+    { partition: 'p1', jobs: [scrub, backfill] },
+    { partition: 'p2', jobs: [{ job: 'compaction', runningMs: 3000 }] },
+  ]
+  const status = await readStatus({}, { a })
+  t.deepEqual(status.jobs![2], {
+    ...{ job: 'compaction', partition: 'p2', name: 'orders/2', node: 'a' },
+    ...{ since: '2026-01-02T03:04:02.000Z', progress: null, remainingMs: null },
+  })
+  t.is(
+    statusText(status, false).split('\n\n').at(-1),
+    `Background jobs: 3
+  job             partition  node  progress                    running  remaining
+  index-backfill  orders/1   a     [#####...............] 25%  60 s     3 min
+  compaction      orders/2   a     -                           3 s      -
+  scrub           orders/1   a     [##########..........] 50%  5 s      15 min
+`,
+  )
+  t.regex(
+    statusText({ ...status, jobs: Array(21).fill(status.jobs![0]) }, false),
+    /jobs: 21 \(--partitions lists all\)/,
+  )
+  t.notRegex(statusText({ ...status, jobs: undefined }, false), /Background/, 'the answer of an older server')
+})
+
 test('the conversion of files is shown by node, but not while nodes have different versions', async t => {
   const reports = {
     a: [
