@@ -4,6 +4,7 @@ import { SPAN_COMPACTION_BYTES } from '../engine.ts'
 import type { Target } from './compaction-methods.ts'
 import type { Handle } from './handle.ts'
 import type { Ranges } from './ranges.ts'
+import { SLOW_FROM_BYTES } from './slow-spans.ts'
 import type { Threads } from './threads.ts'
 
 const MIB = 1024 * 1024
@@ -38,7 +39,7 @@ export class Compactions {
   get hasSlowSpan(): boolean {
     const { ranges, files } = this.#deps
     const { worst } = ranges.slowSpans
-    if (!worst || !files.handle) return false
+    if (!worst || !files.handle || files.bytes < SLOW_FROM_BYTES) return false
     const rewrittenMib = Math.min(files.bytes, SPAN_COMPACTION_BYTES) / MIB
     const isWorthwhile = worst.wastedMs >= Math.max(LEAST_WASTED_MS, rewrittenMib * WASTED_MS_PER_MIB)
     return isWorthwhile && performance.now() >= this.#restsUntil

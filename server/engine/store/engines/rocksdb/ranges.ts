@@ -4,7 +4,7 @@ import { type RangeOptions, rangeOf } from './binding.ts'
 import { Gaps } from './gaps.ts'
 import type { Handle } from './handle.ts'
 import { SLOW_MS, SlowReads } from './slow-reads.ts'
-import { SlowSpans, VERY_SLOW_MS } from './slow-spans.ts'
+import { SLOW_FROM_BYTES, SlowSpans, VERY_SLOW_MS } from './slow-spans.ts'
 import { unpackRows } from './thread-methods.ts'
 import type { Threads } from './threads.ts'
 import { type Cost, type Gap, gapOf, timedRange } from './timed-range.ts'
@@ -73,7 +73,9 @@ export class Ranges {
     const isLong = priority === 'scans' || priority === 'background'
     // Nothing has read the rows of a background task lately, so they are on the disk even if those of requests are not.
     const isCold = this.#slowReads.isCold || (!isRequest && bytes >= LARGE_BYTES)
-    if (!isCold && !this.slowSpans.isHot(extent) && !(isLong && this.slowSpans.hasManyDeletes)) return undefined
+    const { slowSpans } = this
+    const isSlow = bytes >= SLOW_FROM_BYTES && (slowSpans.isHot(extent) || (isLong && slowSpans.hasManyDeletes))
+    if (!isCold && !isSlow) return undefined
     const watch = this.gaps.watch()
     const request = { extent, parts: this.gaps.partsOf(extent), options: RANGE_OPTIONS[priority] }
     return handle

@@ -5,6 +5,9 @@
 import type { Change, Key, Span } from '../engine.ts'
 import { SLOW_MS } from './slow-reads.ts'
 
+/** A smaller database has too few deleted keys to be slow. Its slow ranges have waited for the CPU. */
+export const SLOW_FROM_BYTES = 64 * 1024
+
 const MAX_SPANS = 32
 /** A range that wastes this much is trusted at once. A shorter delay may be a pause of the thread, and must recur. */
 export const VERY_SLOW_MS = 5
