@@ -334,7 +334,7 @@ export class Replica {
     return !hasLogToTrim && !this.#store.tail?.needsTrim(Math.min(start - 1, durable))
   }
 
-  get suspension(): Pick<Store, 'isSuspended' | 'unusedMs'> {
+  get suspension(): Pick<Store, 'isSuspended' | 'unusedMs' | 'suspend'> {
     return this.#store
   }
 
