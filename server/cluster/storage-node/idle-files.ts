@@ -15,7 +15,9 @@ export type IdleLimits = {
 
 export const IDLE_LIMITS: IdleLimits = { idleMs: 60_000, maxOpen: 512, crowdedMs: 5000 }
 
-export type IdleReplica = Pick<Replica, 'partition' | 'closed' | 'damage' | 'suspension' | 'suspend'>
+export type IdleReplica = Pick<Replica, 'partition' | 'closed' | 'damage' | 'suspension' | 'suspend'> & {
+  checkpoints: Pick<Replica['checkpoints'], 'unsavedBytes' | 'isSaved'>
+}
 
 export type IdleFilesDeps = {
   clock: Clock
@@ -23,7 +25,7 @@ export type IdleFilesDeps = {
   replicas(): IdleReplica[]
   /** Returns the free bytes beyond the disk's reserve, if they are known. */
   room(): number | undefined
-  /** Is awaited after a file has been closed. */
+  /** Is awaited after a file has been made durable and closed. */
   onClosed(partition: string): Promise<void>
 }
 
@@ -92,11 +94,14 @@ export class IdleFiles extends Periodic {
     if (!replica || replica.closed || replica.damage || replica.suspension.unusedMs(now) < this.#limitMs) return
     const { partition } = replica
     this.#retryAt.set(replica, now + Math.min(RETRY_MS, this.#limits.idleMs))
+    // A checkpoint would have to open the files for writing, which takes ten times as long as opening them for reading.
+    // After a start, every leader has such a change. It can wait in memory for its regular checkpoint.
+    const skipsCheckpoint = this.#isCrowded && replica.checkpoints.unsavedBytes === 0 && !replica.checkpoints.isSaved
     try {
-      await replica.suspend()
+      await (skipsCheckpoint ? replica.suspension.suspend() : replica.suspend())
       if (!replica.suspension.isSuspended) return
       this.#open -= 1
-      await onClosed(partition)
+      if (!skipsCheckpoint) await onClosed(partition)
     } catch (error) {
       logger.debug({ err: error, partition }, 'the file of an idle replica cannot be closed; retrying')
     }

@@ -245,11 +245,16 @@ export class PartitionFiles {
     if ((await this.isAbsent(partition)) && !(await this.#markOf(partition))) await this.#mark(partition, FILE_BEGUN)
   }
 
-  /** Marks the file as created and measures it. */
-  async mark(partition: string): Promise<void> {
+  /**
+   * Marks the file as created and measures it. At a start, that would be a third of the work for each partition, so one
+   * that was marked before counts with the engine's `estimate` until the next `measure`.
+   */
+  async mark(partition: string, estimate = 0): Promise<void> {
     const mark = this.#folder === undefined ? FILE_MADE : await this.#markOf(partition)
     if (mark === undefined || mark === FILE_BEGUN) await this.#mark(partition, FILE_MADE)
-    await this.measure([partition])
+    const isKnown = mark === FILE_MADE && estimate > 0 && this.#room !== undefined
+    if (isKnown) this.#bytes.set(partition, estimate)
+    else await this.measure([partition])
   }
 
   /** A local log forgets its position when all entries are trimmed. This record then still reveals an old file. */

@@ -151,7 +151,7 @@ export class Store implements FileParts {
   /** Closes the files until their next use, unless they were used after the last `unusedMs`. Errors: those of the disk. */
   async suspend(): Promise<void> {
     const { keyspace } = this
-    if (keyspace.wasUsed || keyspace.hasChanges || keyspace.isDamaged || this.isSuspended) return
+    if (keyspace.wasUsed || keyspace.isCommitting || keyspace.isDamaged || this.isSuspended) return
     this.tables.rememberAll()
     await this.ends.load()
     keyspace.wasUsed = false

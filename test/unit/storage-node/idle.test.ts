@@ -11,9 +11,10 @@ function files(usedAt: number[], maxOpen: number, room?: number) {
   const clock = new ManualClock()
   const closed: string[] = []
   const replicas = usedAt.map((_, i) => {
-    const suspension = { isSuspended: false, unusedMs: (now: number) => now - usedAt[i]! }
-    const suspend = async () => void (suspension.isSuspended = true)
-    return { partition: `p${i}`, closed: false, damage: undefined, suspension, suspend }
+    const suspend = async (): Promise<void> => void (suspension.isSuspended = true)
+    const suspension = { isSuspended: false, unusedMs: (now: number) => now - usedAt[i]!, suspend }
+    const checkpoints = { isSaved: true, unsavedBytes: 0 }
+    return { partition: `p${i}`, closed: false, damage: undefined, suspension, suspend, checkpoints }
   })
   const onClosed = async (partition: string) => void closed.push(partition)
   const limits = { idleMs: 60_000, maxOpen, crowdedMs: 5000 }
@@ -58,6 +59,16 @@ test('above the limit, opening a file first closes another', async t => {
   await clock.advance(7000)
   t.deepEqual(closed, [])
   await task.makeRoom()
+  t.deepEqual(closed, ['p1'])
+})
+
+test('above the limit, a file is not opened for writing in order to be closed', async t => {
+  const { clock, closed, replicas } = files([0, 100, 200], 1)
+  for (const replica of replicas) replica.checkpoints.isSaved = false
+  replicas[0]!.suspend = async () => void t.fail()
+  replicas[1]!.checkpoints.unsavedBytes = 1
+  await clock.advance(7000)
+  t.true(replicas[0]!.suspension.isSuspended)
   t.deepEqual(closed, ['p1'])
 })
 

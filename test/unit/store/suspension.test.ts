@@ -16,7 +16,7 @@ import { FORMAT } from '../../../server/engine/store/format.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { filesIn } from '../../encryption/helpers.ts'
-import { rocksEngine } from '../../helpers/stores.ts'
+import { ALL_ROWS, rocksEngine } from '../../helpers/stores.ts'
 import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
 import { BY_DATE, item, N, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
@@ -91,6 +91,20 @@ test('a closed file is durable, and its leader goes on reading and writing', asy
   t.is(replica.progress.durable, replica.progress.applied)
   t.is(replica.leader, leader)
   t.deepEqual(seen.failures, [])
+})
+
+test('a file can be closed before its changes are committed, and loses none of them', async t => {
+  const { replica, leader, store, path, open } = await given(t)
+  await replica.checkpoint()
+  await leader.write(SECOND)
+  store.unusedMs(0)
+  await store.suspend()
+  t.like(store, { isSuspended: true, keyspace: { hasChanges: true } })
+  const countIn = async (replica: Replica) => (await replica.range({ ...ALL_ROWS, index: undefined })).rows.length
+  t.is(await countIn(replica), 2)
+  await suspend(replica)
+  await replica.copyTo(`${path}-copy`)
+  t.is(await countIn(await open(`${path}-copy`)), 2)
 })
 
 test('concurrent requests wait for the reopening', async t => {
