@@ -26,6 +26,8 @@ export class PendingRows {
     for (const name of this.#namesByBatch.get(batch) ?? [])
       if (this.#rows.get(name)?.batch === batch) this.#rows.delete(name)
     this.#namesByBatch.delete(batch)
+    // In an idle partition, the key would keep a whole pool of buffers alive.
+    this.#lastKey = undefined
   }
 
   /** A write calls `get` and then `set` with the same immutable key, which is converted and hashed only once. */

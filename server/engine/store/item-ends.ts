@@ -27,7 +27,7 @@ export class ItemEnds {
     const reading = this.#withEnd(false, first =>
       this.#withEnd(true, last => {
         const [low, high] = [first(), last()]
-        this.#ends = low && high && { first: low, last: high }
+        this.#ends = low && high && { first: copyOf(low), last: copyOf(high) }
         this.#isCurrent = true
       }),
     )
@@ -48,9 +48,9 @@ export class ItemEnds {
   added(key: Uint8Array): void {
     if (!this.#isCurrent) return
     const ends = this.#ends
-    if (!ends) this.#ends = { first: Buffer.from(key), last: Buffer.from(key) }
-    else if (ends.first.compare(key) > 0) this.#ends = { ...ends, first: Buffer.from(key) }
-    else if (ends.last.compare(key) < 0) this.#ends = { ...ends, last: Buffer.from(key) }
+    if (!ends) this.#ends = { first: copyOf(key), last: copyOf(key) }
+    else if (ends.first.compare(key) > 0) this.#ends = { ...ends, first: copyOf(key) }
+    else if (ends.last.compare(key) < 0) this.#ends = { ...ends, last: copyOf(key) }
   }
 
   deleted(key: Uint8Array): void {
@@ -61,4 +61,9 @@ export class ItemEnds {
   forget(): void {
     this.#isCurrent = false
   }
+}
+
+/** A key is kept for long. In Node's pool of buffers, it would keep 64 KB alive for each partition. */
+function copyOf(key: Uint8Array): Buffer {
+  return Buffer.from(new Uint8Array(key).buffer)
 }

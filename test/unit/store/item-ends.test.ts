@@ -8,6 +8,16 @@ const IMAGE = { json: 'x'.repeat(5000), size: 5000 }
 const keyOf = (n: number) => Buffer.of(0, n, 0)
 const endsOf = (first: number, last: number) => ({ first: keyOf(first), last: keyOf(last) })
 
+test('the ends keep no pool of buffers alive', async t => {
+  const { writer, ends } = storeOn(new HeldDatabase())
+  for (const n of [2, 1, 3]) {
+    writer.transaction(() => writer.put(keyOf(n), IMAGE, undefined))
+    await ends.load()
+    const { first, last } = ends.get()!
+    t.deepEqual([first.buffer.byteLength, last.buffer.byteLength], [3, 3])
+  }
+})
+
 test('the ends match a set of keys, also after undone changes and changes during a load', async t => {
   const random = randomOf(1, 3)
   const database = new HeldDatabase()
