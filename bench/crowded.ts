@@ -41,7 +41,7 @@ const port = await freePort()
 
 async function start(folder: string) {
   const limit = `data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`
-  const node = [process.execPath, `--max-old-space-size=${POD_MIB / 2}`, '--import', limit]
+  const node = [process.execPath, `--max-old-space-size=${POD_MIB / 2}`, '--max-semi-space-size=16', '--import', limit]
   const flags = ['--port', `${port}`, '--data-dir', folder, '--processes', '1', '--log-level', 'warn']
   const env = { ...process.env, MALLOC_ARENA_MAX: '2', MALLOC_MMAP_THRESHOLD_: '131072' }
   const server = launch([...node, main, ...flags], { env })
@@ -104,6 +104,7 @@ async function measureWritten(folder: string): Promise<void> {
     most.threads = Math.max(most.threads, field('Threads'))
     most.descriptors = Math.max(most.descriptors, readdirSync(`/proc/${server.pid}/fd`).length)
   }, 250)
+  const printParts = async (when: string) => console.log(`${when}: ${await partsOfMemory()}.`)
   const results = [await forEachTable(count, create)]
   const begin = performance.now()
   for (let round = 0; round < ROUNDS; round++) {
@@ -115,6 +116,7 @@ async function measureWritten(folder: string): Promise<void> {
         throw new Error(`${table} has left items unprocessed`)
     }
     results.push(await forEachTable(count, write))
+    await printParts(`MiB after round ${round + 1}`)
   }
   const writeSeconds = secondsSince(begin)
   const check = async (call: Call, TableName: string) => {
@@ -123,6 +125,7 @@ async function measureWritten(folder: string): Promise<void> {
       throw new Error(`${TableName} has lost items: ${answer}`)
   }
   results.push(await forEachTable(count, check))
+  await printParts('MiB after a Scan of each table')
   clearInterval(sampler)
   const peakMib = field('VmHWM') / 1024
   const failed = results.reduce((sum, { failed }) => sum + failed, 0)
@@ -132,6 +135,15 @@ async function measureWritten(folder: string): Promise<void> {
   console.log(`The slowest request took ${Math.max(...results.map(({ slowestMs }) => slowestMs)).toFixed(0)} ms.`)
   judge(`under ${POD_MIB} MiB`, peakMib < POD_MIB, failed, warnings)
   await server.kill('SIGKILL')
+}
+
+/** An earlier version has only the metrics of the process. */
+async function partsOfMemory(): Promise<string> {
+  const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+  const pattern =
+    /^(?:tavola_store_memory_bytes\{part="(\w+)"\}|process_(resident)_memory_bytes|nodejs_(heap_size_total|external_memory)_bytes) (\d+)$/gm
+  const partOf = (match: string[]) => `${match[1] ?? match[2] ?? match[3]} ${(Number(match[4]) / 2 ** 20).toFixed(0)}`
+  return Array.from(text.matchAll(pattern), partOf).join(', ')
 }
 
 async function measureRestart(folder: string): Promise<void> {

@@ -17,10 +17,10 @@ const VALUE = Buffer.alloc(1000, 1)
 // The write buffers get their smallest budget, which is 32 MiB.
 process.constrainedMemory = () => 512 * MIB
 
-async function given(t: ExecutionContext) {
+async function given(t: ExecutionContext, maxWritable?: number) {
   const folder = await tempFolder(t)
   const warnings: string[] = []
-  const engine = new TidyEngine({ ...silent, warn: (_, message) => warnings.push(message) })
+  const engine = new TidyEngine({ ...silent, warn: (_, message) => warnings.push(message) }, maxWritable)
   t.teardown(() => engine.close())
   const open = async (name: string) => (await engine.open(join(folder, name), 'p')).database
   return { folder, engine, open, warnings }
@@ -78,6 +78,25 @@ if (process.platform === 'linux')
     t.deepEqual(engine.usage().open, { reading: 0, writing: 21 })
   })
 
+test.serial('above the limit of writable databases, others are reopened for reading, and lose nothing', async t => {
+  const { engine, open, warnings } = await given(t, 2)
+  const names = ['a', 'b', 'c', 'd', 'e']
+  const databases = await Promise.all(names.map(open))
+  for (const prefix of ['k', 'l']) for (const database of databases) await database.write(rowsOf(10, prefix))
+  await until(() => engine.usage().open.writing <= 2 && databases.every(({ isSuspended }) => !isSuspended))
+  t.deepEqual(databases.map(countOf), [20, 20, 20, 20, 20])
+  await Promise.all(databases.map(database => database.checkpoint().then(() => database.close())))
+  t.deepEqual((await Promise.all(names.map(open))).map(countOf), [20, 20, 20, 20, 20])
+  t.deepEqual(warnings, [])
+})
+
+test.serial('a compaction keeps its database writable above the limit', async t => {
+  const { open } = await given(t, 1)
+  const [compacted, other] = [await open('a'), await open('b')]
+  await compacted.write(rowsOf(1000))
+  await t.notThrowsAsync(Promise.all([compacted.compact(true), other.write(rowsOf(1))]))
+})
+
 test.serial('the indexes of the files are counted, and stay within the estimate of the sizing page', async t => {
   const { engine, open } = await given(t)
   for (const [keyBytes, valueBytes] of [
@@ -119,7 +138,8 @@ test.serial('a write stall and a failed flush are counted and logged', async t =
   }
   t.teardown(breakPipes)
   for (let at = 0; at < 4; at++) await database.write(rowsOf(1200, `k${at} `))
-  await until(() => database.holdup === 'compaction')
+  await until(() => warnings.length > 0)
+  t.is(database.holdup, 'compaction')
   t.like(engine.usage(), { stalled: 1, writeStalls: 1, backgroundErrors: 0 })
   breakPipes()
   await until(() => engine.usage().backgroundErrors > 0)

@@ -5,7 +5,7 @@
  *     state       handle       is left when
  *     absent      none         the first commit creates the database
  *     reading     read-only    a commit opens it for writing; it is idle
- *     writing     writable     it is idle; a write fails; it has outgrown its write buffer
+ *     writing     writable     it is idle; a write fails; it has outgrown its write buffer; too many are writable
  *     suspended   none         anything needs the files, which are then opened for reading
  *
  * INV-F3  A database is opened for writing only after a read-only opening has found all durable commits in it. RocksDB
@@ -83,13 +83,14 @@ export class Files {
   }
 
   /** Opens the database for the first time, if there is one, and returns its resident rows. Errors: as `Engine.open`. */
-  open(durableCommits: number): Promise<Row[]> {
+  async open(durableCommits: number): Promise<Row[]> {
     const { files } = this.#threads
     const folder = rowsFolder(this.#path)
+    this.#exists = await files.call('exists', folder, durableCommits > 0)
+    if (!this.#exists && durableCommits > 0) throw damageError('its rows are missing')
+    if (!this.#exists) return []
     return this.#inTurn('other', async () => {
-      this.#exists = await files.call('exists', folder, durableCommits > 0)
-      if (!this.#exists && durableCommits > 0) throw damageError('its rows are missing')
-      while (this.#exists) {
+      for (;;) {
         const { handle, rows } = await this.#attach(this.#threads.opening(folder), [MARKS, RESIDENT])
         const [first, second] = marksIn(rows[0]!)
         if (first!.commits >= durableCommits && !second) {
@@ -104,7 +105,6 @@ export class Files {
             `it has only ${first!.commits} of its ${Math.max(durableCommits, second?.commits ?? 0)} commits`,
           )
       }
-      return []
     })
   }
 
@@ -180,6 +180,17 @@ export class Files {
   suspend(handle = this.handle): Promise<void> {
     return this.#inTurn('other', async () => {
       if (handle && handle === this.handle) await this.#detach()
+    })
+  }
+
+  /** Replaces the writable handle with a read-only one, unless it is needed. Returns whether it is gone. */
+  stopWriting(): Promise<boolean> {
+    return this.#inTurn('other', async () => {
+      if (!this.handle?.takesWrites) return true
+      if (this.attempted || this.handle.isUsed) return false
+      await this.#detach()
+      await this.#resume()
+      return true
     })
   }
 

@@ -4,6 +4,8 @@ import type { Handle } from './handle.ts'
 
 /** A process logs each kind at most this often. The metrics count all. */
 const LOG_MS = 60_000
+/** A shorter stall is only counted. */
+const NOTICEABLE_MS = 1000
 
 export class Incidents {
   readonly counts = { writeStalls: 0, backgroundErrors: 0 }
@@ -17,22 +19,25 @@ export class Incidents {
   /** The listeners end with the handle. */
   watch(handle: Handle): void {
     const { folder } = handle.opening
-    handle.rocks.on('writeStall', (_family: string, _before: string, writes: string) => {
+    const logIfStalled = () => {
+      if (!Atomics.load(handle.isClosing, 0) && handle.isStalled && this.#isDue('writeStalls'))
+        this.#logger.warn({ folder }, 'a write stall: RocksDB holds back writes until its compactions catch up')
+    }
+    handle.rocks.on('writeStall', () => {
       handle.mayBeStalled = true
-      if (this.#count('writeStalls'))
-        this.#logger.warn({ folder, writes }, 'a write stall: RocksDB holds back writes until its compactions catch up')
+      this.counts.writeStalls += 1
+      setTimeout(logIfStalled, NOTICEABLE_MS).unref()
     })
     handle.rocks.on('error', (error: Error) => this.failed(folder, error))
   }
 
   /** The partition's next commit meets the same error if it lasts, and the store's rules apply to it then. */
   failed(folder: string, err: unknown): void {
-    if (this.#count('backgroundErrors')) this.#logger.warn({ err, folder }, 'a background write of RocksDB failed')
+    this.counts.backgroundErrors += 1
+    if (this.#isDue('backgroundErrors')) this.#logger.warn({ err, folder }, 'a background write of RocksDB failed')
   }
 
-  /** Returns whether a log line is due. */
-  #count(kind: keyof Incidents['counts']): boolean {
-    this.counts[kind] += 1
+  #isDue(kind: keyof Incidents['counts']): boolean {
     if (performance.now() - this.#loggedAt[kind] < LOG_MS) return false
     this.#loggedAt[kind] = performance.now()
     return true

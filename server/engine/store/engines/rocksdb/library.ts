@@ -14,6 +14,11 @@ export function memoryShare(): number {
   return Math.floor(Math.max(32 * MIB, Math.min(256 * MIB, memoryLimit() / 16)))
 }
 
+/** One database may be open for writing for every 2 MiB of memory, within these limits. */
+export function writableDatabases(): number {
+  return Math.floor(Math.max(128, Math.min(2048, memoryLimit() / (2 * MIB))))
+}
+
 let path: string | undefined
 
 /** Returns the path of the binding. Errors: FatalError. */

@@ -26,6 +26,7 @@ import { createCheckpointFile, openFolder, recordCommits, rowsFolder } from './f
 import type { Handle } from './handle.ts'
 import { Ranges } from './ranges.ts'
 import { Threads } from './threads.ts'
+import type { Writable } from './writable-limit.ts'
 import type { BufferOwner } from './write-buffers.ts'
 
 const KIB = 1024
@@ -46,8 +47,8 @@ export class RocksEngine implements Engine {
   readonly #threads: Threads
 
   /** Errors: FatalError if RocksDB's library cannot be loaded. */
-  constructor(logger: Logger = silent) {
-    this.#threads = new Threads(logger)
+  constructor(logger: Logger = silent, maxWritable?: number) {
+    this.#threads = new Threads(logger, maxWritable)
   }
 
   async open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }> {
@@ -66,7 +67,7 @@ export class RocksEngine implements Engine {
   }
 }
 
-class RocksPartition implements Database, BufferOwner {
+class RocksPartition implements Database, BufferOwner, Writable {
   readonly #path: string
   readonly #partition: string
   readonly #files: Files
@@ -76,6 +77,8 @@ class RocksPartition implements Database, BufferOwner {
   /** INV-F2: syncs run one at a time, because the system reports a lost write to only one of them. */
   readonly #inSyncTurn = pLimit(1)
   #durableCommits: number
+  /** The commits that the last successful sync has covered. */
+  #syncedCommits = 0
   #unmeasuredBytes = 0
   #pauseMs = 0
   #releasing: Promise<void> | undefined
@@ -208,10 +211,7 @@ class RocksPartition implements Database, BufferOwner {
     if (all < (handle.takesWrites ? EMPTY_BUFFER_BYTES : RECOVERED_BYTES)) return false
     if (handle.takesWrites && all === handle.property('cur-size-all-mem-tables')) return true
     this.#releasing = this.#release(handle)
-      .catch(error => {
-        // A database that was closed meanwhile has no buffers.
-        if (!isStalled(error)) this.#threads.incidents.failed(handle.opening.folder, error)
-      })
+      .catch(this.#failedInBackground)
       .finally(() => (this.#releasing = undefined))
     return handle.takesWrites
   }
@@ -221,10 +221,35 @@ class RocksPartition implements Database, BufferOwner {
    * buffer as unneeded, and the next one frees it. Both delete a key that never exists, so they change no row and no mark.
    */
   async #release(handle: Handle): Promise<void> {
-    if (!handle.takesWrites) return this.#files.openForWriting()
+    if (!handle.takesWrites) return this.#openForWriting()
     await this.#writing(async handle => {
       for (let i = 0; i < 2; i++) await this.#commit(handle, [[MARKS.from, null]])
     })
+  }
+
+  #openForWriting(): Promise<void> {
+    this.#threads.writables.add(this)
+    return this.#files.openForWriting()
+  }
+
+  get canStopWriting(): boolean {
+    const { handle, attempted, bytes, isOpeningForWriting } = this.#files
+    return !attempted && !isOpeningForWriting && !handle?.isUsed && bytes < SUSPENDED_BYTES
+  }
+
+  /** After the sync, the next checkpoint need not open the database for writing again. */
+  async stopWriting(): Promise<void> {
+    try {
+      await this.#inSyncTurn(() => (this.#files.isWritable ? this.#sync() : undefined))
+      if (!(await this.#files.stopWriting())) this.#threads.writables.add(this)
+    } catch (error) {
+      this.#failedInBackground(error)
+    }
+  }
+
+  /** It is no failure that the database was closed meanwhile. */
+  readonly #failedInBackground = (error: unknown): void => {
+    if (!isStalled(error)) this.#threads.incidents.failed(this.#path, error)
   }
 
   #measure(): void {
@@ -239,12 +264,14 @@ class RocksPartition implements Database, BufferOwner {
   }
 
   async #sync(): Promise<void> {
-    if (this.#files.mark.commits === this.#durableCommits) return
+    const { mark, failure } = this.#files
+    if (mark.commits === this.#durableCommits || (mark.commits === this.#syncedCommits && !failure)) return
     await this.#writing(async handle => {
       await handle.rocks.syncWal()
       if (handle.hasFailed) throw this.#files.failure
     })
     this.#files.failure = undefined
+    this.#syncedCommits = mark.commits
   }
 
   checkpoint(): Promise<void> {
@@ -288,7 +315,7 @@ class RocksPartition implements Database, BufferOwner {
    */
   async #writing<T>(work: (handle: Handle) => Promise<T>): Promise<T> {
     const files = this.#files
-    while (!files.isWritable) await files.openForWriting()
+    while (!files.isWritable) await this.#openForWriting()
     const handle = files.handle!
     try {
       return await handle.keepFor(work(handle))
@@ -306,6 +333,7 @@ class RocksPartition implements Database, BufferOwner {
     const files = this.#files
     const isIdle = !files.attempted && !files.handle?.isUsed
     if (isIdle && files.bytes < SUSPENDED_BYTES) await files.suspend()
+    if (files.isSuspended && !files.attempted) this.#threads.writables.delete(this)
   }
 
   async resume(): Promise<void> {
@@ -316,6 +344,7 @@ class RocksPartition implements Database, BufferOwner {
 
   close(): Promise<void> {
     this.#threads.writeBuffers.delete(this)
+    this.#threads.writables.delete(this)
     return this.#files.close()
   }
 }

@@ -11,9 +11,10 @@ import { compactionMethods } from './compaction-methods.ts'
 import { FileTurns } from './file-turns.ts'
 import type { Handle } from './handle.ts'
 import { Incidents } from './incidents.ts'
-import { loadLibrary, memoryShare } from './library.ts'
+import { loadLibrary, memoryShare, writableDatabases } from './library.ts'
 import { newThread, RangeThreads } from './range-threads.ts'
 import { timedRange } from './timed-range.ts'
+import { WritableLimit } from './writable-limit.ts'
 import { WriteBuffers } from './write-buffers.ts'
 
 /** Commits that wait for the disk leave the rest of Node's thread pool to reads and to the log. */
@@ -36,14 +37,17 @@ export class Threads {
   readonly inCommitTurn = pLimit(COMMITS_AT_ONCE)
   readonly writeBuffers = new WriteBuffers(memoryShare())
   readonly layers = new LayerBudget(2 * memoryShare())
+  readonly writables: WritableLimit
   readonly incidents: Incidents
   /** The handles that the request thread has open. */
   readonly handles = new Set<Handle>()
   readonly #binding = loadLibrary()
+  readonly #backgroundThreads = Math.max(2, Math.min(8, availableParallelism()))
   #lastId = 0
 
   /** Errors: FatalError if the library cannot be loaded. */
-  constructor(logger: Logger) {
+  constructor(logger: Logger, maxWritable = writableDatabases()) {
+    this.writables = new WritableLimit(maxWritable)
     this.incidents = new Incidents(logger)
   }
 
@@ -76,8 +80,7 @@ export class Threads {
   }
 
   opening(folder: string, writeBufferBytes?: number): Opening {
-    const threads = Math.max(2, Math.min(8, availableParallelism()))
-    return { binding: this.#binding, folder, writeBufferBytes, threads }
+    return { binding: this.#binding, folder, writeBufferBytes, threads: this.#backgroundThreads }
   }
 
   /** Closes the handles that the threads of ranges have of a database. */
