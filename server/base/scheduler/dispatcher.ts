@@ -6,7 +6,7 @@ import { Policy } from './policy.ts'
 /** A step that lasts longer than this is waiting for something, so the next one starts beside it. */
 const HEAD_START_MS = 2
 
-type Ready = { kind: JobKind; isUrgent: boolean; start(page: PageSize): void }
+type Ready = { kind: JobKind; task: Task; isUrgent: boolean; start(page: PageSize): void }
 
 export class Dispatcher {
   readonly #clock: Clock
@@ -27,7 +27,7 @@ export class Dispatcher {
   /** Calls `step` when its turn has come, and settles like it. */
   async inTurn<T>(kind: JobKind, task: Task, step: (page: PageSize) => Promise<T>): Promise<T> {
     const turn = Promise.withResolvers<PageSize>()
-    const ready = { kind, isUrgent: task.isUrgent?.() ?? false, start: turn.resolve }
+    const ready = { kind, task, isUrgent: task.isUrgent?.() ?? false, start: turn.resolve }
     if (!this.#queues.get(kind.name)?.push(ready)) this.#queues.set(kind.name, [ready])
     if (!this.#latest) this.#decideSoon()
     try {
@@ -54,7 +54,9 @@ export class Dispatcher {
       name,
       queue,
       priority: queue[0]!.kind.priority,
-      isUrgent: queue.some(({ isUrgent }) => isUrgent),
+      cost: queue[0]!.kind.cost,
+      // The oldest step may have become urgent while it waited.
+      isUrgent: queue[0]!.task.isUrgent?.() || queue.some(({ isUrgent }) => isUrgent),
     }))
     const load = { now: clock.monotonic(), busyMs: clock.busyMs?.() ?? 0, hasRequests: this.#hasRequests() }
     const decision = this.#policy.decide(load, candidates)

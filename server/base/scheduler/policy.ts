@@ -10,13 +10,14 @@ import { invariant } from '../invariant.ts'
 import type { PageSize, Priority } from './job.ts'
 
 export const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
-export const SMALL_PAGE: PageSize = { limit: 64, maxBytes: 128 * 1024 }
+/** Smaller pages would spend much of the time on their entries, which cost a good deal whatever their size. */
+export const SMALL_PAGE: PageSize = { limit: 128, maxBytes: 256 * 1024 }
 
 /** The limit without requests is below 1, because only idle time shows that followers and indexes are keeping up. */
 const BUSY_LIMIT = { withRequests: 0.6, withoutRequests: 0.95 }
 /** The thread's past counts only this far, so the pace follows a change of the load at once. */
 const CREDIT_MS = { most: 10, least: -50 }
-/** The time between steps while the thread is above its limit. */
+/** The time between steps while the thread is above its limit. The usual one is multiplied by the last step's cost. */
 const OVERLOAD_GAP_MS = { usual: 40, urgent: 5 }
 const WEIGHTS: Record<Priority | 'urgent', number> = { urgent: 16, high: 4, normal: 2, low: 1 }
 
@@ -24,7 +25,7 @@ const WEIGHTS: Record<Priority | 'urgent', number> = { urgent: 16, high: 4, norm
 export type Load = { now: number; busyMs: number; hasRequests: boolean }
 
 /** A job with a step that is ready to start. */
-export type Candidate = { name: string; priority: Priority; isUrgent: boolean }
+export type Candidate = { name: string; priority: Priority; isUrgent: boolean; cost?: number }
 
 export type Decision<C> = { kind: 'start'; candidate: C; page: PageSize } | { kind: 'wait'; ms: number }
 
@@ -33,7 +34,8 @@ export class Policy {
   /** The time by which the thread has stayed below its limit. */
   #creditMs = 0
   #startedAt = Number.NEGATIVE_INFINITY
-  /** Stride scheduling: a step advances its job's pass by the inverse of its weight, and the lowest pass is next. */
+  #lastCost = 1
+  /** Stride scheduling: a step advances its job's pass by its cost over its weight, and the lowest pass is next. */
   readonly #passes = new Map<string, number>()
   /** The pass at which the last step started. A job that has been absent resumes here, so it cannot save up steps. */
   #pass = 0
@@ -44,11 +46,14 @@ export class Policy {
     const limit = load.hasRequests ? BUSY_LIMIT.withRequests : BUSY_LIMIT.withoutRequests
     this.#account(load, limit)
     const isOverloaded = this.#creditMs < 0
-    const gapMs = candidates.some(({ isUrgent }) => isUrgent) ? OVERLOAD_GAP_MS.urgent : OVERLOAD_GAP_MS.usual
+    const gapMs = candidates.some(({ isUrgent }) => isUrgent)
+      ? OVERLOAD_GAP_MS.urgent
+      : OVERLOAD_GAP_MS.usual * this.#lastCost
     const waitMs = Math.min(-this.#creditMs / limit, this.#startedAt + gapMs - load.now)
     if (waitMs > 0) return { kind: 'wait', ms: Math.ceil(waitMs) }
     this.#startedAt = load.now
     const candidate = this.#choose(candidates)
+    this.#lastCost = candidate.cost ?? 1
     const isSmall = !candidate.isUrgent && (load.hasRequests || isOverloaded)
     return { kind: 'start', candidate, page: isSmall ? SMALL_PAGE : FULL_PAGE }
   }
@@ -64,7 +69,10 @@ export class Policy {
     const passOf = ({ name }: C) => Math.max(this.#pass, this.#passes.get(name) ?? 0)
     const chosen = candidates.reduce((first, other) => (passOf(other) < passOf(first) ? other : first))
     this.#pass = passOf(chosen)
-    this.#passes.set(chosen.name, this.#pass + 1 / WEIGHTS[chosen.isUrgent ? 'urgent' : chosen.priority])
+    this.#passes.set(
+      chosen.name,
+      this.#pass + (chosen.cost ?? 1) / WEIGHTS[chosen.isUrgent ? 'urgent' : chosen.priority],
+    )
     return chosen
   }
 }

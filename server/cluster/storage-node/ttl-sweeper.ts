@@ -6,6 +6,8 @@ import type { Replica } from '../../engine/replica/replica.ts'
 export class TtlSweeper implements Job<Replica> {
   readonly name = 'ttl-sweep'
   readonly priority = 'normal'
+  /** All replicas delete the items, and so may indexes. */
+  readonly cost = 3
   readonly everyMs: number
   readonly #tables: () => (string | undefined)[]
   readonly #deleted = new Map<string, number>()

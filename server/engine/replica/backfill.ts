@@ -19,6 +19,9 @@ import { GrowthRace } from './growth-race.ts'
 import type { AppendPipeline } from './pipeline.ts'
 import { shareBefore } from './statistics.ts'
 
+/** A row is logged twice, and handled by all replicas of two partitions. */
+const COST = 5
+
 export type BackfillDeps = {
   partition: string
   store: Store
@@ -67,5 +70,5 @@ export async function backfill(work: Backfill, deps: BackfillDeps): Promise<void
     return { more: entry.cursor !== undefined, bytes: read.bytes, progress }
   }
 
-  await scheduler.run({ name, priority: 'high' }, { partition, step, isUrgent: () => race.isBehind })
+  await scheduler.run({ name, priority: 'high', cost: COST }, { partition, step, isUrgent: () => race.isBehind })
 }

@@ -27,7 +27,9 @@ export const HOLD_MS = 10 * 60_000
 export const ARCHIVE_PATIENCE_MS = 6 * 3600_000
 
 const REVOKED = Number.NEGATIVE_INFINITY
-const JOB: JobKind = { name: 'backup', priority: 'normal' }
+const JOB: JobKind = { name: 'backup', priority: 'normal', cost: 3 }
+/** A page must be answered well before the deadline of its call, however many backups are waiting. */
+const PATIENCE_MS = 2000
 /** A page is one answer to a call, and other answers on its connection wait for it. */
 const PAGE_BYTES = 256 * 1024
 const ALL = hashRange(0, 2 ** 32)
@@ -66,7 +68,8 @@ export class History {
 
   /** Returns the page after the cursor when the scheduler gives it a turn. */
   async rows(after: Buffer | undefined): Promise<HistoryPage> {
-    const { partition, store, applier, scheduler } = this.#deps
+    const { partition, store, applier, scheduler, clock } = this.#deps
+    const askedAt = clock.monotonic()
     const race = (this.#race = (after && this.#race) ?? new GrowthRace(() => applier.state))
     let answer: HistoryPage | undefined
     async function step({ maxBytes }: PageSize): Promise<StepResult> {
@@ -78,7 +81,8 @@ export class History {
       race.note({ items: rows.length, bytes })
       return { more: false, bytes, progress: next ? shareBefore(next, store) : 1 }
     }
-    await scheduler.run(JOB, { partition, step, isUrgent: () => this.isUrgent || race.isBehind })
+    const isUrgent = () => this.isUrgent || race.isBehind || clock.monotonic() - askedAt > PATIENCE_MS
+    await scheduler.run(JOB, { partition, step, isUrgent })
     return answer!
   }
 

@@ -67,6 +67,13 @@ test('steps are shared by weight, so the lowest priority does not starve', t => 
   t.true(near(steps.a!, 4 * steps.c!) && near(steps.b!, 2 * steps.c!), JSON.stringify(steps))
 })
 
+test('costly steps are rarer on a saturated thread, and do not take the share of other jobs', t => {
+  const costly = { ...job('a'), cost: 5 }
+  t.true(near(new Thread().run([costly], { foreground: 1 }).steps.a!, 50))
+  const { steps } = new Thread().run([costly, job('b')], { foreground: 1 })
+  t.true(near(steps.b!, 5 * steps.a!), JSON.stringify(steps))
+})
+
 test('an urgent job hardly yields, and leaves steps to the others', t => {
   const { steps } = new Thread().run([job('a', 'normal', true), job('b', 'low')], { foreground: 1 })
   t.true(steps.a! > 1500 && near(steps.a!, 16 * steps.b!), JSON.stringify(steps))

@@ -129,6 +129,19 @@ test('steps wait while the thread is busy, and their own waits cost nothing', as
   t.deepEqual(counts, [100, 25])
 })
 
+test('a step can become urgent while it waits', async t => {
+  const clock = new ManualClock()
+  const scheduler = new Scheduler({ clock: { ...clock, busyMs: clock.monotonic }, logger: silent })
+  await scheduler.run({ name: 'a', priority: 'low' }, { partition: 'p', step: async () => ({ more: false }) })
+  await clock.advance(1000)
+  const task = { partition: 'p', step: async () => ({ more: false }), isUrgent: () => clock.monotonic() > 1100 }
+  for (let i = 0; i < 20; i++) void scheduler.run({ name: 'a', priority: 'low' }, task)
+  await clock.advance(100)
+  t.is(scheduler.statistics.get('a')!.tasks, 17)
+  await clock.advance(120)
+  t.is(scheduler.statistics.get('a')!.tasks, 0)
+})
+
 test('the caller of a task gets its error', async t => {
   const task = { partition: 'p', step: () => Promise.reject(new Error('not leading')) }
   await t.throwsAsync(given().scheduler.run({ name: 'a', priority: 'high' }, task), { message: 'not leading' })

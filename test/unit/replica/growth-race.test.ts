@@ -16,7 +16,7 @@ function backfill(newItemsPerMs: number) {
   let [steps, urgent] = [0, 0]
   for (let [now, done] = [0, 0]; done < 1 && size.items < 10 * FIRST_ITEMS; now++) {
     size.items = FIRST_ITEMS + newItemsPerMs * now
-    const candidate = { name: 'a', priority: 'high', isUrgent: race.isBehind } as const
+    const candidate = { name: 'a', priority: 'high', cost: 5, isUrgent: race.isBehind } as const
     const decision = policy.decide({ now, busyMs: now, hasRequests: true }, [candidate])
     if (decision.kind === 'wait') continue
     steps += 1
@@ -29,12 +29,12 @@ function backfill(newItemsPerMs: number) {
 }
 
 test('a backfill overtakes a partition that grows five times as fast as its lowest rate', t => {
-  const { items } = backfill(8)
+  const { items } = backfill(3)
   t.true(items < 1.7 * FIRST_ITEMS, `${items} items`)
 })
 
 test('a backfill is not urgent while its partition grows slowly', t => {
-  t.is(backfill(0.5).urgentShare, 0)
+  t.is(backfill(0.2).urgentShare, 0)
 })
 
 test('large new items count by their bytes, and an earlier lead does not excuse them', t => {
