@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { run } from '../../../scripts/process.ts'
 import { openHandle } from '../../../server/engine/store/engines/rocksdb/binding.ts'
 import { loadLibrary } from '../../../server/engine/store/engines/rocksdb/library.ts'
 import { rocksEngine } from '../../helpers/stores.ts'
@@ -77,6 +78,18 @@ test('a partition whose folder was deleted while it was open can be created agai
   const { database: again } = await engine.open(path, 'p')
   await again.write([['other', VALUE]])
   t.deepEqual([again.get('key'), again.get('other')], [undefined, VALUE])
+})
+
+test('an exit does not wait for a flush, and the write-ahead log keeps the rows', async t => {
+  const path = join(await tempFolder(t), 'p')
+  const module = new URL('../../../server/engine/store/engines/rocksdb/rocksdb.ts', import.meta.url)
+  const program = `const { RocksEngine } = await import('${module}')
+    const { database } = await new RocksEngine().open(process.argv[1], 'p')
+    await database.write([['key', Buffer.from('${VALUE}')]])
+    process.exit(7)`
+  t.like(await run(process.execPath, ['--input-type=module', '-e', program, path]), { code: 7, stderr: '' })
+  t.false(readdirSync(join(path, 'rows')).some(name => name.endsWith('.sst')))
+  t.deepEqual((await rocksEngine(t).open(path, 'p')).database.get('key'), VALUE)
 })
 
 test('closing a read-only handle leaves the files that a writable one has created since', async t => {
