@@ -95,7 +95,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     await copy(id, replicas, deps, signal)
     return open()
   })
-  await files.mark(id).catch(async error => {
+  await files.mark(id, replica.space.bytes).catch(async error => {
     // The retry opens the file again and would find it in use.
     await replica.close('its file could not be marked as made')
     throw error
