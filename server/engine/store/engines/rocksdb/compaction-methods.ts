@@ -15,6 +15,7 @@ export function compactionMethods(
 ) {
   const { live } = blobs()
   const SAMPLE = { rows: 2048, bytes: 2 * 1024 * 1024 }
+  const PASSES = 4
   /** The keys of all rows lie between these two (../engine.ts). */
   const [LOWEST, HIGHEST] = ['\0', '\xff']
   /** A value of this size goes to a blob file. */
@@ -47,8 +48,12 @@ export function compactionMethods(
     return cost.wastedMs
   }
 
-  /** Only deleted keys waste time in both passes. The first one may also wait for the disk. */
-  const wastedMs = (database: RocksDatabase, span: Span) => Math.min(sample(database, span), sample(database, span))
+  /** Only deleted keys waste time in every pass. Single ones may also wait for the disk or a CPU. */
+  function wastedMs(database: RocksDatabase, span: Span): number {
+    let least = Number.POSITIVE_INFINITY
+    for (let pass = 0; pass < PASSES && least > 0; pass++) least = Math.min(least, sample(database, span))
+    return least
+  }
 
   /** Moves the live values of the oldest blob files to a new one, which frees the rest of them. */
   async function collectOldest(database: RocksDatabase): Promise<void> {

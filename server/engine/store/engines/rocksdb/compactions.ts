@@ -18,6 +18,8 @@ const LEAST_WASTED_MS = 10
 const REST_FACTOR = 4
 /** A span that wastes less than this when it is measured was slow for another reason, or has been compacted. */
 const SLOW_SPAN_MS = 1
+/** The rest after such a false alarm, which has cost the start of a thread. */
+const FALSE_ALARM_MS = 60_000
 
 export type CompactionDeps = {
   path: string
@@ -63,18 +65,20 @@ export class Compactions {
       if (!handle || !worst) return false
       const span = { from: worst.from, to: worst.to }
       const start = performance.now()
+      let restMs = 0
       try {
         const ms = await handle.keepFor(this.#on(handle, target => compactions.call('measure', target, span)))
         const isSlow = ms >= SLOW_SPAN_MS
         const isSmall = files.bytes <= SPAN_COMPACTION_BYTES
         const compact = (target: Target) => compactions.call('compactSpan', target, span, ms, isSmall)
         if (isSlow) await writing(handle => this.#on(handle, compact))
+        else restMs = FALSE_ALARM_MS
         ranges.slowSpans.settled(worst)
         ranges.gaps.compacted(span)
         return isSlow
       } finally {
         const now = performance.now()
-        this.#restsUntil = now + REST_FACTOR * (now - start)
+        this.#restsUntil = now + Math.max(restMs, REST_FACTOR * (now - start))
       }
     })
   }

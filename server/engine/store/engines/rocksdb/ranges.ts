@@ -83,17 +83,17 @@ export class Ranges {
       .finally(() => this.gaps.unwatch(watch))
       .then(({ rows, isComplete, cost, waitedMs, gap }) => {
         if (gap) this.gaps.add(gap, watch)
-        // No compaction shortens a wait for the disk.
-        const wastedMs = waitedMs > 0 && !gap ? 0 : this.#observe(extent, isComplete, cost, gap)
+        const wastedMs = this.#observe(extent, isComplete, cost, gap)
         if (isRequest) this.#slowReads.observeThread(Math.max(waitedMs, wastedMs))
         return { rows: unpackRows(rows), isComplete }
       })
   }
 
-  /** Returns the time that the same range will waste again. */
+  /** Returns the time that the same range will waste again. Waiting for a CPU or for the disk says nothing about a span. */
   #observe(span: Span, isComplete: boolean, cost: Cost, gap: Gap | undefined): number {
-    const wastedMs = cost.wastedMs - (gap ? cost.slowest!.ms : 0)
-    if (gap) this.slowSpans.addWaste(gap, gap.ms)
+    const wastedMs = Math.min(cost.cpuMs ?? 0, cost.wastedMs - (gap ? cost.slowest!.ms : 0))
+    // Even the repeated step may have waited, so only the CPU time counts. Below one tick, it is right on average.
+    if (gap) this.slowSpans.addWaste(gap, Math.min(gap.ms, cost.cpuMs ?? gap.ms))
     const { last, slowest } = cost
     // The slowest step may have passed deleted keys beyond the last row.
     const isWhole = wastedMs < SLOW_MS || isComplete || last === undefined || slowest?.key === last

@@ -15,6 +15,8 @@ export type Cost = {
   /** The time in the engine, and the part of it that the returned rows do not explain. The latter may be negative. */
   ms: number
   wastedMs: number
+  /** The CPU time of the thread from the first step to the last. The system may count it in steps of 4 ms. */
+  cpuMs?: number
   /** The key of the last returned row. */
   last?: Key
   slowest?: Step
@@ -30,6 +32,7 @@ export function* timedRange(
 ): Generator<Row> {
   // These allowances are several times the usual costs.
   const [PART_MS, ROW_MS, BYTES_PER_MS] = [0.1, 0.01, 500_000]
+  const cpuAtStart = process.threadCpuUsage()
   for (const part of parts) {
     const rows = range(database, part, options)
     cost.wastedMs -= PART_MS
@@ -47,6 +50,10 @@ export function* timedRange(
       }
     } finally {
       rows.return(undefined)
+      if (cost.wastedMs > 0) {
+        const { user, system } = process.threadCpuUsage(cpuAtStart)
+        cost.cpuMs = (user + system) / 1000
+      }
     }
   }
 }
