@@ -20,7 +20,7 @@ import type { AppendPipeline } from './pipeline.ts'
 import { shareBefore } from './statistics.ts'
 
 /** A row is logged twice, and handled by all replicas of two partitions. */
-const COST = 5
+const COST = 8
 
 export type BackfillDeps = {
   partition: string
