@@ -76,7 +76,7 @@ export class Scrubber implements Job<Replica> {
   readonly lane = 'scrub'
   readonly warning = 'comparing replicas failed; retrying later'
   readonly rate: number
-  readonly everyMs: number
+  readonly everyMs = EVERY_MS
   readonly retryMs: number
   readonly #deps: ScrubberDeps
   readonly #intervalMs: number
@@ -92,7 +92,6 @@ export class Scrubber implements Job<Replica> {
 
   constructor(deps: ScrubberDeps, { rate, intervalMs, retryMs }: ScrubSettings) {
     this.rate = rate
-    this.everyMs = Math.min(EVERY_MS, retryMs)
     this.retryMs = retryMs
     this.#deps = deps
     this.#intervalMs = intervalMs
