@@ -41,9 +41,21 @@ export function lastRetention(table: TableRecord): number | undefined {
 }
 
 /** Returns the disabled streams, including the one that ended when the table was deleted. */
-function endedStreams({ pastStreams = [], stream, latestStreamLabel, deletedAt }: TableRecord) {
+function endedStreams(table: TableRecord) {
+  const { pastStreams = [], stream, latestStreamLabel, deletedAt } = table
   if (!stream || deletedAt === undefined) return pastStreams
-  return [...pastStreams, { label: latestStreamLabel!, viewType: stream.viewType, endedAt: deletedAt }]
+  return [
+    ...pastStreams,
+    { label: latestStreamLabel!, viewType: stream.viewType, endedAt: endOfStream(table, deletedAt) },
+  ]
+}
+
+/**
+ * Returns the end of a stream that is disabled `now`. The lineage of its shards ignores later merges (INV-S7), so it must
+ * not precede an earlier one, even if the clock has stepped back.
+ */
+export function endOfStream({ retired = [] }: Pick<TableRecord, 'retired'>, now: number): number {
+  return retired.reduce((end, { since }) => Math.max(end, since), now)
 }
 
 /** Returns the creation time in epoch milliseconds, which the stream's label encodes. */

@@ -7,7 +7,7 @@ import {
 } from '../../../server/cluster/controller/resharding/resharding.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
 import { slices } from '../../../server/cluster/state/table-partitions.ts'
-import { RETENTION_MS, type StreamRecord, streamsOf } from '../../../server/cluster/state/table-streams.ts'
+import { endOfStream, RETENTION_MS, type StreamRecord, streamsOf } from '../../../server/cluster/state/table-streams.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { partitionOf, type Shard, shardsAfter, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'
@@ -154,4 +154,13 @@ test('a shard is also found by the id that the previous version shows for it', t
   const grown = reshard(record, split(record), START + 10)
   const unaware = { ...grown, partitions: grown.partitions.map(({ shard: _, ...slice }) => slice) }
   for (const { id, partition } of shardsOf(streamOf(unaware))) t.is(partitionOf(streamOf(grown), id), partition)
+})
+
+test('the parents of an earlier merge stay a chain if the clock steps back before the stream ends', t => {
+  const record = streamed(2)
+  const merged = reshardAsBefore(record, merge(record), START + 100)
+  const past = { label: labelAt(START), viewType: 'KEYS_ONLY' as const, endedAt: endOfStream(merged, START + 50) }
+  const disabled = { ...merged, stream: undefined, pastStreams: [past] }
+  const deleted = { ...merged, status: 'DELETING' as const, deletedAt: START + 50 }
+  for (const ended of [disabled, deleted]) t.deepEqual(shardsOf(streamOf(ended)), shardsOf(streamOf(merged)))
 })

@@ -1,6 +1,6 @@
 /** Applies changes of the stream, encryption, table class, deletion protection, on-demand and warm throughput. */
 
-import { RETENTION_MS } from '../../../../cluster/state/table-streams.ts'
+import { endOfStream, RETENTION_MS } from '../../../../cluster/state/table-streams.ts'
 import { invalidParameter, validation } from '../../../../data/model/errors.ts'
 import { isGlobal } from '../../../../data/model/replication-group.ts'
 import { checkHashedStream, defineEncryption } from '../encryption.ts'
@@ -33,7 +33,7 @@ export function changeStream(
   }
   if (isGlobal(change.record)) throw invalidParameter('Disabling Stream is not allowed for a Global Table replica.')
   if (!stream) throw validation(`Table has no stream to disable: TableName: ${name}`)
-  const past = { label: latestStreamLabel!, viewType: stream.viewType, endedAt: now }
+  const past = { label: latestStreamLabel!, viewType: stream.viewType, endedAt: endOfStream(change.record, now) }
   const readable = pastStreams.filter(({ endedAt }) => endedAt > now - RETENTION_MS)
   return updating(change, 'STREAM', { stream: undefined, pastStreams: [...readable, past] }, { stream: undefined })
 }
