@@ -116,7 +116,9 @@ async function shareBlocks(site: Site): Promise<void> {
   for (let written = 0; written < 150 * MIB; written += 3 * 200_000) {
     const put = (bytes: number) => (name: string) => site.reaches('', () => site.put(name, bytes))
     await Promise.all([...held.map(put(112_000)), ...trimmed.map(put(88_000))])
-    const files = readdirSync(disk, { recursive: true, encoding: 'utf8' }).filter(file => file.includes('/streams/'))
+    // NATS may remove a folder while it is being listed.
+    const listed = await site.reaches('', async () => readdirSync(disk, { recursive: true, encoding: 'utf8' }))
+    const files = listed.filter(file => file.includes('/streams/'))
     peak = Math.max(
       peak,
       files.map(sizeOf).reduce((sum, size) => sum + size, 0),
