@@ -10,7 +10,7 @@ import test, { type ExecutionContext } from 'ava'
 import type { StreamTrigger } from '../../operator/resources/stream-trigger.ts'
 import type { Table } from '../../operator/resources/table.ts'
 import { clientOf } from '../helpers/clients.ts'
-import { waitFor } from '../helpers/wait.ts'
+import { eventually, waitFor } from '../helpers/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { type Installation, install, NAMESPACE } from './installation.ts'
 import { received, receiver } from './receiver.ts'
@@ -181,8 +181,10 @@ test.serial('a StreamTrigger delivers changes and can be updated, disabled and d
   const events = (await kubernetes.kubectl(['get', 'events', '-n', SHOP, '-o', 'jsonpath={.items[*].reason}'])).stdout
   for (const reason of ['Created', 'Changed']) t.true(events.split(' ').includes(reason), reason)
   await kubernetes.kubectl(['delete', 'streamtrigger', name, '-n', SHOP])
-  const mappings = await fetch(`${installation.api}/2015-03-31/event-source-mappings/`, { headers: SIGNED })
-  t.deepEqual(await mappings.json(), { EventSourceMappings: [] })
+  // As in AWS, a mapping is listed as Deleting for a moment.
+  const mappings = async () =>
+    (await fetch(`${installation.api}/2015-03-31/event-source-mappings/`, { headers: SIGNED })).json()
+  await eventually(mappings, { EventSourceMappings: [] })
 })
 
 test.serial('a pod is killed, and nothing is lost', async t => {
