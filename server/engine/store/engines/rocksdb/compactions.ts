@@ -10,7 +10,7 @@ import type { Threads } from './threads.ts'
 const MIB = 1024 * 1024
 /**
  * A span must have wasted this much, for each MiB that its compaction may rewrite. Even without any reads, a delete
- * therefore causes at most 512 bytes of writes.
+ * therefore pays for about 512 bytes of that.
  */
 const WASTED_MS_PER_MIB = 0.5
 const LEAST_WASTED_MS = 10
