@@ -3,6 +3,7 @@ import { systemClock } from '../../server/base/clock.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
 import { overNodes } from '../../server/cluster/state/placement.ts'
+import { isKnownEverywhere } from '../../server/cluster/state/protocol.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
 import { WatchingCatalog } from '../../test/helpers/watching-catalog.ts'
@@ -10,6 +11,7 @@ import { TABLE } from '../disk/dataset.ts'
 
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 const REPLICAS = 3
+const FORK_MS = 600_000
 
 export class Splitter {
   readonly #metadata: EtcdMetadata
@@ -30,10 +32,16 @@ export class Splitter {
 
   /** Splits the first partition in three, as the default size limit does. The result tells whether that has finished. */
   async begin(): Promise<() => Promise<boolean>> {
+    const forks = await isKnownEverywhere(this.#metadata, 'forks')
     await this.#catalog.change(TABLE, (table, now) => {
       const parent = table.partitions[0]!
       const cuts = [1, 2].map(third => parent.from + Math.floor(((parent.to - parent.from) * third) / 3))
-      const begun = beginResharding(table, { parents: [parent], cuts }, systemRandom.uuid, now)
+      const begun = beginResharding(
+        table,
+        { parents: [parent], cuts, forkMs: forks ? FORK_MS : undefined },
+        systemRandom.uuid,
+        now,
+      )
       if (!begun) throw new Error('the split cannot begin, because the table is changing')
       return begun
     })

@@ -1,6 +1,6 @@
 /** Operations on whole files are a port, so that the simulation can replace the disk. */
 import type { Stats } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import { link, mkdir, open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 export interface FileSystem {
@@ -24,6 +24,8 @@ export interface FileSystem {
   write(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void>
   /** Returns the total and available bytes of the folder's file system. */
   space(folder: string): Promise<{ size: number; free: number }>
+  /** Tries a hard link between two files whose names begin with `path`, and deletes them. Errors: those of the disk. */
+  hasHardLinks?(path: string): Promise<boolean>
 }
 
 export const systemFiles: FileSystem = {
@@ -37,10 +39,24 @@ export const systemFiles: FileSystem = {
   rename,
   read,
   write: (path, chunks) => writeFile(path, chunks, { flush: true }),
+  hasHardLinks,
   async space(folder) {
     const { bsize, blocks, bavail } = await statfs(folder)
     return { size: blocks * bsize, free: bavail * bsize }
   },
+}
+
+async function hasHardLinks(path: string): Promise<boolean> {
+  await writeFile(path, '')
+  try {
+    await link(path, `${path}-link`)
+    return true
+  } catch (error) {
+    if (!['ENOTSUP', 'EPERM', 'ENOSYS', 'EXDEV'].includes((error as NodeJS.ErrnoException).code!)) throw error
+    return false
+  } finally {
+    for (const file of [path, `${path}-link`]) await rm(file, { force: true })
+  }
 }
 
 function statOf(path: string): Promise<Stats | undefined> {

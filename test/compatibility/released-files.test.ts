@@ -156,7 +156,7 @@ for (const [name, version] of Object.entries(VERSIONS)) {
       t.is(converted.reader.format(), version.format)
       t.deepEqual(contentsOf(converted), contents)
       t.like(converted.transactions.token('with \0 and \ud800'), { request: 'request', expires: 5 })
-      const due = await converted.expiries.due({ expires: 0, key: Buffer.alloc(0) }, 1000, 1000)
+      const { items: due } = await converted.expiries.due({ expires: 0, key: Buffer.alloc(0) }, 1000, 1000)
       t.deepEqual([due.length, due[0]], [ROWS, { expires: 5, key: keyOf(79) }])
     })
 

@@ -1,21 +1,33 @@
 /** Splits are invisible to a table's clients, except in the shards of its stream. */
+
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Shard } from '@aws-sdk/client-dynamodb-streams'
-import test from 'ava'
-import { active, makeTable, type Plain, startApi } from '../api/api.ts'
+import test, { type ExecutionContext } from 'ava'
+import { active, makeTable, type Plain, startOwnApi } from '../api/api.ts'
 import { backedUp, itemsOf, protect } from '../api/backups.ts'
 import { type Change, iteratorOf, readFrom, shardsOf, streamsClient, withStream } from '../api/streams.ts'
+import { newKey, writeKeys } from '../encryption/helpers.ts'
+import type { TestNodeOptions } from '../helpers/node.ts'
+import { tempFolder } from '../helpers/temp.ts'
 import { until } from '../helpers/wait.ts'
-
-const { db, docs, node } = await startApi({ inMemory: true, partitions: 1, splitBytes: 60_000, growthMs: 100 })
-const streams = streamsClient(node.endpoint)
-test.after.always(() => streams.destroy())
 
 const ACCOUNTS = 20
 /** The longest wait for the next split. */
 const PATIENCE_MS = 120_000
 
-test('a table grows while it is used: items, indexes, transactions, stream, backups and points in time', async t => {
+/** Partitions in memory have no files to clone, so their rows are copied. */
+test.serial('a table in memory grows while it is used', t => grow(t, { inMemory: true }))
+
+test.serial('an encrypted table grows by forks while it is used', async t => {
+  await grow(t, { encryptionKeyFile: await writeKeys(join(await tempFolder(t), 'key'), newKey()) })
+})
+
+/** Checks items, indexes, counts, transactions, the stream, backups and points in time. */
+async function grow(t: ExecutionContext, options: TestNodeOptions): Promise<void> {
+  const { db, docs, node } = await startOwnApi(t, { partitions: 1, splitBytes: 60_000, growthMs: 100, ...options })
+  const streams = streamsClient(node.endpoint)
+  t.teardown(() => streams.destroy())
   const TableName = await makeTable(db, {
     key: 'pk:S | sk:N',
     local: { byRank: { key: 'pk:S | rank:N' } },
@@ -100,7 +112,8 @@ test('a table grows while it is used: items, indexes, transactions, stream, back
   t.log(`${written} writes, ${shards.length} shards, ${open.length} of them open, ${history.length} pictures`)
   const items = await itemsOf(docs, TableName)
   const plain = items.filter(({ sk, pk }) => sk !== 0 || pk.startsWith('item'))
-  t.deepEqual(replayed(await changesOf(shards, arn)), texts(items))
+  t.deepEqual(replayed(await changesOf(streams, shards, arn)), texts(items))
+  await until(async () => (await db.describeTable({ TableName })).Table!.ItemCount === items.length)
   const ranked = await itemsOf(docs, TableName, 'byRank')
   t.deepEqual(texts(ranked), texts(items.filter(({ rank }) => rank !== undefined)))
   t.true(plain.length > 0)
@@ -122,7 +135,7 @@ test('a table grows while it is used: items, indexes, transactions, stream, back
     await active(db, TargetTableName)
     t.deepEqual(texts(await itemsOf(docs, TargetTableName)), texts(items), `at picture ${i}`)
   }
-})
+}
 
 function texts(items: Plain[]): string[] {
   const sortedKeys = (item: Plain) => Object.fromEntries(Object.entries(item).sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -130,7 +143,7 @@ function texts(items: Plain[]): string[] {
 }
 
 /** Reads each shard after its parent. The sequence numbers of an item must increase. */
-async function changesOf(shards: Shard[], arn: string): Promise<Change[]> {
+async function changesOf(streams: ReturnType<typeof streamsClient>, shards: Shard[], arn: string): Promise<Change[]> {
   const changes: Change[] = []
   const done = new Set<string>()
   while (done.size < shards.length) {

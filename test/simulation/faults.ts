@@ -1,6 +1,6 @@
 /** The faults of the simulation. */
 import type { Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
-import type { TableRecord } from '../../server/data/model/table.ts'
+import type { PartitionSlice, TableRecord } from '../../server/data/model/table.ts'
 import type { DiskFate } from './environment/disk.ts'
 import type { LogTrouble } from './environment/logs.ts'
 import { type Fault, type FaultStep, type Params, seconds } from './fault.ts'
@@ -69,7 +69,13 @@ function cutsOf({ partitions, globalIndexes }: TableRecord, kind: 'split' | 'mer
   if (places === 0) return undefined
   const [slice, next] = slices.slice(number % places)
   const cuts = kind === 'split' ? [Math.floor((slice!.from + slice!.to) / 2)] : []
-  return { parents: kind === 'split' ? [slice!] : [slice!, next!], cuts, index: id }
+  if (kind === 'merge' || number % 7 === 0)
+    return { parents: kind === 'split' ? [slice!] : [slice!, next!], cuts, index: id }
+  // Most splits fork. Some have a third child or a second parent, and some run out of time.
+  const parents = next && number % 3 === 0 ? [slice!, next] : [slice!]
+  const cutsIn = ({ from, to }: PartitionSlice) =>
+    (number % 5 < 2 ? [0.2, 0.6] : [0.5]).map(at => Math.floor(from + at * (to - from)))
+  return { parents, cuts: parents.flatMap(cutsIn), index: id, forkMs: number % 11 === 0 ? number / 2 : 15_000 }
 }
 
 export const FAULTS = {

@@ -1,4 +1,5 @@
 /** Deliberate bugs that the simulation must find, which proves that its checks work. */
+import { Forks } from '../../server/cluster/storage-node/forks.ts'
 import { Batches } from '../../server/engine/replica/batches.ts'
 import { ReplicaCheckpoint } from '../../server/engine/replica/checkpoint.ts'
 import { LeaderError, NotLeading } from '../../server/engine/replica/errors.ts'
@@ -12,6 +13,7 @@ import { ReadValidation } from '../../server/engine/replica/transactions/read-va
 import { ChangeWriter } from '../../server/engine/store/changes.ts'
 import { type Fetched, Keyspace } from '../../server/engine/store/keyspace/keyspace.ts'
 import { Store } from '../../server/engine/store/store.ts'
+import { OwnRange } from '../../server/engine/store/tables/own-range.ts'
 import { TransactionReader } from '../../server/engine/store/transactions.ts'
 import { StoreWriter } from '../../server/engine/store/writer.ts'
 import type { FaultKind } from './faults.ts'
@@ -68,6 +70,33 @@ export const PLANTS: Record<string, Plant> = {
     caughtBy: NOT_ATOMIC,
     firstSeed: 7,
     plant: () => instead(Locks.prototype, 'holder', () => () => undefined),
+  },
+  'miss-a-clamp': {
+    does: "the child of a split returns its siblings' rows in ranges (INV-G3)",
+    caughtBy: /twice|nothing explains|no order explains|differ/,
+    often: 'partition split',
+    plant: () => instead(OwnRange.prototype, 'clamp', () => span => span),
+  },
+  'start-from-the-wrong-store': {
+    does: 'the child of a split starts from an empty store, and is sent only the writes from then on (INV-G4)',
+    caughtBy: STALE_OR_LOST,
+    often: 'partition split',
+    plant() {
+      const undo = [
+        instead(Forks.prototype, 'inherit', () => async record => record.schema?.filling === true),
+        instead(
+          IndexSenders.prototype,
+          'follow',
+          original =>
+            function (this: IndexSenders, schema, ...rest) {
+              original.call(this, { ...schema, fork: undefined }, ...rest)
+            },
+        ),
+      ]
+      return () => {
+        for (const each of undo) each()
+      }
+    },
   },
   'read-beyond-the-lease': {
     does: 'a leader reads for as long as it believes to lead (INV-R7)',

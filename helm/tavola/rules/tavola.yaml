@@ -651,6 +651,18 @@ groups:
             Run `tavola status` to see which bound. Raise the maximum number of pods or the maximum volume size, or
             reduce the load.
 
+      - alert: TavolaSplitBlocked
+        expr: max(tavola_problems{reason="SplitBlocked"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problem: SplitBlocked
+          summary: 'A partition is too large or too busy, and cannot be split.'
+          action: >-
+            Run `tavola status` to see the table and the reason. Usually a disk is too full, no other node has room, or
+            one partition key has most of the items or requests.
+
       - alert: TavolaAuthenticationNotRequired
         expr: max(tavola_problems{reason="AuthenticationNotRequired"}) > 0
         for: 15m

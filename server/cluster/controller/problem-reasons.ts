@@ -36,6 +36,7 @@ export const PROBLEM_REASONS = [
   'ReplicaStopped',
   'PublishingLate',
   'ScalingAtLimit',
+  'SplitBlocked',
   'AuthenticationNotRequired',
   'PublicPolicy',
   'BackupStoreUnavailable',

@@ -5,13 +5,13 @@ import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import { LEADERS, TABLES } from '../../ports/metadata/keys.ts'
+import { LEADERS, SYSTEM_TABLES, TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
 import { type Placement, tableChanges } from '../state/placement.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
-import { deletedTableKey, partitionKey } from '../state/records.ts'
+import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
 import { advance } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
 import { advanceResharding } from './resharding/resharding.ts'
@@ -27,10 +27,7 @@ export class TableLifecycle {
   readonly #clock: Clock
   readonly #logger: Logger
   /** Only the tables that have steps ahead of them. */
-  readonly #tables = new WatchedMap<CachedTable>(TABLES, entry => {
-    const record = JSON.parse(entry.value) as TableRecord
-    return isSettled(record) ? undefined : { entry, record }
-  })
+  readonly #tables = [TABLES, SYSTEM_TABLES].map(prefix => new WatchedMap(prefix, parseUnsettled))
   readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
   readonly #resync: Periodic
   #startedAt = 0
@@ -47,22 +44,26 @@ export class TableLifecycle {
   async start(): Promise<void> {
     this.#startedAt = this.#clock.monotonic()
     await this.#leaders.start(this.#metadata, () => void this.#rounds.run())
-    await this.#tables.start(this.#metadata, () => void this.#rounds.run())
+    for (const tables of this.#tables) await tables.start(this.#metadata, () => void this.#rounds.run())
     this.#resync.start()
   }
 
   stop(): void {
     this.#resync.stop()
-    for (const map of [this.#tables, this.#leaders]) {
+    for (const map of [...this.#tables, this.#leaders]) {
       map.stop()
       map.clear()
     }
   }
 
+  get #hasNoTables(): boolean {
+    return this.#tables.every(({ size }) => size === 0)
+  }
+
   async #round(): Promise<void> {
-    for (const table of [...this.#tables.values()]) {
+    for (const table of this.#tables.flatMap(tables => [...tables.values()])) {
       // After `stop` the leaders are unknown, which must not be mistaken for partitions without a leader.
-      if (this.#tables.size === 0) break
+      if (this.#hasNoTables) break
       await this.#advance(table).catch(error =>
         this.#logger.error({ err: error, table: table.entry.key }, 'cannot advance the state of a table; retrying'),
       )
@@ -75,7 +76,7 @@ export class TableLifecycle {
     const isUpgrading =
       Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
     // The task may have been stopped meanwhile; see `#round`.
-    if (this.#tables.size === 0) return
+    if (this.#hasNoTables) return
     const now = this.#clock.now()
     const watchedMs = this.#clock.monotonic() - this.#startedAt
     const step =
@@ -92,6 +93,12 @@ export class TableLifecycle {
     const deletes = [...(step.record === 'gone' ? [entry.key] : []), ...step.drop.map(partitionKey)]
     await this.#metadata.commit({ guards, puts, deletes })
   }
+}
+
+function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
+  if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
+  const record = JSON.parse(entry.value) as TableRecord
+  return isSettled(record) ? undefined : { entry, record }
 }
 
 function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {

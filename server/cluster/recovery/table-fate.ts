@@ -5,6 +5,7 @@ import type { Random } from '../../base/random.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { Position } from '../../ports/log/log.ts'
 import { TABLES } from '../../ports/metadata/keys.ts'
+import { childrenOf } from '../state/table-partitions.ts'
 import type { DamagedTable } from './lost-logs.ts'
 import type { PartitionSurvey } from './partition-survey.ts'
 
@@ -36,7 +37,8 @@ export function fateOf(damaged: SurveyedTable): Fate {
   if (mayStartEmpty) return { kind: 'continued' }
   if (table.status === 'CREATING') return { kind: 'created again' }
 
-  const lacksItems = lost.some(({ record, best }) => !best && table.partitions.some(({ id }) => id === record.id))
+  const needed = [...table.partitions, ...(mustFinishResharding(damaged) ? childrenOf(table, undefined) : [])]
+  const lacksItems = lost.some(({ record, best }) => !best && needed.some(({ id }) => id === record.id))
   if (lacksItems) return { kind: 'blocked', reason: 'no replica is left; restore a backup' }
   if (table.status === 'DELETING') return { kind: 'continued' }
 
@@ -53,7 +55,8 @@ export function hasAllEntries({ partitions }: SurveyedTable): boolean {
 
 /** Returns the position up to which every index partition and child has received the partition's entries. */
 export function receivedFrom({ record }: PartitionSurvey, partitions: PartitionSurvey[]): Position {
-  const receivers = new Set(Object.values(record.schema?.routes ?? {}).flatMap(slices => slices.map(({ id }) => id)))
+  const { routes = {}, fork } = record.schema ?? {}
+  const receivers = new Set([...Object.values(routes).flat(), ...(fork?.children ?? [])].map(({ id }) => id))
   const others = partitions.filter(other => receivers.has(other.record.id))
   return Math.min(...others.map(({ best }) => best?.consumed[record.id] ?? 0))
 }
@@ -80,10 +83,13 @@ function rebuilt(damaged: SurveyedTable, deps: Deps): TableRecord {
       next.pointInTimeRecovery = { id: deps.random.uuid(), since: deps.clock.now(), days, earlier: [...earlier, id] }
     }
   }
-  // A split or merge is given up, unless it has sealed a partition of the table, which cannot be undone.
-  const isSealed = (id: string) => damaged.partitions.some(({ record, best }) => record.id === id && best?.isSealed)
-  const mustFinish = resharding?.index === undefined && resharding?.parents.some(isSealed)
-  return mustFinish ? { ...next, resharding } : next
+  return mustFinishResharding(damaged) ? { ...next, resharding } : next
+}
+
+/** A split or merge is given up, unless it has sealed a partition of the table, which cannot be undone. */
+function mustFinishResharding({ table: { resharding }, partitions }: SurveyedTable): boolean {
+  const isSealed = (id: string) => partitions.some(({ record, best }) => record.id === id && best?.isSealed)
+  return resharding?.index === undefined && resharding?.parents.some(isSealed) === true
 }
 
 function rebuiltIndex(index: GlobalIndexRecord, deps: Deps): GlobalIndexRecord {

@@ -10,6 +10,7 @@ import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
 import { poll } from '../../base/retry.ts'
+import { SingleFlight } from '../../base/single-flight.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { hashRange } from '../../data/codec/range.ts'
 import type { Condition } from '../../data/expression/bound.ts'
@@ -150,14 +151,24 @@ export class IdempotencyTokens extends Periodic {
 
   /** Resolves when the table's partitions have adopted its schema. */
   async #tokenTableOf(table: TableRecord): Promise<TokenTable> {
-    const { leaders, clock, metadata } = this.#deps
+    const { leaders, clock, metadata, logger } = this.#deps
     const end = clock.monotonic() + READY_MS
-    for (const { id } of table.partitions) {
+    // The children of a split have the schema from their start.
+    for (const { id } of table.schemaVersion === 1 ? table.partitions : []) {
       const schedule = { pauseMs: READY_CHECK_MS, limitMs: end - clock.monotonic(), minAttempts: READY_CHECKS }
       if (!(await poll(clock, schedule, () => metadata.get(leaderKey(id)).then(isReady))))
         throw internalServerError(NO_LEADER)
     }
-    return { table, items: new ItemRouter({ find: () => table }, leaders, clock, 0) }
+    // The router asks for the record only when a partition does not answer, which a split may have replaced.
+    const reading = new SingleFlight(async () => {
+      opened.table = (await this.#find()) ?? opened.table
+    })
+    const find = () => {
+      reading.run().catch(err => logger.debug({ err }, 'cannot read the record of the client tokens; retrying'))
+      return opened.table
+    }
+    const opened: TokenTable = { table, items: new ItemRouter({ find }, leaders, clock, 0) }
+    return opened
   }
 
   async #find(): Promise<TableRecord | undefined> {
@@ -167,7 +178,9 @@ export class IdempotencyTokens extends Periodic {
 
   async #create(): Promise<TableRecord> {
     const { metadata, random, clock } = this.#deps
-    const { partitions } = await this.#placement.desired(TOKENS_TABLE)
+    const desired = await this.#placement.desired(TOKENS_TABLE)
+    // The transactions of all tables write to it, so each node leads a part.
+    const partitions = Math.max(desired.partitions, (await this.#placement.countNodes?.(desired)) ?? 0)
     const table = newTokenTable(random, clock.now(), partitions)
     const commit = await tableChanges(metadata, this.#placement, { key: this.#recordKey, version: 0 }, table)
     return (await metadata.commit(commit)) ? table : (await this.#find())!

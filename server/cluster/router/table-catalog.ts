@@ -4,11 +4,12 @@ import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import { partitionsFor } from '../../data/capacity/demand.ts'
 import { inAccount, qualifiedName } from '../../data/model/account.ts'
 import { dynamo, resourceNotFound } from '../../data/model/errors.ts'
 import { getOwn, setOwn } from '../../data/model/item.ts'
 import { isGlobal, withStatus } from '../../data/model/replication-group.ts'
-import { schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
+import { type GlobalIndexRecord, schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
 import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
@@ -123,7 +124,9 @@ export class TableCatalog implements Tables {
       await createTableKeys(encryption, metadata, record)
     }
     const owned = inAccount({ ...record, schemaVersion: 1 }, this.#realm.account)
-    const placed = this.#place(owned, await this.#placement.desired(qualifiedName(owned)))
+    const desired = await this.#placement.desired(qualifiedName(owned))
+    const hasDemand = [owned, ...owned.globalIndexes].some(part => partitionsFor(part) > desired.partitions)
+    const placed = this.#place(owned, desired, hasDemand ? await this.#placement.countNodes?.(desired) : undefined)
     const key = tableKey(this.#realm, record.name)
     const commit = await tableChanges(metadata, this.#placement, { key, version: 0 }, placed)
     if (!(await this.#commit(placed, commit))) throw exists()
@@ -139,10 +142,11 @@ export class TableCatalog implements Tables {
 
   async change(name: string, change: TableChange): Promise<TableRecord> {
     const desired = await this.#placement.desired(qualifiedName({ name, account: this.#realm.account }))
+    const nodes = await this.#placement.countNodes?.(desired)
     const changed = await this.#update(name, current => {
       const next = change(current, this.#deps.clock.now())
       const isNew = schemaDiffers(current, next)
-      return this.#place(isNew ? withVersionForAll(next) : next, desired)
+      return this.#place(isNew ? withVersionForAll(next) : next, desired, nodes)
     })
     const builds = changed.globalIndexes.some(index => index.status === 'CREATING')
     const isSettled = (table: TableRecord | undefined) =>
@@ -245,17 +249,18 @@ export class TableCatalog implements Tables {
 
   /**
    * Assigns partitions to the table and to indexes that have none. An index added to a large table starts with several,
-   * because it cannot be split during its backfill.
+   * because it cannot be split during its backfill. Demand gets at most one partition for each of the pool's `nodes`.
    */
-  #place(record: TableRecord, { partitions }: PlacementRecord): TableRecord {
-    const cut = (count: number) => slices(count, () => this.#deps.random.uuid())
+  #place(record: TableRecord, { partitions }: PlacementRecord, nodes = 1): TableRecord {
+    const cut = (count: number, part: TableRecord | GlobalIndexRecord) =>
+      slices(Math.max(count, Math.min(nodes, partitionsFor(part))), () => this.#deps.random.uuid())
     const most = Math.min(record.partitions.length, MAX_INDEX_PARTITIONS, roomForIndexes(record))
     const ofIndex = Math.max(partitions, most)
     return {
       ...record,
-      partitions: record.partitions.length > 0 ? record.partitions : cut(partitions),
+      partitions: record.partitions.length > 0 ? record.partitions : cut(partitions, record),
       globalIndexes: record.globalIndexes.map(index =>
-        index.partitions.length > 0 ? index : { ...index, partitions: cut(ofIndex) },
+        index.partitions.length > 0 ? index : { ...index, partitions: cut(ofIndex, index) },
       ),
     }
   }

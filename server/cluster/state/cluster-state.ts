@@ -18,6 +18,7 @@ import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import {
   type ControllerRecord,
   type DrainRecord,
+  isTokensKey,
   type LeaderRecord,
   type NodeDownRecord,
   type NodeRecord,
@@ -83,7 +84,7 @@ export class ClusterState {
 }
 
 function parseTable({ key, value }: MetadataEntry): TableRecord | undefined {
-  const isTable = !key.startsWith(SYSTEM_TABLES) || key.endsWith('/tokens')
+  const isTable = !key.startsWith(SYSTEM_TABLES) || isTokensKey(key)
   return isTable ? (JSON.parse(value) as TableRecord) : undefined
 }
 

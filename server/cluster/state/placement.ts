@@ -23,7 +23,7 @@ import {
   placementKey,
 } from './records.ts'
 import { commonVersion } from './schema-versions.ts'
-import { partitionRecords } from './table-partitions.ts'
+import { isFork, parentsOf, partitionRecords } from './table-partitions.ts'
 
 export type Placement = {
   /** Returns the desired placement of the table with this qualified name. */
@@ -33,6 +33,8 @@ export type Placement = {
    * partitions. Errors: InternalServerError if no node is available.
    */
   place(count: number, desired: PlacementRecord, ids?: string[]): Promise<string[][]>
+  /** Counts the nodes that could take a partition now. A single process lacks this, and ignores demand. */
+  countNodes?(desired: PlacementRecord): Promise<number>
 }
 
 type Placed = Pick<PartitionRecord, 'replicas' | 'move'>
@@ -90,16 +92,20 @@ export function overNodes(
       })
     },
     async place(count, desired, ids = []) {
-      const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
-      const live = await listNodes(metadata)
-      const nodes = live.filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
+      const nodes = await availableNodes(metadata, desired)
       const existing = known?.all() ?? (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
       const places = spread(nodes, existing, count, desired.replicas, desired.home)
       for (const [i, id] of ids.entries()) known?.add(id, places[i]!)
       return places
     },
+    countNodes: async desired => (await availableNodes(metadata, desired)).length,
   }
+}
+
+async function availableNodes(metadata: Metadata, desired: PlacementRecord): Promise<NodeRecord[]> {
+  const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
+  return (await listNodes(metadata)).filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
 }
 
 function noNodeFor({ pool, zones }: PlacementRecord): string {
@@ -216,19 +222,45 @@ export async function partitionChanges(
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
   const entries = await Promise.all(records.map(({ id }) => metadata.get(partitionKey(id))))
   const missing = records.filter((_, i) => !entries[i]).map(({ id }) => id)
-  const places = missing.length === 0 ? [] : await placeNew(metadata, placement, table, missing)
+  const places = await placeForks(metadata, placement, table, missing)
+  const others = missing.filter(id => !places.has(id))
+  const placed = others.length === 0 ? [] : await placeNew(metadata, placement, table, others)
+  for (const [i, id] of others.entries()) places.set(id, { replicas: placed[i]! })
   const guards = records.map(({ id }, i) => ({ key: partitionKey(id), version: entries[i]?.version ?? 0 }))
   const puts = records.map((record, i) => {
     const entry = entries[i]
-    const where = entry ? whereOf(parsePartition(entry.value)) : { replicas: places.shift()! }
+    const where = entry ? whereOf(parsePartition(entry.value)) : places.get(record.id)!
     return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
   })
   return { guards, puts }
 }
 
+/** The children of a fork begin on their parent's nodes. Each prefers another one as its leader, except in a home zone. */
+async function placeForks(
+  metadata: Metadata,
+  placement: Placement,
+  table: TableRecord,
+  ids: string[],
+): Promise<Map<string, Where>> {
+  const places = new Map<string, Where>()
+  const children = isFork(table.resharding) ? table.resharding!.children.filter(({ id }) => ids.includes(id)) : []
+  if (children.length === 0) return places
+  const { home } = await placement.desired(qualifiedName(table))
+  for (const [parent, own] of Map.groupBy(children, child => parentsOf(table, child)[0]!)) {
+    const entry = await metadata.get(partitionKey(parent))
+    // The table record has then changed too, so the commit fails.
+    const replicas = entry ? parsePartition(entry.value).replicas : []
+    for (const [i, { id }] of own.entries()) {
+      const first = home === undefined ? i % replicas.length : 0
+      places.set(id, { replicas: [...replicas.slice(first), ...replicas.slice(0, first)], isFork: true })
+    }
+  }
+  return places
+}
+
 /**
- * Chooses the nodes of a table's new partitions. INV-H4: the children of a split or merge take over acknowledged writes,
- * so they must not have fewer replicas than their parents. If too few nodes are available, they also get replicas on
+ * Chooses the nodes of a table's other new partitions. INV-H4: the children of a split or merge take over acknowledged
+ * writes, so they must not have fewer replicas than their parents. If too few nodes are available, they also get replicas on
  * their parents' nodes, although those are down or being drained. The partitions of a new index are treated alike.
  */
 async function placeNew(
@@ -252,13 +284,9 @@ function isKnown(schema: PartitionSchema | undefined, known: { schema?: Partitio
   return isDeepStrictEqual({ ...known.schema, version: schema.version }, schema)
 }
 
-/** Returns the members that placement, rebalancing and recovery own. */
-function whereOf({
-  replicas,
-  log,
-  halted,
-  move,
-  lead,
-}: PartitionRecord): Omit<PartitionRecord, 'id' | 'tableId' | 'schema'> {
-  return { replicas, ...(log && { log }), ...(halted && { halted }), ...(move && { move }), ...(lead && { lead }) }
+/** The members that placement, rebalancing and recovery own. */
+type Where = Omit<PartitionRecord, 'id' | 'tableId' | 'schema'>
+
+function whereOf({ id: _, tableId: __, schema: ___, ...where }: PartitionRecord): Where {
+  return where
 }

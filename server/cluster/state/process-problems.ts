@@ -12,12 +12,14 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from './lease-keeper.ts'
 
 export type ProcessProblem = {
-  reason: 'ProcessStarved' | 'LogSyncSlow' | 'FileSyncSlow' | 'LogUnreachable'
-  level: 'risk'
+  reason: 'ProcessStarved' | 'LogSyncSlow' | 'FileSyncSlow' | 'LogUnreachable' | 'SplitBlocked'
+  level: 'risk' | 'note'
   what: string
   doing: string
   /** The storage node to which the process belongs. It is empty for an API server. */
-  nodes: string[]
+  nodes?: string[]
+  /** The controller's problems concern a table instead. */
+  table?: string
 }
 
 type ProcessRecord = { problems: ProcessProblem[]; expiresAt: number }

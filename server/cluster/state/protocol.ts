@@ -24,6 +24,8 @@ const REVISIONS = {
   'quorum reports': 8,
   /** API servers decode entries for backups and archives. */
   'entries with cells': 9,
+  /** Splits clone their parents, several at once, and the table of client tokens is split too. */
+  forks: 10,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

@@ -93,6 +93,8 @@ export type PartitionRecord = {
   log?: string
   /** Why no replica serves until recovery has chosen one history (INV-R10). */
   halted?: string
+  /** The partition began as a clone of its parent's store, so its log does not have all of its rows (INV-G4). */
+  isFork?: true
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }
@@ -116,6 +118,8 @@ export type LeaderRecord = {
   closed: boolean
   /** The final state of a split or merged partition. It is set when the children have all of its rows. */
   sealed?: HandedOver
+  /** The child of a fork may take over (INV-H5). */
+  isReady?: true
 }
 
 /** The values of a key under `CREATED_FILES` before and after the file is created. */
@@ -168,6 +172,10 @@ export function tableKey(realm: Realm, name: string): string {
 /** This key holds the record of the hidden table of client tokens (cluster/router/idempotency-tokens.ts). */
 export function tokensKey({ account, region }: Realm): string {
   return `${SYSTEM_TABLES}${account}/${region}/tokens`
+}
+
+export function isTokensKey(key: string): boolean {
+  return key.startsWith(SYSTEM_TABLES) && key.endsWith('/tokens')
 }
 
 export function partitionKey(id: string): string {

@@ -27,6 +27,12 @@ export type ReplicaReport = {
   received?: number
   /** The free bytes on the node's disk. It is undefined in memory mode. */
   room?: number
+  /** The recent share of the time in which the request thread of the replica's process has worked. */
+  busy?: number
+  /** A split copies the files of this replica for each child. */
+  lacksHardLinks?: boolean
+  /** The files have rows that are being deleted, as after a split. `bytes` includes those that are shared. */
+  hasDeadRows?: boolean
   /** The age of the oldest unpublished change. Only leaders that publish changes report it. */
   publishLagMs?: number
   reason?: string
@@ -85,14 +91,6 @@ export function reached(reports: Reports, partition: string, holders: string[]):
 /** Tells whether the replica serves and has caught up with `end`, the result of `reached`. */
 export function isHealthy(report: ReplicaReport | undefined, end: Position): boolean {
   return report !== undefined && isServing(report) && end - report.applied <= SMALL_LAG
-}
-
-/**
- * Tells whether the disk has room for a split. The children hold all rows while the parent remains (for a day if the
- * table has a stream), and writes continue.
- */
-export function hasRoom(report: ReplicaReport | undefined): boolean {
-  return report?.room === undefined || report.room > 2 * report.bytes
 }
 
 /** Returns the error that keeps the replica from serving, if there is one. */

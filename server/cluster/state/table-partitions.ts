@@ -47,8 +47,23 @@ export function childrenOf({ resharding }: TableRecord, index: string | undefine
   return resharding && resharding.index === index ? resharding.children : []
 }
 
+export function isFork(resharding: Resharding | undefined): boolean {
+  return resharding?.forksUntil !== undefined
+}
+
+export function overlaps(a: PartitionSlice, b: PartitionSlice): boolean {
+  return a.from < b.to && b.from < a.to
+}
+
+/** Returns the parents from which a child of the split or merge in progress gets its rows. */
+export function parentsOf(table: TableRecord, child: PartitionSlice): string[] {
+  const { parents, index } = table.resharding!
+  const { partitions } = table.globalIndexes.find(({ id }) => id === index) ?? table
+  return partitions.filter(slice => overlaps(slice, child) && parents.includes(slice.id)).map(({ id }) => id)
+}
+
 /** A partition record without its placement. */
-type Unplaced = Omit<PartitionRecord, 'replicas' | 'move' | 'lead'>
+type Unplaced = Pick<PartitionRecord, 'id' | 'tableId' | 'schema'>
 
 /** Returns the records of all partitions that the table should have now. */
 export function partitionRecords(table: TableRecord): Unplaced[] {
@@ -56,7 +71,7 @@ export function partitionRecords(table: TableRecord): Unplaced[] {
   const own = [
     ...partitions.map(slice => ({ id: slice.id, tableId, schema: currentSchema(table, slice) })),
     ...retired.map(slice => ({ id: slice.id, tableId, schema: retiredSchema(table, slice) })),
-    ...childrenOf(table, undefined).map(({ id }) => ({ id, tableId, schema: fillingSchema(table) })),
+    ...childrenOf(table, undefined).map(slice => ({ id: slice.id, tableId, schema: fillingSchema(table, slice) })),
   ]
   if (table.status === 'DELETING') return own
   return [...own, ...table.globalIndexes.flatMap(index => indexPartitionRecords(table, index))]
@@ -72,12 +87,8 @@ function indexPartitionRecords(table: TableRecord, index: GlobalIndexRecord): Un
   const children = index.status === 'DELETING' ? [] : childrenOf(table, index.id)
   return [
     ...index.partitions.map(slice => recordOf(slice.id, indexSchema(table, index, slice))),
-    ...children.map(({ id }) =>
-      recordOf(id, {
-        ...indexPartitionSchema(table, index),
-        filling: true,
-        sources: table.resharding!.parents,
-      }),
+    ...children.map(child =>
+      recordOf(child.id, { ...indexPartitionSchema(table, index), filling: true, sources: parentsOf(table, child) }),
     ),
   ]
 }
@@ -165,25 +176,20 @@ function partitionSchema(table: TableRecord, { base }: Pick<PartitionSlice, 'bas
 
 /** Returns an index's partitions without their split state, which every table partition would otherwise copy. */
 function routeOf({ partitions }: GlobalIndexRecord): PartitionSlice[] {
-  if (partitions.every(({ told }) => told === undefined)) return partitions
-  return partitions.map(({ consumed: _, told: __, ...place }) => place)
+  if (partitions.every(({ told, scope }) => told === undefined && scope === undefined)) return partitions
+  return partitions.map(({ consumed: _, told: __, scope: ___, ...place }) => place)
 }
 
 /** Returns the schema of a table partition, which may be the parent of a split or merge. */
 function currentSchema(table: TableRecord, slice: PartitionSlice): PartitionSchema {
   const schema = partitionSchema(table, slice)
-  const { resharding } = table
-  const isParent = resharding && resharding.phase !== 'making' && resharding.parents.includes(slice.id)
-  return isParent ? parentSchema(schema, resharding) : schema
+  return parentSchema(schema, slice, table.resharding) ?? schema
 }
 
 function indexSchema(table: TableRecord, index: GlobalIndexRecord, slice: PartitionSlice): PartitionSchema | undefined {
-  const { id, base, consumed } = slice
+  const { base, consumed } = slice
   const schema = { ...indexPartitionSchema(table, index), ...(consumed && { base, consumed }) }
-  const { resharding } = table
-  const isParent = resharding && resharding.phase !== 'making' && resharding.parents.includes(id)
-  if (isParent) return parentSchema(schema, resharding)
-  return consumed || schema.index?.vector ? schema : undefined
+  return parentSchema(schema, slice, table.resharding) ?? (consumed || schema.index?.vector ? schema : undefined)
 }
 
 function indexPartitionSchema(table: TableRecord, { id }: GlobalIndexRecord): PartitionSchema {
@@ -192,10 +198,28 @@ function indexPartitionSchema(table: TableRecord, { id }: GlobalIndexRecord): Pa
   return { version: table.schemaVersion ?? 0, table: { ...keys, indexes: [] }, index, routes: {}, backfill: [] }
 }
 
-/** Makes a parent send all rows to its children, and seals it in the last phase. */
-function parentSchema(schema: PartitionSchema, { id, children, phase }: Resharding): PartitionSchema {
+/**
+ * Makes a parent fork, send its rows to its children, and seals it in the last phase. Returns undefined if the partition
+ * has no such work.
+ */
+function parentSchema(
+  schema: PartitionSchema,
+  slice: PartitionSlice,
+  resharding: Resharding | undefined,
+): PartitionSchema | undefined {
+  if (!resharding?.parents.includes(slice.id)) return undefined
+  const { id, phase } = resharding
   const { routes, backfill, table } = schema
-  const handing = { ...schema, routes: { ...routes, [id]: children }, backfill: [...backfill, id], handing: id }
+  const children = resharding.children.filter(child => overlaps(child, slice))
+  const fork = isFork(resharding) ? { fork: { id, children } } : undefined
+  if (phase === 'making') return fork && { ...schema, ...fork }
+  const handing = {
+    ...schema,
+    ...fork,
+    routes: { ...routes, [id]: children },
+    backfill: [...backfill, id],
+    handing: id,
+  }
   return phase === 'filling' ? handing : { ...handing, table: withoutStreamAndTtl(table), sealed: true }
 }
 
@@ -209,15 +233,20 @@ function retiredSchema(table: TableRecord, slice: RetiredPartition): PartitionSc
     ...(archived && !slice.archived && { archived }),
     ...(base !== undefined && { base }),
     ...(!closing && { retired: true }),
+    ...(slice.emptied && { emptied: true }),
   }
   return { version, table: withoutStreamAndTtl(keys), routes: {}, backfill: [], ...kept, sealed: true, closing: true }
 }
 
 /** Returns the schema of a child being filled. Its parent still writes stream records and updates indexes. */
-function fillingSchema(table: TableRecord): PartitionSchema {
+function fillingSchema(table: TableRecord, child: PartitionSlice): PartitionSchema {
   const { version, table: keys, archived, closing } = partitionSchema(table, {})
   const kept = { ...(archived && { archived }), ...(closing && { closing }) }
-  return { version, table: withoutStreamAndTtl(keys), routes: {}, backfill: [], ...kept, filling: true }
+  const schema = { version, table: withoutStreamAndTtl(keys), routes: {}, backfill: [], ...kept, filling: true }
+  if (!isFork(table.resharding)) return schema
+  // A clone keeps its TTL index up to date, but deletes nothing yet.
+  const { stream: _, ...withTtl } = keys
+  return { ...schema, table: withTtl, sources: parentsOf(table, child) }
 }
 
 /** Turns off stream records and TTL deletion. */

@@ -9,12 +9,18 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
-import { CELL_FORMAT } from '../../engine/store/format.ts'
+import { CELL_FORMAT, FORK_FORMAT } from '../../engine/store/format.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 
 const INTERVAL_MS = 3000
+
+/** API servers announce no format, but a revision of the protocol. These formats need a rule, the oldest first. */
+const SERVER_RULES = [
+  { format: CELL_FORMAT, rule: 'entries with cells' },
+  { format: FORK_FORMAT, rule: 'forks' },
+] as const
 
 export type FormatUpgradeDeps = {
   clock: Clock
@@ -28,8 +34,8 @@ export type FormatUpgradeDeps = {
 
 export class FormatUpgrade extends Periodic {
   readonly #deps: FormatUpgradeDeps
-  /** API servers announce no format, but a revision of the protocol. */
-  #serversReadCells = false
+  /** The number of SERVER_RULES that all servers know. */
+  #knownRules = 0
 
   constructor(deps: FormatUpgradeDeps) {
     super(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
@@ -45,12 +51,15 @@ export class FormatUpgrade extends Periodic {
   agreed(holders: string[]): number | undefined {
     const formats = this.#deps.formats()
     if (!holders.every(node => formats.has(node))) return undefined
-    return Math.min(...formats.values(), this.#serversReadCells ? Number.POSITIVE_INFINITY : CELL_FORMAT - 1)
+    return Math.min(...formats.values(), (SERVER_RULES[this.#knownRules]?.format ?? Number.POSITIVE_INFINITY) - 1)
   }
 
   async #upgradeAll(): Promise<void> {
     // While the metadata is unavailable, the format stays as it is.
-    this.#serversReadCells ||= await isKnownEverywhere(this.#deps.metadata, 'entries with cells').catch(() => false)
+    for (const { rule } of SERVER_RULES.slice(this.#knownRules)) {
+      if (!(await isKnownEverywhere(this.#deps.metadata, rule).catch(() => false))) break
+      this.#knownRules += 1
+    }
     const newest = this.agreed([])!
     for (const hosted of this.#deps.hosted()) {
       const { id: partition, leader } = hosted

@@ -31,6 +31,7 @@ import { DiskHealth } from './disk-health.ts'
 import { RETRY_MS } from './election.ts'
 import { EndJournal } from './end-journal.ts'
 import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
+import { Forks } from './forks.ts'
 import { FormatUpgrade } from './format-upgrade.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 import { IdleFiles, type IdleLimits } from './idle-files.ts'
@@ -47,6 +48,7 @@ import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 import { shrinkerJobs } from './space/shrinker.ts'
 import { SpaceGuard } from './space/space-guard.ts'
+import { ThreadLoad } from './thread-load.ts'
 import { tokenCleanup } from './token-cleanup.ts'
 import { Turns } from './turns.ts'
 
@@ -61,6 +63,7 @@ type OwnDeps =
   | 'followers'
   | 'disk'
   | 'copies'
+  | 'forks'
   | 'conversion'
   | 'turns'
   | 'idleFiles'
@@ -107,6 +110,7 @@ export class PartitionHost {
   readonly #hosted: Assignments
   readonly #idleFiles: IdleFiles | undefined
   readonly #ends: EndJournal
+  readonly #load: ThreadLoad
   #unwatch: (() => void)[] = []
   #started = false
   #isReady = false
@@ -149,6 +153,7 @@ export class PartitionHost {
     const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
     this.#idleFiles = folder === undefined ? undefined : idleFiles
     this.#ends = new EndJournal(clock)
+    this.#load = new ThreadLoad(clock)
     this.scheduler = new Scheduler(deps)
     const own = {
       scheduler: this.scheduler,
@@ -159,6 +164,8 @@ export class PartitionHost {
       followers,
       disk,
       copies,
+      forks: new Forks({ ...deps, files }),
+      resources: () => ({ busy: this.#load.busy, volumeBytes: files.volumeBytes }),
       idleFiles,
     }
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
@@ -172,7 +179,7 @@ export class PartitionHost {
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
     for (const job of shrinkerJobs({ ...this.#deps, level: () => this.space.diskLevel })) this.addJob(job)
-    const isCopied = (partition: string) => (this.#hosted.get(partition)?.outgoingCopies ?? 0) > 0
+    const isCopied = (partition: string) => this.#hosted.get(partition)?.isCopied === true
     if (deps.encryption?.isEnabled)
       for (const job of reencryptionJobs({ ...deps.encryption.settings, logs, files, isCopied })) this.addJob(job)
     const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
@@ -216,7 +223,9 @@ export class PartitionHost {
   get isReady(): boolean {
     this.#isReady ||=
       this.#started &&
-      [...this.#hosted].every(each => each.replica || each.isStopped || each.isLockedOut || each.lacksLog)
+      [...this.#hosted].every(
+        each => each.replica || each.isStopped || each.isLockedOut || each.lacksLog || each.isUnborn,
+      )
     return this.#isReady
   }
 
@@ -285,13 +294,20 @@ export class PartitionHost {
   report(): ReplicaReport[] {
     const { files, logs } = this.#deps
     const { room } = files
+    const { busy } = this.#load
     const tasks = Map.groupBy(this.scheduler.reports(), ({ partition }) => partition)
     return [...this.#hosted].map(hosted => {
       const doubt = this.scrubber.disagreement(hosted.leader)
       const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
       const conversion = this.conversion.report(hosted.id)
-      const report = reportOf(hosted, files, { room, doubt, publishLagMs, logZone: logs.zoneOf?.(hosted.log.name) })
+      const report = reportOf(hosted, files, {
+        room,
+        busy,
+        doubt,
+        publishLagMs,
+        logZone: logs.zoneOf?.(hosted.log.name),
+      })
       const jobs = tasks.get(hosted.id)?.map(({ partition: _, ...job }) => job)
       return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }), ...(jobs && { jobs }) }
     })

@@ -14,6 +14,7 @@ import type { Lease } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
 import type { HostedDeps } from './deps.ts'
 import { type Candidate, Election, RETRY_MS } from './election.ts'
+import { AwaitsClone } from './forks.ts'
 import { allowDeletion, isBeingDeleted } from './leaderless-deletion.ts'
 import { Leadership } from './leadership.ts'
 import { IncomingTransfer } from './leadership-transfer.ts'
@@ -101,6 +102,11 @@ export class HostedPartition {
     return this.isStopped ? this.failure : undefined
   }
 
+  /** Whether this is the child of a split that is waiting for its store. */
+  get isUnborn(): boolean {
+    return this.#state.condition.kind === 'unborn'
+  }
+
   /** Whether the partition has a known leader. */
   get isLed(): boolean {
     return this.#election.isLedElsewhere || this.leader !== undefined
@@ -166,10 +172,15 @@ export class HostedPartition {
     return isWell && this.#deps.leaseKeeper.lease !== undefined && !this.#abstains && !this.#isNonMember
   }
 
-  /** Whether another process can take over without interrupting a copy, a transfer, a repair or re-encryption. */
+  /** Whether another process can take over without interrupting a copy, a split, a transfer, a repair or re-encryption. */
   get isMovable(): boolean {
     const isEncrypting = (this.replica?.encryption.progress?.phase ?? 'done') !== 'done'
-    return this.isAble && this.isLed && this.outgoingCopies === 0 && !this.arrival.finished && !isEncrypting
+    return this.isAble && this.isLed && !this.isCopied && !this.arrival.finished && !isEncrypting
+  }
+
+  /** Whether a copy for another node, or a clone for a split, shares the replica's files. */
+  get isCopied(): boolean {
+    return this.outgoingCopies > 0 || this.#deps.forks.has(this.id)
   }
 
   /** Resolves when the queued tasks are done. */
@@ -398,7 +409,10 @@ export class HostedPartition {
   async #open(): Promise<void> {
     const room = this.#deps.idleFiles.makeRoom()
     if (room) await room
-    const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal)
+    const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal).catch(error => {
+      if (!(error instanceof AwaitsClone)) throw error
+    })
+    if (!replica) return this.#step({ kind: 'no-clone' })
     this.log.opened(replica)
     replica.onDamage = error => this.#queueFailure(error)
     if (replica.progress.applied > 0) this.#election.delay.opened()
@@ -451,6 +465,7 @@ export class HostedPartition {
   async #remove(isGone: boolean): Promise<void> {
     const { leaseKeeper, followers, clock } = this.#deps
     followers.forget(this.id)
+    this.#deps.forks.forget(this.id)
     const signal = abortedWhen(() => this.#state.ownership === 'closed')
     await retryUntilAborted(clock, { pauseMs: RETRY_MS, signal }, async () => {
       await removePartition(this.id, this.replica, isGone, this.#deps)

@@ -12,7 +12,7 @@ export type Holder =
   | { kind: 'own'; isClosed?: true }
   | { kind: 'other'; node: string; isServing: boolean }
 
-export type Report = Pick<LeaderRecord, 'epoch' | 'schemaVersion' | 'built' | 'closed'>
+export type Report = Pick<LeaderRecord, 'epoch' | 'schemaVersion' | 'built' | 'closed' | 'isReady'>
 
 const NOT_READY: Report = { epoch: 0, schemaVersion: 0, built: [], closed: false }
 

@@ -8,6 +8,7 @@ import { LogLost } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import { recordedEnd } from '../state/log-ends.ts'
 import { holdersOf, type PartitionRecord } from '../state/records.ts'
+import { untilReady } from './child-readiness.ts'
 import type { HostedDeps } from './deps.ts'
 import { inTime, type Standing, standingsOf } from './furthest-replica.ts'
 import { LeaderKey } from './leader-key.ts'
@@ -217,6 +218,7 @@ export class Leadership {
     this.#transfer.forget()
     this.#hooks.leads()
     const { deposed, interrupted } = this.#hooks
-    this.#adoption = new SchemaAdoption(leader, lease, this.key, { logger, deposed, interrupted })
+    const ofChild = this.#record.isFork && { untilReady: () => untilReady(() => this.#record, replica, this.#deps) }
+    this.#adoption = new SchemaAdoption(leader, lease, this.key, { logger, deposed, interrupted, ...ofChild })
   }
 }

@@ -1,4 +1,4 @@
-/** Opens a node's replica from its own file, from the log, or from a copy of another replica's file. */
+/** Opens a node's replica from its own file, from the log, from its parent's clone, or from a copy of another replica's file. */
 
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Distance } from '../../base/network-timeouts.ts'
@@ -13,6 +13,7 @@ import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
 import type { Conversion } from './conversion.ts'
 import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
+import { AwaitsClone, type Forks } from './forks.ts'
 import { standingsOf } from './furthest-replica.ts'
 import type { PartitionFiles } from './partition-files.ts'
 import { receiveSnapshot } from './snapshot-transfer.ts'
@@ -23,6 +24,7 @@ export type OpenReplicaDeps = ReplicaDeps &
     files: PartitionFiles
     followers: FollowerProgress
     copies: CopyQueue
+    forks: Forks
     conversion: Conversion
     encryption?: TableKeys
     /** Returns the format of a new file of a partition on the nodes `holders`. */
@@ -40,7 +42,7 @@ const NO_SOURCE =
 
 /**
  * Opens a replica. A new partition starts empty; an existing one must survive in its file, its log or another replica.
- * Errors: FatalError if it is lost or damaged; others if the log or the other replicas are unreachable.
+ * Errors: AwaitsClone; FatalError if it is lost or damaged; others if the log or the other replicas are unreachable.
  */
 export async function openReplica(
   record: PartitionRecord,
@@ -67,10 +69,11 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     deps.logger.warn({ partition: id, path }, 'a file from before a recovery is replaced, and kept under this name')
   }
   if (record.halted && (await files.isAbsent(id))) throw new LogLost(record.halted)
+  if (record.isFork && (await files.isAbsent(id))) await inherit(record, deps, signal)
   await files.begin(id)
   if (!replicas.includes(node)) await join(record, deps, signal)
   else if ((await files.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
-    if (isAlone) throw new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
+    if (isAlone) throw missing(path)
     await copy(id, replicas, deps, signal)
   }
   const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
@@ -83,6 +86,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     followers: () => followers.durable(id),
     creates: deps.newFormat(holdersOf(record)),
     isLed: () => deps.isLed(id),
+    clones: path === ':memory:' ? undefined : deps.forks.clonesOf(id),
     keyring:
       keyring && (async (ofFile?: WrappedKeys) => (ofFile ? encryption!.keyring(record.tableId, ofFile) : keyring)),
   }
@@ -103,6 +107,31 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   return replica
 }
 
+/** INV-G4: the log of a split's child lacks the inherited rows, so its store is never created empty. */
+async function inherit(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
+  const { id, replicas, schema } = record
+  const { files, forks, logs } = deps
+  if (!(await forks.inherit(record))) {
+    const isAlone = holdersOf(record).length === 1
+    // The controller gives up a split whose children get no store.
+    if (schema?.filling && (isAlone || !(await sourceOf(id, replicas, deps)))) throw new AwaitsClone()
+    await files.begin(id)
+    // This reports a lost log, which a recovery must know of.
+    await logs.open(logOf(record), 0)
+    if (isAlone) throw missing(files.path(id))
+    await copy(id, replicas, deps, signal)
+  }
+  forks.forget(id)
+}
+
+function missing(path: string): FatalError {
+  return new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
+}
+
+async function sourceOf(partition: string, replicas: string[], deps: OpenReplicaDeps): Promise<string | undefined> {
+  return (await standingsOf(partition, replicas, deps)).find(({ isStopped }) => !isStopped)?.node
+}
+
 /** A joining replica copies a file, which is less work than replaying the whole log. */
 async function join(
   { id, replicas, log = id }: PartitionRecord,
@@ -117,7 +146,7 @@ async function join(
 async function copy(partition: string, replicas: string[], deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
   const { files, copies, logger } = deps
   await copies.turn(signal, async () => {
-    const node = (await standingsOf(partition, replicas, deps)).find(({ isStopped }) => !isStopped)?.node
+    const node = await sourceOf(partition, replicas, deps)
     if (!node) throw new Error(NO_SOURCE)
     logger.warn({ partition, node }, 'this replica copies the file of another one')
     await receiveSnapshot(partition, copies.from(node, partition, signal), files)

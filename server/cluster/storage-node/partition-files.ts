@@ -22,6 +22,8 @@ const ASIDE = '.stopped'
 const OUTGOING = '.outgoing'
 /** The suffix of an unfinished conversion. Earlier versions do not start if a folder has one of the suffixes of copies. */
 const CONVERTING = '.converting'
+/** The suffix of a parent's clone, until the child of the split takes it. */
+const CLONE = '.clone'
 /** The suffixes of the files that belong to a SQLite file. It comes last, because it is worthless without its WAL. */
 const SQLITE_PARTS = ['-wal', '-shm', '']
 
@@ -40,6 +42,8 @@ export class PartitionFiles {
   readonly #engine: Engine
   readonly #bytes = new Map<string, number>()
   #room: number | undefined
+  #volumeBytes: number | undefined
+  #hasHardLinks: boolean | undefined
   #copies = 0
 
   /** `folder` is undefined for in-memory partitions. */
@@ -86,6 +90,10 @@ export class PartitionFiles {
     return `${this.path(partition)}.${++this.#copies}${OUTGOING}`
   }
 
+  clone(parent: string, child: string): string {
+    return `${this.path(parent)}.${child}${CLONE}`
+  }
+
   /** Returns a new path for the result of a conversion. */
   converting(partition: string): string {
     return `${this.path(partition)}.${++this.#copies}${CONVERTING}`
@@ -94,6 +102,16 @@ export class PartitionFiles {
   /** The free bytes beyond the reserve, as last measured. It is undefined for in-memory partitions. */
   get room(): number | undefined {
     return this.#room
+  }
+
+  /** The size of the disk, as last measured. */
+  get volumeBytes(): number | undefined {
+    return this.#volumeBytes
+  }
+
+  /** Whether a clone takes as much space as its original. It is false until the disk has been measured. */
+  get lacksHardLinks(): boolean {
+    return this.#hasHardLinks === false
   }
 
   /** Throws NoRoom if only the reserve is left. */
@@ -127,6 +145,8 @@ export class PartitionFiles {
   async #measureRoom(): Promise<void> {
     const { size, free } = await this.fileSystem.space(this.#folder!)
     this.#room = Math.max(0, free - reserveOf(size))
+    this.#volumeBytes = size
+    this.#hasHardLinks ??= await this.fileSystem.hasHardLinks?.(this.outgoing(`links-${process.pid}`))
   }
 
   /** Returns the total and available bytes of the disk, or undefined for in-memory partitions. */
@@ -140,6 +160,17 @@ export class PartitionFiles {
     const state = store.reader.state()
     await store.abandon()
     return state
+  }
+
+  /** Changes a closed store durably. Errors: those of `Store.open`, of `change` and of the disk. */
+  async change(path: string, partition: string, change: (store: Store) => void): Promise<void> {
+    const store = await Store.open(this.#engine, path, partition, { maxFormat: this.maxFormat })
+    try {
+      change(store)
+      await store.checkpoint()
+    } finally {
+      await store.abandon()
+    }
   }
 
   /** Works like `inspect` for a SQLite file. It takes a thread of its own, because a conversion may be running. */
@@ -323,5 +354,5 @@ export class PartitionFiles {
 }
 
 function isCopy(file: string): boolean {
-  return [INCOMING, OUTGOING, CONVERTING].some(suffix => file.includes(suffix))
+  return [INCOMING, OUTGOING, CONVERTING, CLONE].some(suffix => file.includes(suffix))
 }

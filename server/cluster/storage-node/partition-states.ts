@@ -24,6 +24,8 @@ export type Ownership =
 export type Condition =
   /** The next reconciliation opens the file. */
   | { kind: 'unopened'; failure?: Failure }
+  /** The child of a split has no store yet. The next reconciliation looks for its parent's clone again. */
+  | { kind: 'unborn'; failure?: undefined }
   /** A task opens, creates or copies the file. */
   | { kind: 'opening'; failure?: Failure }
   /** It leads or follows, as the leader key says. */
@@ -106,6 +108,7 @@ export type Step =
   /** The end of the ownership has interrupted an action. */
   | { kind: 'cancelled' }
   | { kind: 'opened'; replica: Replica }
+  | { kind: 'no-clone' }
   | { kind: 'file-closed' }
   /** A file whose sync has failed was closed without an error, and can be recovered. */
   | { kind: 'reopen' }
@@ -137,7 +140,7 @@ export type Effect =
 
 /** These actions take time, so only tasks perform them. The comments name the steps that they report. */
 export type Work =
-  /** `opened` */
+  /** `opened` or `no-clone` */
   | { kind: 'open' }
   /** `file-closed` */
   | { kind: 'close-file'; replica: Replica }

@@ -3,6 +3,8 @@
  *
  *     unopened    reconcile, reopen, deletion-considered -> opening
  *     opening     opened -> open                  failed, cancelled -> unopened
+ *                 no-clone -> unborn
+ *     unborn      reconcile -> opening
  *     open        file-closed -> unopened         failed for good -> stopped
  *     stopped     file-closed -> rebuilding
  *     rebuilding  repaired -> unopened
@@ -34,6 +36,8 @@ import {
 
 /** The interval between attempts to rebuild a stopped replica. */
 export const REPAIR_MS = 3000
+/** The interval at which the child of a split looks for its store. */
+const CLONE_MS = 100
 
 /** A node may shut down at any moment, and two changes of the record may both drop a partition. */
 const OWNERSHIP: Record<Ownership, Record<'leave' | 'drop' | 'close', Ownership> & { remove?: Ownership }> = {
@@ -87,7 +91,9 @@ const STEPS: { [C in Condition as C['kind']]: Row<C> & Required<Pick<Row<C>, 'fa
     failed,
     cancelled: stay,
   },
+  unborn: { reconcile: () => open(undefined), remove, failed, cancelled: stay },
   opening: {
+    'no-clone': () => [{ kind: 'unborn' }, retry(CLONE_MS)],
     opened: (_, facts, { replica }) => useLog({ kind: 'open', replica }, facts),
     failed,
     cancelled: ({ failure }) => [{ kind: 'unopened', failure }],

@@ -22,7 +22,7 @@ const DONE: StepResult = { more: false }
 export type ReencryptionDeps = {
   logs: LogStore
   files: PartitionFiles
-  /** Whether the partition's files are being copied to another node. */
+  /** Whether the partition's files are being copied to another node, or cloned for a split. */
   isCopied(partition: string): boolean
   bytesPerSecond: number
 }
@@ -61,7 +61,8 @@ function fileJobs({ files, isCopied }: ReencryptionDeps): Job<Replica>[] {
     ...COMMON,
     name: 'reencryption-compaction',
     lane: 'compaction',
-    isDue: replica => isInPhase(replica) && !compacted.has(replica.encryption.state!),
+    // Dead rows are not rewritten, and may have an earlier key (INV-E6).
+    isDue: replica => isInPhase(replica) && !replica.space.hasDeadRows && !compacted.has(replica.encryption.state!),
     async step(replica) {
       const state = replica.encryption.state!
       if (!(await files.hasRoomFor(replica.space.bytes)))

@@ -32,6 +32,7 @@ export function replicaRecovery(
         return { state: 'open', lacksLog, isDetached, hasRolledBack: log.hasRolledBack, ...replica.salvager.facts }
       }
       if (isStopped) return { state: 'stopped' }
+      if (hosted.isUnborn) return { state: 'empty', isNew: true }
       return lacksLog ? { state: 'empty', isNew: !(await files.isMissing(partition)) } : { state: 'opening' }
     },
 

@@ -6,12 +6,12 @@ import type { HostedPartition } from './hosted-partition.ts'
 import type { PartitionFiles } from './partition-files.ts'
 
 /** The fields that come from outside the hosted partition. */
-export type Known = Pick<ReplicaReport, 'room' | 'doubt' | 'publishLagMs' | 'logZone'>
+export type Known = Pick<ReplicaReport, 'room' | 'busy' | 'doubt' | 'publishLagMs' | 'logZone'>
 
 export function reportOf(
   hosted: HostedPartition,
   files: PartitionFiles,
-  { room, doubt, publishLagMs, logZone }: Known,
+  { room, busy, doubt, publishLagMs, logZone }: Known,
 ): ReplicaReport {
   const { id: partition, replica, failure } = hosted
   const { applied } = replica?.progress ?? { applied: 0 }
@@ -24,6 +24,9 @@ export function reportOf(
     bytes,
     ...(received > 0 && { received }),
     ...(room !== undefined && { room }),
+    ...(busy !== undefined && { busy }),
+    ...(files.lacksHardLinks && { lacksHardLinks: true }),
+    ...(replica?.space.hasDeadRows && { hasDeadRows: true }),
     ...(publishLagMs !== undefined && { publishLagMs }),
     ...(failure && { reason: failure.message }),
     ...(hosted.lacksLog && { lacksLog: true }),

@@ -12,6 +12,8 @@ export type SchemaAdoptionHooks = {
   deposed(): void
   /** Background work failed while this node still leads, so `perform` must be called again later. */
   interrupted(): void
+  /** Resolves with true when the child of a fork may take over, and is undefined for other partitions. */
+  untilReady?(): Promise<boolean>
 }
 
 export class SchemaAdoption {
@@ -21,6 +23,7 @@ export class SchemaAdoption {
   readonly #hooks: SchemaAdoptionHooks
   #built: string[] = []
   #closed = false
+  #isReady: true | undefined
   #sealed: HandedOver | undefined
   #reported = ''
   #lastReport: Promise<void> = Promise.resolve()
@@ -42,6 +45,7 @@ export class SchemaAdoption {
     if (schema) await this.#leader.adopt(schema)
     // Requests wait during sealing, so one report covers both the schema and the sealed position.
     if (!isSealed(schema) || this.#sealed) await this.#report()
+    if (this.#leader.isEstimated) this.#leader.recount().catch(error => this.#interrupted(error))
     const version = schema?.version ?? 0
     if (this.#version === version) return
     this.#version = version
@@ -51,7 +55,14 @@ export class SchemaAdoption {
 
   async #work(schema: PartitionSchema | undefined): Promise<void> {
     if (isSealed(schema)) return this.#handOver()
-    return schema?.closing ? this.#close() : this.#makeIndexes()
+    if (schema?.closing) return this.#close()
+    return schema?.filling ? this.#prepare() : this.#makeIndexes()
+  }
+
+  async #prepare(): Promise<void> {
+    if (this.#isReady || !(await this.#hooks.untilReady?.())) return
+    this.#isReady = true
+    await this.#report()
   }
 
   /** Reports a sealed partition once its successors have all of its rows. */
@@ -86,7 +97,14 @@ export class SchemaAdoption {
 
   async #writeReport(): Promise<void> {
     const { epoch, schemaVersion } = this.#leader
-    const report = { epoch, schemaVersion, built: this.#built, closed: this.#closed, sealed: this.#sealed }
+    const report = {
+      epoch,
+      schemaVersion,
+      built: this.#built,
+      closed: this.#closed,
+      sealed: this.#sealed,
+      isReady: this.#isReady,
+    }
     const text = JSON.stringify(report)
     if (text === this.#reported) return
     if (await this.#key.report(this.lease, report)) this.#reported = text

@@ -73,13 +73,15 @@ export type PartitionSlice = {
   consumed?: Record<string, number>
   /** The schema version that delivers `consumed`. */
   told?: number
+  /** The child of a fork keeps the ciphertexts of its ancestors, which are bound to the partition with this ID. */
+  scope?: string
 }
 
 /** A split or merge in progress, in which the children replace the parents. */
 export type Resharding = {
   id: string
   /**
-   * The children are created (making), rows are copied (filling), then writes pause for the remaining rows (sealing).
+   * The children are created (making), rows are sent (filling), then writes pause for the remaining rows (sealing).
    */
   phase: 'making' | 'filling' | 'sealing'
   /** The id of the global index that is resharded. It is absent for the table's own partitions. */
@@ -88,13 +90,24 @@ export type Resharding = {
   parents: string[]
   children: PartitionSlice[]
   since: number
+  /**
+   * This makes it a *fork*: each child is a clone of one parent, and only later writes are sent. A fork is given up if it
+   * has not reached sealing by this time.
+   */
+  forksUntil?: number
 }
 
 /**
  * A partition that its children (`heirs`) replaced at `since`. It is kept while its stream records, transaction
- * decisions or history are needed. `archived` is set once the point-in-time archive contains all of it.
+ * decisions or history are needed. `archived` is set once the point-in-time archive contains all of it. With
+ * `emptied`, it gives up its items.
  */
-export type RetiredPartition = PartitionSlice & { heirs: string[]; since: number; archived?: boolean }
+export type RetiredPartition = PartitionSlice & {
+  heirs: string[]
+  since: number
+  archived?: boolean
+  emptied?: boolean
+}
 
 export type LocalIndexRecord = {
   id: string

@@ -7,12 +7,12 @@
 
 import { invariant } from '../../base/invariant.ts'
 import { sequenceOf } from '../store/changes.ts'
-import { STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
+import { FORK_FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { AppliedState, Image } from '../store/rows.ts'
 import type { StoreWriter } from '../store/writer.ts'
 import { imagesOf, type ShownImages } from './changes.ts'
 import type { Effect, Entry, IndexChange } from './entry.ts'
-import { hasVectors, localIndexNumber, numbered, type PartitionSchema } from './schema.ts'
+import { hasVectors, localIndexNumber, newFork, numbered, type PartitionSchema } from './schema.ts'
 import { hasAllImages, lastChange } from './stream-records.ts'
 import { applyStep } from './transaction-steps.ts'
 
@@ -23,6 +23,9 @@ export const SCHEMA = 'schema'
 
 /** This document holds the `BackfillState` of the TTL index. */
 export const EXPIRIES = 'expiries'
+
+/** This document holds the position at which the latest fork began. */
+export const FORKED_AT = 'forked at'
 
 export function backfillDocument(index: string): string {
   return `backfill:${index}`
@@ -48,6 +51,8 @@ export function applyEntry(
       for (const [source, taken] of Object.entries(entry.schema.consumed ?? {})) writer.raiseConsumed(source, taken)
       applyStreams(writer, state.position + 1, entry, schema)
       if (schema?.table.replica && schema.table.replica.id !== entry.schema.table.replica?.id) writer.stamps.clear()
+      if (newFork(entry.schema, schema)) writer.saveDocument(FORKED_AT, state.position + 1)
+      if (entry.schema.emptied) writer.empty(state)
       return
     case 'write':
       applyWrite(writer, state, entry, bytes, schema)
@@ -67,6 +72,9 @@ export function applyEntry(
     case 'collect':
       writer.stamps.collect(entry)
       return
+    case 'recount':
+      writer.recount(state, entry.correction)
+      return
     case 'format':
       writer.raiseFormat(entry.format)
       return
@@ -81,6 +89,7 @@ function applySchema(writer: StoreWriter, schema: PartitionSchema): void {
   writer.saveDocument(SCHEMA, schema)
   if (hasVectors(schema)) writer.raiseFormat(VECTOR_FORMAT)
   if (schema.table.replica) writer.raiseFormat(STAMP_FORMAT)
+  if (schema.fork) writer.raiseFormat(FORK_FORMAT)
   for (const index of schema.table.indexes) {
     if (index.kind === 'LOCAL') writer.countLocal(localIndexNumber(schema.table, index.id), 0, 0)
   }

@@ -12,7 +12,16 @@ import { asBuffer, type Cipher, keyIdOf } from '../../ports/encryption/data-key.
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { LARGE_BYTES, packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
-import { CELL_FORMAT, checkFormat, ENCRYPTED, FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
+import type { Totals } from '../store/foreign-rows.ts'
+import {
+  CELL_FORMAT,
+  checkFormat,
+  ENCRYPTED,
+  FORK_FORMAT,
+  FORMAT,
+  STAMP_FORMAT,
+  VECTOR_FORMAT,
+} from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
@@ -75,6 +84,8 @@ export type EntryBody =
   | { kind: 'trim'; upTo: bigint; streams: string[] }
   /** Deletes some of the tombstones and outbox rows of a global table that are no longer needed. */
   | ({ kind: 'collect' } & Obsolete)
+  /** Adds to the estimated totals of a child what makes them exact; see engine/store/foreign-rows.ts. */
+  | { kind: 'recount'; correction: Totals }
   /** Raises the format of the log and the files; see engine/store/format.ts. */
   | { kind: 'format'; format: number }
   /** Carries the index rows produced by the entries of partition `source` up to `position`. */
@@ -160,6 +171,7 @@ function versionOf(body: EntryBody): number {
       if (body.effects.some(isStamped)) return STAMP_FORMAT
       return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
     case 'schema':
+      if (body.schema.fork || body.schema.emptied) return FORK_FORMAT
       if (body.schema.table.replica) return STAMP_FORMAT
       return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
     case 'feed':
@@ -168,6 +180,8 @@ function versionOf(body: EntryBody): number {
       return body.rows.some(isStamped) ? STAMP_FORMAT : 1
     case 'collect':
       return STAMP_FORMAT
+    case 'recount':
+      return FORK_FORMAT
     case 'expiries':
     case 'trim':
       return 3
@@ -202,6 +216,8 @@ function encodeBody(body: EntryBody, hasCells: boolean): unknown[] {
       return [body.upTo, body.streams]
     case 'collect':
       return [body.tombstonesBefore, body.outboxBefore]
+    case 'recount':
+      return body.correction.map(({ items, bytes }) => [items, bytes])
     case 'format':
       return [body.format]
     case 'feed':
@@ -235,6 +251,8 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | und
       return { kind, upTo: BigInt(body[0] as bigint | number), streams: body[1] as string[] }
     case 'collect':
       return { kind, tombstonesBefore: body[0] as number, outboxBefore: body[1] as number }
+    case 'recount':
+      return { kind, correction: (body as [number, number][]).map(([items, bytes]) => ({ items, bytes })) }
     case 'format':
       return { kind, format: body[0] as number }
     case 'feed': {

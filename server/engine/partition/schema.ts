@@ -16,12 +16,19 @@ export type PartitionSchema = {
   closing?: boolean
   /** During a split or merge, this key of `routes` names the children that receive all rows. */
   handing?: string
+  /**
+   * The partition is the parent of a split. Each replica clones its store for the children at the entry that first has
+   * this `id`. `handing` then sends them only the later writes.
+   */
+  fork?: Fork
   /** The partition is a child that is still receiving rows. It serves no requests yet. */
   filling?: boolean
   /** The children are taking over. The rows never change again, and no requests are served. */
   sealed?: boolean
   /** The children have taken over. The partition still answers for the client tokens of transactions it decided. */
   retired?: boolean
+  /** A retired partition gives up its items, because their files are shared with its children. It keeps its stream. */
+  emptied?: boolean
   /** This offset is added to log positions, so that sequence numbers continue after those of the parents. */
   base?: number
   /** The global index of a partition that holds vectors or takes part in a split or merge. `table` then has no indexes. */
@@ -30,6 +37,13 @@ export type PartitionSchema = {
   sources?: string[]
   /** The log positions that the parents had received, by source partition. */
   consumed?: Record<string, number>
+}
+
+export type Fork = { id: string; children: PartitionSlice[] }
+
+/** Returns the fork that begins when `schema` replaces `before`. */
+export function newFork(schema: PartitionSchema, before: PartitionSchema | undefined): Fork | undefined {
+  return schema.fork?.id === before?.fork?.id ? undefined : schema.fork
 }
 
 /** Converts a log position to the position used in sequence numbers. */

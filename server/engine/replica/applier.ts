@@ -47,6 +47,8 @@ export class BrokenChain extends InvariantViolation {}
 export class Applier {
   /** Is called with the entries that a partition of a vector index has applied. */
   onVectors: (entries: ApplicableEntry[]) => void = () => {}
+  /** Is called right after an entry that begins or ends a fork, before the next one is applied. */
+  onFork: (schema: PartitionSchema, before: PartitionSchema | undefined) => void = () => {}
   readonly #clock: Clock
   #isStalled = false
   /** The last entry that a leader may have acknowledged from the log alone, after its file had failed. */
@@ -176,10 +178,19 @@ export class Applier {
   }
 
   /**
-   * Applies entries atomically. Call it within `whenReady`. After an error the state is unchanged.
+   * Applies entries. Call it within `whenReady`. After an error the state is unchanged, or ends at a schema entry.
    * Errors: InvariantViolation if they do not continue the state; those of reading the store.
    */
   apply(entries: ApplicableEntry[]): void {
+    const before = this.#schema
+    const at = entries.findIndex(({ entry }) => entry.kind === 'schema' && entry.schema.fork?.id !== before?.fork?.id)
+    if (at < 0) this.#applyAtomically(entries)
+    else this.#applyAtomically(entries.slice(0, at + 1), () => this.onFork(this.#schema!, before))
+    if (at >= 0 && at + 1 < entries.length) this.apply(entries.slice(at + 1))
+  }
+
+  /** `applied` is called before a commit can begin. */
+  #applyAtomically(entries: ApplicableEntry[], applied?: () => void): void {
     const { writer, encryption, tail } = this.#store
     const chain = this.#check(entries)
     const state = { ...this.#state }
@@ -199,6 +210,7 @@ export class Applier {
     this.#state = state
     this.#schema = schema
     this.#isStalled = false
+    applied?.()
     if (schema?.index?.vector) this.onVectors(entries)
     this.#commitIfFull()
     this.#store.keyspace.database.layers?.relieve()

@@ -148,6 +148,10 @@ export class Batches {
     if (!this.#closed) this.#reason = reasonOf(this.#schema)
   }
 
+  get acceptsChanges(): boolean {
+    return this.#reason === undefined
+  }
+
   /** Returns the error for a new change, or undefined if changes are accepted. */
   refusal(): NotLeading | undefined {
     return this.#reason === undefined ? undefined : new NotLeading(this.#reason)

@@ -11,8 +11,10 @@ import type { LogStore, Position } from '../../ports/log/log.ts'
 import type { Engine } from '../store/engines/engine.ts'
 import type { Store } from '../store/store.ts'
 import type { VectorThreads } from '../vectors/vector-threads.ts'
+import type { Clones } from './forks/parent.ts'
 import type { IndexPartitions } from './indexes/rows.ts'
 import type { RecentRequests } from './recent-requests.ts'
+import type { Resources } from './statistics.ts'
 import type { Peers } from './transactions/peers.ts'
 
 export type ReplicaDeps = {
@@ -28,6 +30,8 @@ export type ReplicaDeps = {
   /** The replicas of a process share these two. Without them, each leader schedules its own work. */
   scheduler?: Scheduler
   requests?: RecentRequests
+  /** Returns the state of the process, for the statistics of its leaders. */
+  resources?: () => Resources
   clock: Clock
   tracer: Tracer
   appends?: AppendMeter
@@ -52,6 +56,8 @@ export type ReplicaOptions = {
   savePosition?: (position: Position) => Promise<void>
   /** The last recorded position. Without it, an empty local log would continue from wherever an outdated file ends. */
   savedPosition?: Position
+  /** Without them, the partition is split by copying its rows. */
+  clones?: Clones
   /** Whether the partition has a known leader. */
   isLed?: () => boolean
   /** Returns the table's keyring, including the keys that the file names. Errors: KeyUnavailable. */

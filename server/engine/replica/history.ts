@@ -15,6 +15,7 @@ import type { LoggedEntry, PartitionLog, Position } from '../../ports/log/log.ts
 import type { Image } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
+import { NotLeading } from './errors.ts'
 import { GrowthRace } from './growth-race.ts'
 import { shareBefore } from './statistics.ts'
 
@@ -74,6 +75,7 @@ export class History {
     let answer: HistoryPage | undefined
     async function step({ maxBytes }: PageSize): Promise<StepResult> {
       const read = await store.items.scan({ ...ALL, after, maxBytes: Math.min(maxBytes, PAGE_BYTES) })
+      if (applier.schema?.emptied) throw new NotLeading('other partitions have taken over')
       const { rows, cut, bytes } = read()
       const last = rows.at(-1)
       const next = cut && last ? rowKey(applier.schema!.table.key, parseJson<Item>(last.json)) : undefined

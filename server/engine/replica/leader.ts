@@ -8,10 +8,12 @@ import type { Tracer } from '../../base/tracer.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
+import { FORKED_AT } from '../partition/apply.ts'
 import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/command.ts'
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
+import { FORK_FORMAT } from '../store/format.ts'
 import type { Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { RowTable } from '../store/tables/item-table.ts'
@@ -19,6 +21,7 @@ import type { Applier } from './applier.ts'
 import { Batches, type Shortage } from './batches.ts'
 import { BulkPuts } from './bulk-puts.ts'
 import { NotLeading } from './errors.ts'
+import { recount } from './forks/recount.ts'
 import { History } from './history.ts'
 import { build, type IndexBuildDeps } from './indexes/index-build.ts'
 import { IndexReceiver } from './indexes/receiver.ts'
@@ -30,7 +33,7 @@ import { checkServing, LeaderLease } from './read-guard.ts'
 import { RecentRequests } from './recent-requests.ts'
 import { Replication } from './regions/replication.ts'
 import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
-import { type PartitionStatistics, shareBefore, statisticsOf } from './statistics.ts'
+import { type PartitionStatistics, type Resources, shareBefore, statisticsOf } from './statistics.ts'
 import { Changes } from './streams/changes.ts'
 import { Expiries } from './streams/ttl.ts'
 import { Locks } from './transactions/locks.ts'
@@ -50,6 +53,9 @@ export type LeaderDeps = {
   peers: Peers
   scheduler?: Scheduler
   requests?: RecentRequests
+  resources?: () => Resources
+  /** Whether the replicas have files that a split can clone. */
+  hasClones?: boolean
   clock: Clock
   tracer: Tracer
   appends?: AppendMeter
@@ -82,6 +88,7 @@ export class Leader {
   readonly #load: LoadSampler
   readonly #buildDeps: IndexBuildDeps
   readonly #sealDeps: SealDeps
+  #recounting: Promise<void> | undefined
   #stopped = false
   #stopReason = ''
 
@@ -123,8 +130,8 @@ export class Leader {
     })
     const { maxFormat, encryption } = store
     this.#senders = new IndexSenders({ log, indexes, clock, logger, maxFormat, encryption }, partition)
-    const sealed = () => this.#batches.isSealed
-    this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, sealed })
+    const proposed = { sealed: () => this.#batches.isSealed, table: () => this.#batches.table }
+    this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, ...proposed })
     this.#batches = new Batches(store, this.#pipeline, clock, this.#lease, applier.schema)
     this.#locks = new Locks(clock)
     this.#writes = new Writes(this.#batches, this.#locks, tracer)
@@ -292,8 +299,27 @@ export class Leader {
   }
 
   statistics(): PartitionStatistics {
-    const statistics = statisticsOf(this.#deps.applier, this.#deps.store, this.#load, this.leads)
-    return this.#senders.lags ? { ...statistics, indexesLag: true } : statistics
+    const { applier, store, requests, resources, hasClones } = this.#deps
+    return {
+      ...statisticsOf(applier, store, this.#load, this.leads),
+      ...(this.#senders.lags && { indexesLag: true }),
+      ...(this.isEstimated && { isEstimated: true }),
+      ...(hasClones && this.format >= FORK_FORMAT && { canFork: true }),
+      ...(requests && resources && { process: { ...resources(), requests: requests.count } }),
+    }
+  }
+
+  /** Whether this is the child of a split, and its totals are not counted yet. */
+  get isEstimated(): boolean {
+    return this.#deps.store.foreign.uncounted !== undefined
+  }
+
+  /** Resolves when the totals are exact, or this leader has stopped. Errors: NotLeading; those of the disk. */
+  recount(): Promise<void> {
+    // The totals of a sealed partition are of no use, and it may give up its items at any time.
+    const signal = abortedWhen(() => this.#stopped || this.#batches.isSealed)
+    this.#recounting ??= recount({ ...this.#buildDeps, signal }).finally(() => (this.#recounting = undefined))
+    return this.#recounting
   }
 
   /** Estimates the part of the items that precede `key`. */
@@ -320,7 +346,7 @@ export class Leader {
 
   /** Returns the position up to which no index, backup or archive needs the log. */
   acknowledged(): Position {
-    return Math.min(this.#senders.acknowledged(), this.history.released())
+    return Math.min(this.delivered, this.history.released())
   }
 
   get log(): Pick<PartitionLog, 'bytesAfter' | 'pinnedAfter'> {
@@ -329,7 +355,11 @@ export class Leader {
 
   /** The position up to which the indexes, and the successors of a split or merge, have their rows. */
   get delivered(): Position {
-    return this.#senders.acknowledged()
+    const { applier, store } = this.#deps
+    // The children of a fork get their senders only when they have leaders.
+    const awaitsChildren = applier.schema?.fork !== undefined && applier.schema.handing === undefined
+    const acknowledged = this.#senders.acknowledged()
+    return awaitsChildren ? Math.min(acknowledged, store.reader.document<Position>(FORKED_AT)!) : acknowledged
   }
 
   /** Refuses growth and pauses backfills until it is called without a shortage. */

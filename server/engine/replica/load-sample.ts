@@ -2,12 +2,16 @@
 import { hashOfRow } from '../../data/codec/key.ts'
 import type { RecentRequests } from './recent-requests.ts'
 
-/** `requests` counts from this leader's start. `middle` is the median of recent hashes, once there are enough. */
-export type LoadSample = { requests: number; middle?: number }
+/**
+ * `requests` counts from this leader's start. Once there are enough recent hashes, `quantiles` divide them into equal
+ * parts, and `middle` is their median. Versions up to 0.4 report only that.
+ */
+export type LoadSample = { requests: number; middle?: number; quantiles?: number[] }
 
 /** Every nth request is sampled. */
 const EVERY = 16
 const SAMPLES = 128
+const QUANTILES = 32
 const HASH_SIZE = 4
 /** Reading this many bytes costs about as much as one more request. */
 const REQUEST_BYTES = 16 * 1024
@@ -45,6 +49,8 @@ export class LoadSampler {
 
   read(): LoadSample {
     if (this.#requests < EVERY * SAMPLES) return { requests: this.#requests }
-    return { requests: this.#requests, middle: this.#sample.toSorted()[SAMPLES / 2] }
+    const sorted = this.#sample.toSorted()
+    const quantiles = Array.from({ length: QUANTILES - 1 }, (_, at) => sorted[((at + 1) * SAMPLES) / QUANTILES]!)
+    return { requests: this.#requests, middle: sorted[SAMPLES / 2], quantiles }
   }
 }

@@ -3,6 +3,7 @@
 import { type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import { Waiters } from '../../ports/log/waiters.ts'
 import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
+import type { AppliedEnd } from './replica-progress.ts'
 
 /** Stands in for the log of a file that was opened without one. It never grows, and lets nothing be trimmed. */
 export class MissingLog implements PartitionLog {
@@ -37,7 +38,7 @@ export class MissingLog implements PartitionLog {
 /** Returns a stand-in if the log is lost and the file has entries to serve. Errors: LogLost; LogUnavailable. */
 export async function openLog(
   partition: string,
-  applied: Position,
+  { position: applied, chain }: AppliedEnd,
   { logs }: ReplicaDeps,
   options: ReplicaOptions,
 ): Promise<PartitionLog> {
@@ -48,7 +49,8 @@ export async function openLog(
   try {
     return await open()
   } catch (error) {
-    if (!(error instanceof LogLost) || applied === 0) throw error
+    // The child of a split has a hash, and rows, before its first entry.
+    if (!(error instanceof LogLost) || chain === '') throw error
     return new MissingLog(applied, open)
   }
 }

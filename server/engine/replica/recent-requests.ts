@@ -4,6 +4,8 @@ import type { Clock } from '../../base/clock.ts'
 const RECENT_MS = 250
 
 export class RecentRequests {
+  /** The number of requests since the process began. */
+  count = 0
   readonly #clock: Pick<Clock, 'monotonic'>
   #lastAt = Number.NEGATIVE_INFINITY
 
@@ -12,6 +14,7 @@ export class RecentRequests {
   }
 
   note(): void {
+    this.count += 1
     this.#lastAt = this.#clock.monotonic()
   }
 

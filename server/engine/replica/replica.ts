@@ -28,6 +28,7 @@ import { ReplicaEncryption } from './encryption.ts'
 import { NotLeading } from './errors.ts'
 import { openFile } from './file.ts'
 import { Follower } from './follower.ts'
+import { ForkParent } from './forks/parent.ts'
 import { Leader, type LeaderDeps, rowTableOf } from './leader.ts'
 import { applyTransfer, checkLogMatches, hashAt, replay, replaysTo, transferEntriesOf } from './log-recovery.ts'
 import { openLog } from './missing-log.ts'
@@ -52,6 +53,7 @@ export class Replica {
   readonly #store: Store
   readonly #log: PartitionLog
   readonly #applier: Applier
+  readonly #fork: ForkParent | undefined
   readonly #deps: ReplicaDeps
   readonly #options: ReplicaOptions
   readonly #vectors: ReplicaVectors
@@ -71,15 +73,18 @@ export class Replica {
     options: ReplicaOptions = {},
   ): Promise<Replica> {
     const store = await openFile(partition, path, deps, options)
+    const { clones } = options
+    const fork = clones && new ForkParent({ ...deps, partition, store, clones })
     try {
       const applier = new Applier(store, deps.clock)
-      const log = await openLog(partition, applier.state.position, deps, options)
+      if (fork) applier.onFork = (schema, before) => fork.changed(schema, before)
+      const log = await openLog(partition, applier.state, deps, options)
       await checkLogMatches(store, log, applier)
       await replay(store, log, applier, { waitsForDisk: true })
-      return new Replica(partition, store, log, applier, deps, options)
+      return new Replica(partition, store, log, applier, fork, deps, options)
     } catch (error) {
       // The log has the entries that were replayed.
-      await store.abandon()
+      await store.abandon().finally(() => fork?.removeClones())
       throw error
     }
   }
@@ -89,18 +94,20 @@ export class Replica {
     store: Store,
     log: PartitionLog,
     applier: Applier,
+    fork: ForkParent | undefined,
     deps: ReplicaDeps,
     options: ReplicaOptions,
   ) {
     this.partition = partition
     this.checkpoints = new ReplicaCheckpoint(store, applier, deps.clock, log.start() - 1)
     this.log = new ReplicaLog(partition, store, log, applier, deps.logger)
-    this.space = new ReplicaSpace(store, load => this.maintain(load))
+    this.space = new ReplicaSpace(store, applier)
     this.encryption = new ReplicaEncryption(store, applier, load => this.maintain(load))
     this.salvager = new Salvager(partition, store, applier, deps.clock)
     this.#store = store
     this.#log = log
     this.#applier = applier
+    this.#fork = fork
     this.#deps = deps
     this.#options = options
     store.loader.onStall = error => this.#leader?.break(error)
@@ -269,7 +276,7 @@ export class Replica {
   }
 
   #leaderDeps(lease: Pick<Lease, 'validUntil'>): LeaderDeps {
-    const { indexes, peers, scheduler, requests, clock, tracer, appends, logger } = this.#deps
+    const { indexes, peers, scheduler, requests, resources, clock, tracer, appends, logger } = this.#deps
     return {
       store: this.#store,
       log: this.#log,
@@ -280,6 +287,8 @@ export class Replica {
       peers,
       scheduler,
       requests,
+      resources,
+      hasClones: this.#fork !== undefined,
       clock,
       tracer,
       appends,
@@ -302,6 +311,10 @@ export class Replica {
   /** Searches a partition of a vector index with the same guarantees as `get`. */
   search(request: SearchRequest): Promise<Neighbour[]> {
     return this.#vectors.search(request)
+  }
+
+  get isLoadingVectors(): boolean {
+    return this.#vectors.isLoading
   }
 
   readonly #served = <T>(rows: T): T => {
@@ -408,7 +421,7 @@ export class Replica {
     // Whoever began the checkpoint gets its error.
     await this.#checkpointing?.catch(() => {})
     if (this.#closing) return this.#closing.catch(() => {})
-    this.#closing = closeStore()
+    this.#closing = closeStore().finally(() => this.#fork?.removeClones())
     await this.#closing
   }
 

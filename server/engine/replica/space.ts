@@ -1,14 +1,17 @@
 /** The disk space of a replica, and the work that frees it. */
+import { Cleanup } from '../store/cleanup.ts'
 import type { Store } from '../store/store.ts'
-import type { Maintain } from './deps.ts'
+import type { Applier } from './applier.ts'
 
 export class ReplicaSpace {
   readonly #store: Store
-  readonly #maintain: Maintain
+  readonly #applier: Applier
+  readonly #cleanup: Cleanup
 
-  constructor(store: Store, maintain: Maintain) {
+  constructor(store: Store, applier: Applier) {
     this.#store = store
-    this.#maintain = maintain
+    this.#applier = applier
+    this.#cleanup = new Cleanup(store)
   }
 
   /** The approximate size of the files. */
@@ -25,14 +28,19 @@ export class ReplicaSpace {
     return this.#store.garbage.reusableBytes
   }
 
-  /** Whether rows are left of a table that was cleared, as when TTL is turned off. */
-  get hasClearedRows(): boolean {
-    return this.#store.garbage.hasClearedRows
+  /** Whether rows are left of a split's parent, or of a table that was cleared, as when TTL is turned off. */
+  get hasDeadRows(): boolean {
+    return this.#cleanup.hasDeadRows
   }
 
-  /** Deletes up to `limit` of those rows. Errors: those of the disk. */
-  async sweep(limit: number): Promise<void> {
-    await this.#maintain(({ garbage }) => garbage.loadCleared(limit))
+  /** A split may still be given up while its children are filling. */
+  get isCleanupDue(): boolean {
+    return this.#cleanup.isDue && !this.#applier.schema?.filling
+  }
+
+  /** See `Cleanup.step`. */
+  cleanUp(rows: number): Promise<void> {
+    return this.#cleanup.step(rows)
   }
 
   /** See `Database.compact`. */

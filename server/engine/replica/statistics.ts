@@ -7,6 +7,9 @@ import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
 import type { LoadSample, LoadSampler } from './load-sample.ts'
 
+/** The state of a storage process. `busy` is the recent share of the time in which its request thread has worked. */
+export type Resources = { busy?: number; volumeBytes?: number }
+
 /** `local` has the size of each local index, by name. */
 export type PartitionStatistics = RowStatistics & {
   local: Record<string, RowStatistics>
@@ -17,6 +20,12 @@ export type PartitionStatistics = RowStatistics & {
   largeBytes?: number
   /** A leader sets this while it has rows that its global indexes have not received yet. */
   indexesLag?: true
+  /** The totals are a share of the parent's, until the child of a split has counted them. */
+  isEstimated?: true
+  /** All replicas can clone their stores for a split. Versions up to 0.4 report neither this nor `process`. */
+  canFork?: true
+  /** The leader's process. `requests` counts those of all its replicas. */
+  process?: Resources & { requests: number }
 }
 
 /** Estimates the part of the items that precede `key`, from 0 to 1, by assuming that their hashes are spread evenly. */

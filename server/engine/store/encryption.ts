@@ -15,6 +15,9 @@ import type { Tables } from './tables/tables.ts'
 /** The name of the setting that holds the `EncryptionState`. */
 export const ENCRYPTION_SETTING = 'encryption'
 
+/** The child of a split has this setting. It names the partition to which the ciphertexts of its line are bound. */
+const SCOPE_SETTING = 'scope'
+
 /** An encrypted file stores this state in the same transactions as its rows. */
 export type EncryptionState = {
   keys: WrappedKeys
@@ -59,13 +62,21 @@ export class FileEncryption {
   /** Sets the table's keyring, which must include the keys in `state`. */
   attach(keyring: Keyring): void {
     this.#keyring = keyring
-    this.#cipher = scoped(keyring, this.#partition)
+    this.#cipher = scoped(keyring, this.#tables.settings.get<string>(SCOPE_SETTING) ?? this.#partition)
+  }
+
+  /** Makes a clone of `parent` keep its ciphertexts valid. Its log has none of the parent's entries. */
+  inherit(parent: string): void {
+    const { settings } = this.#tables
+    settings.set(SCOPE_SETTING, settings.get(SCOPE_SETTING) ?? parent)
+    if (this.state?.position !== undefined) this.save({ ...this.state, position: 0 })
   }
 
   /** Starts to use a new key, in the transaction that stores its first ciphertext. */
   adoptKey(): void {
     if (!this.hasNewKey) return
-    const isEmpty = (this.#tables.get('state').get()?.[0] ?? 0) === 0
+    // The child of a split has a hash, and rows, before its first entry.
+    const isEmpty = !this.#tables.get('state').get()?.[1]
     const hasPlaintext = this.state?.hasPlaintext ?? !isEmpty
     this.save({ keys: this.#keyring!.wrapped!, phase: isEmpty ? 'done' : 'rows', hasPlaintext })
   }

@@ -28,13 +28,13 @@ export class ExpiryReader {
   }
 
   /**
-   * Returns the items after the cursor `after` that expire before `time`, ordered by time and key. A sweep begins with an
-   * empty key. Errors: those of `Loader`.
+   * Returns the items after the cursor `after` that expire before `time`, ordered by time and key, among the next `limit`
+   * rows. `next` is the cursor if more may follow. A sweep begins with an empty key. Errors: those of `Loader`.
    */
-  async due(after: Expiry, time: number, limit: number): Promise<Expiry[]> {
+  async due(after: Expiry, time: number, limit: number): Promise<{ items: Expiry[]; next?: Expiry }> {
+    const tables = this.#tables
     const isFirst = after.key.length === 0
-    const bounds = { after: [after.expires, after.key] }
-    return this.#tables.get('expiry').index.load(bounds, { rows: limit }, rows => {
+    return tables.get('expiry').index.load({ after: [after.expires, after.key] }, { rows: limit }, rows => {
       const due: Expiry[] = []
       let first: Rows['expiry'] | undefined
       for (const row of rows().take(limit)) {
@@ -43,7 +43,7 @@ export class ExpiryReader {
         due.push({ expires: row[1], key: Buffer.from(row[0]) })
       }
       if (isFirst) this.#next.set(nextOf((this.#from = after.expires), first))
-      return due
+      return { items: due.filter(({ key }) => tables.own.has(key)), next: due[limit - 1] }
     })
   }
 }

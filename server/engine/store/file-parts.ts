@@ -1,5 +1,6 @@
 /** What the readers and writers of one store share. */
 import type { FileEncryption } from './encryption.ts'
+import type { ForeignRows } from './foreign-rows.ts'
 import type { Garbage } from './garbage.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import type { Loader } from './keyspace/loader.ts'
@@ -13,4 +14,5 @@ export type FileParts = {
   encryption: FileEncryption
   written: WrittenKeys
   garbage: Garbage
+  foreign: ForeignRows
 }

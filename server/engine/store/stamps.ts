@@ -125,7 +125,11 @@ export class StampReader {
     })
   }
 
-  #timesOf([tombstone]: Iterable<Rows['stamp']>, outbox: Iterable<Rows['outbox']>): OldestTimes {
+  /** Tombstones behind a whole page of foreign ones wait for the cleanup. */
+  #timesOf(tombstones: Iterable<Rows['stamp']>, outbox: Iterable<Rows['outbox']>): OldestTimes {
+    const { own } = this.#parts.tables
+    const page = Iterator.from(tombstones).take(COLLECT_ROWS)
+    const tombstone = page.find(([key]) => own.has(key))
     const rows = Iterator.from(outbox).take(COLLECT_ROWS)
     const times = rows.filter(([last]) => last < this.head()).map(([, time]) => time)
     return { tombstone: tombstone?.[3] ?? Number.POSITIVE_INFINITY, outbox: Math.min(...times) }
@@ -157,7 +161,7 @@ export class StampWriter {
   collect({ tombstonesBefore, outboxBefore }: Obsolete): void {
     if (!hasStamps(this.#tables)) return
     const [stamps, outbox] = [this.#tables.get('stamp'), this.#tables.get('outbox')]
-    const tombstones = stamps.index.rows({ to: [tombstonesBefore] })
+    const tombstones = stamps.index.rows({ to: [tombstonesBefore] }).filter(([key]) => this.#tables.own.has(key))
     for (const row of tombstones.take(COLLECT_ROWS).toArray()) stamps.delete(row)
     const oldest = outbox.rows(removableOutbox(this.#tables)).take(COLLECT_ROWS).toArray()
     for (const row of oldest.slice(0, oldest.findLastIndex(([, time]) => time < outboxBefore) + 1)) outbox.delete(row)

@@ -11,6 +11,7 @@ import type { Database, Engine, Row } from './engines/engine.ts'
 import { ExpiryReader } from './expiries.ts'
 import { isDamage, unreadableFile } from './failure.ts'
 import type { FileParts } from './file-parts.ts'
+import { ForeignRows } from './foreign-rows.ts'
 import { checkFormat, FORMAT } from './format.ts'
 import { Garbage } from './garbage.ts'
 import { ItemEnds } from './item-ends.ts'
@@ -54,6 +55,7 @@ export class Store implements FileParts {
   readonly tables: Tables
   readonly encryption: FileEncryption
   readonly garbage: Garbage
+  readonly foreign: ForeignRows
   readonly written = new WrittenKeys()
   #usedAt = 0
 
@@ -78,7 +80,8 @@ export class Store implements FileParts {
     this.loader = new Loader(path, this.keyspace)
     this.tables = new Tables(this.keyspace, this.loader)
     this.encryption = new FileEncryption(this.keyspace, this.tables, partition)
-    this.garbage = new Garbage(this.keyspace, this.loader, this.tables)
+    this.garbage = new Garbage(this.keyspace, this.tables)
+    this.foreign = new ForeignRows(this.tables)
     this.reader = new StoreReader(this)
     this.items = new Items(this, this.reader)
     this.ends = new ItemEnds(this)
@@ -95,41 +98,54 @@ export class Store implements FileParts {
 
   /** Resolves when the changes so far survive the end of the process. Errors: those of the disk. */
   commit(): Promise<void> {
-    return this.keyspace.commit(() => {
-      const { tail } = this
-      if (tail?.hasPending) this.writer.transaction(() => tail.save())
-      this.garbage.save()
-    })
+    return this.keyspace.commit(() => this.#beforeSealing())
+  }
+
+  /**
+   * Commits the changes so far, and runs `work` before any later change reaches the database. The work must not reject.
+   * Errors: those of the disk; the work then runs when the commit is repeated.
+   */
+  commitThen(work: (database: Database) => Promise<void>): Promise<void> {
+    this.#beforeSealing()
+    this.keyspace.seal(work)
+    return this.commit()
+  }
+
+  #beforeSealing(): void {
+    const { tail } = this
+    if (tail?.hasPending) this.writer.transaction(() => tail.save())
+    this.garbage.save()
   }
 
   /** Commits and syncs. Errors: those of the disk. */
   sync(): Promise<void> {
-    return this.#afterCommit(database => database.sync())
+    return this.afterCommit(database => database.sync())
   }
 
   /** Makes the changes so far durable. Errors: those of the disk. */
   checkpoint(): Promise<void> {
-    return this.#afterCommit(database => database.checkpoint())
+    return this.afterCommit(database => database.checkpoint())
   }
 
   /** Creates a store at `to` that has the changes so far. Errors: those of the disk. */
   copy(to: string): Promise<void> {
-    return this.#afterCommit(database => database.copy(to))
+    return this.afterCommit(database => database.copy(to))
   }
 
   /** Commits and compacts; see `Database.compact`. Errors: those of the disk. */
   async compact(isThorough: boolean): Promise<void> {
     const compacted = this.garbage.compacting()
-    await this.#afterCommit(database => database.compact(isThorough))
+    await this.afterCommit(database => database.compact(isThorough))
     compacted()
   }
 
   /** See `Database.compactSlowSpan`. Errors: those of the disk. */
   compactSlowSpan(): Promise<boolean> {
-    return this.#afterCommit(database => database.compactSlowSpan())
+    return this.afterCommit(database => database.compactSlowSpan())
   }
 
-  async #afterCommit<T>(work: (database: Database) => Promise<T>): Promise<T> {
+  /** Runs `work` when the database has the changes so far. Errors: those of the disk. */
+  async afterCommit<T>(work: (database: Database) => Promise<T>): Promise<T> {
     await this.commit()
     this.keyspace.check()
     return work(this.keyspace.database).catch(error => {

@@ -7,11 +7,13 @@ import { ChangeWriter } from './changes.ts'
 import { itemCell } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
 import type { FileParts } from './file-parts.ts'
+import { addTotals, type Totals } from './foreign-rows.ts'
 import type { ItemEnds } from './item-ends.ts'
 import { FORMAT_SETTING } from './reader.ts'
 import type { AppliedState, Image } from './rows.ts'
 import { StampWriter } from './stamps.ts'
 import type { RowTable } from './tables/item-table.ts'
+import { NO_HASHES } from './tables/own-range.ts'
 import { TransactionWriter } from './transactions.ts'
 
 export class StoreWriter {
@@ -85,6 +87,34 @@ export class StoreWriter {
     const table = this.#parts.tables.get('local_statistics')
     const [, oldItems, oldBytes] = table.get(index) ?? [index, 0, 0]
     table.put([index, oldItems + items, oldBytes + bytes])
+  }
+
+  /** Makes the totals of a child exact; see foreign-rows.ts. */
+  recount(state: AppliedState, correction: Totals): void {
+    this.addToTotals(state, correction)
+    this.#parts.foreign.uncounted = undefined
+  }
+
+  addToTotals(state: AppliedState, [items, ...locals]: Totals): void {
+    state.items += items!.items
+    state.bytes += items!.bytes
+    for (const [number, { items, bytes }] of locals.entries()) this.countLocal(number, items, bytes)
+  }
+
+  totalsOf({ items, bytes }: AppliedState): Totals {
+    const locals = this.#parts.tables.get('local_statistics').rows()
+    return [{ items, bytes }, ...locals.map(([, items, bytes]) => ({ items, bytes }))]
+  }
+
+  /** Makes all items foreign. */
+  empty(state: AppliedState): void {
+    const { tables, foreign, written } = this.#parts
+    if (tables.own.isEmpty) return
+    const totals = this.totalsOf(state)
+    foreign.narrow(NO_HASHES)
+    this.recount(state, addTotals(totals, totals, -2))
+    this.#ends.forget()
+    written.addAll()
   }
 
   saveState({ position, chain, epoch, items, bytes }: AppliedState): void {

@@ -34,6 +34,8 @@ export type ArchiveRecord = {
   archived: Record<string, number>
   /** The successors of each split or merged partition. Their logs contain the later changes of its items. */
   heirs?: Record<string, string[]>
+  /** The `scope` of each successor that has one. */
+  scopes?: Record<string, string>
   /** Bytes of entries archived since the last base. */
   since: number
   /** The latest restorable time, in epoch milliseconds. */

@@ -4,6 +4,7 @@ import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
+import { isKnownEverywhere } from '../../../server/cluster/state/protocol.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
@@ -16,10 +17,11 @@ import { PARTITIONS } from './table.ts'
 type Shape = { of: 'table' | 'index'; count: number }
 
 const REPLICAS = 3
+const FORK_MS = 60_000
 const HASHES = 2 ** 32
 /**
- * A round splits and merges back, one step at a time. The table has a stream and cannot be merged, so after its first
- * split, each of its partitions is replaced by a single child.
+ * A round splits and merges back, one step at a time. Splits fork once all nodes can. The table has a stream and cannot be
+ * merged, so after its first split, each of its partitions is replaced by a single child.
  */
 const ROUND: Shape[] = [
   { of: 'table', count: 2 * PARTITIONS },
@@ -31,16 +33,18 @@ const ROUND: Shape[] = [
 const PATIENCE = { limitMs: 120_000, pauseMs: 20 }
 
 export class Resharder {
+  readonly #metadata: Metadata
   readonly #catalog: WatchingCatalog
 
   static async open(metadata: Metadata, realm: Realm): Promise<Resharder> {
     const ports = { metadata, leaders: { find: () => undefined }, clock: systemClock, random: systemRandom }
     const catalog = new WatchingCatalog(ports, realm, overNodes(metadata, REPLICAS, PARTITIONS))
     await catalog.start()
-    return new Resharder(catalog)
+    return new Resharder(metadata, catalog)
   }
 
-  private constructor(catalog: WatchingCatalog) {
+  private constructor(metadata: Metadata, catalog: WatchingCatalog) {
+    this.#metadata = metadata
     this.#catalog = catalog
   }
 
@@ -62,8 +66,9 @@ export class Resharder {
   async #take(shape: Shape): Promise<void> {
     let begun: string | undefined
     const begin = async () => {
+      const canFork = await isKnownEverywhere(this.#metadata, 'forks')
       await this.#catalog.change(TABLE, (table, now) => {
-        const next = beginResharding(table, cutsOf(table, shape), systemRandom.uuid, now)
+        const next = beginResharding(table, cutsOf(table, shape, canFork), systemRandom.uuid, now)
         begun = next?.resharding?.id
         return next ?? table
       })
@@ -79,8 +84,9 @@ export class Resharder {
   }
 }
 
-function cutsOf({ partitions, globalIndexes }: TableRecord, { of, count }: Shape): Cuts {
+function cutsOf({ partitions, globalIndexes }: TableRecord, { of, count }: Shape, canFork: boolean): Cuts {
   const cuts = Array.from({ length: count - 1 }, (_, i) => ((i + 1) * HASHES) / count)
   const [index] = globalIndexes
-  return of === 'table' ? { parents: partitions, cuts } : { parents: index!.partitions, cuts, index: index!.id }
+  const own = of === 'table' ? { parents: partitions } : { parents: index!.partitions, index: index!.id }
+  return { ...own, cuts, forkMs: canFork && count > own.parents.length ? FORK_MS : undefined }
 }

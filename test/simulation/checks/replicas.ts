@@ -56,21 +56,23 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
     due = world.time.now + NUDGE_MS
     for (const { id, node } of late()) if (world.nodes.get(node)?.host.leader(id)) world.doomLease(node)
   }
-  const stores = () => [...world.nodes.values()].flatMap(({ host }) => host.replicas().map(storeOf))
+  const replicas = () => [...world.nodes.values()].flatMap(({ host }) => host.replicas())
+  const uncleaned = () =>
+    replicas().flatMap(({ partition, space }) => (space.hasDeadRows ? `${partition} has dead rows` : []))
   try {
     wait('all replicas have applied and committed their logs', () => {
       if (world.time.now >= due) nudge()
       world.settle('all')
-      return (
-        behind().length === 0 && stores().every(({ keyspace }) => !keyspace.hasChanges && !keyspace.database.isBusy)
-      )
+      const isSaved = ({ keyspace }: Store) => !keyspace.hasChanges && !keyspace.database.isBusy
+      return behind().length === 0 && uncleaned().length === 0 && replicas().map(storeOf).every(isSaved)
     })
   } catch (error) {
-    throw new Error(`${(error as Error).message}: ${behind().join()}`)
+    throw new Error(`${(error as Error).message}: ${[...behind(), ...uncleaned()].join()}`)
   }
   for (const { id, replicas } of world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))) {
     const [first, ...others] = replicas.map(node => {
       const store = storeOf(world.nodes.get(node)!.host.replica(id)!)
+      checkTotals(store)
       // Ciphertexts differ between replicas.
       return { node, rows: world.keys ? digestOf(store) : rowsOf(store.path, id) }
     })
@@ -78,6 +80,15 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
       if (rows !== first!.rows)
         throw new Error(`${id} differs: ${difference(first!.rows, rows)} (${first!.node}, ${node})`)
   }
+}
+
+/** The child of a split must end with exact totals, and without a foreign item. */
+function checkTotals({ keyspace, reader, path }: Store): void {
+  const rows = [...keyspace.range({ from: ITEM_PREFIX, to: endOf(ITEM_PREFIX) })]
+  const sizes = rows.flatMap(([, value]) => (value[0] === 0 ? [] : value.readUInt32BE(1)))
+  const [{ items, bytes }, sum] = [reader.state(), sizes.reduce((sum, size) => sum + size, 0)]
+  if (items !== sizes.length || bytes !== sum)
+    throw new Error(`${path} counts ${items} items of ${bytes} bytes, but has ${sizes.length} of ${sum}`)
 }
 
 function digestOf({ digests, reader }: Store): string {

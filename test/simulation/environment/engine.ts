@@ -9,7 +9,9 @@ import { type Clock, sleep } from '../../../server/base/clock.ts'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import {
   type Change,
+  type Counted,
   type Database,
+  type Discarded,
   type Engine,
   type Extent,
   type Key,
@@ -19,6 +21,7 @@ import {
   type Row,
   type Span,
 } from '../../../server/engine/store/engines/engine.ts'
+import { countIn, discardedIn } from '../../../server/engine/store/engines/memory.ts'
 import { damageError, stalledError } from '../../../server/engine/store/failure.ts'
 import { Keyspace } from '../../../server/engine/store/keyspace/keyspace.ts'
 import { SortedRows } from '../../../server/engine/store/keyspace/sorted-rows.ts'
@@ -261,8 +264,29 @@ class SimDatabase implements Database {
     return false
   }
 
-  copy(to: string): Promise<void> {
-    return this.#work(() => create(to, { ...this.#checkpoint, commits: this.#commits }, readFileSync(this.#file)))
+  copy(to: string, partition = this.#checkpoint.partition): Promise<void> {
+    return this.#work(() => create(to, { partition, commits: this.#commits }, readFileSync(this.#file)))
+  }
+
+  async count(span: Span, limit: number): Promise<Counted> {
+    let counted: Counted | undefined
+    await this.#work(() => (counted = countIn(this.#rows, span, limit)))
+    return counted!
+  }
+
+  /** It deletes a few rows at a time, so that crashes meet unfinished spans. */
+  async discard(span: Discarded): Promise<Key> {
+    let next = span.from
+    await this.#work(() => {
+      const discarded = discardedIn(this.#rows, span, this.layerRows)
+      if (discarded.keys.length > 0) this.#append(discarded.keys.map(key => [key, null]))
+      next = discarded.next
+    })
+    return next
+  }
+
+  compactSpan(): Promise<void> {
+    return this.compact()
   }
 
   /** Runs `effect` after several accesses, unless the disk is full by then. */

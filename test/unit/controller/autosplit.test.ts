@@ -5,6 +5,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { AutoSplit } from '../../../server/cluster/controller/resharding/autosplit.ts'
 import type { TableChange, Tables } from '../../../server/cluster/state/database.ts'
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
+import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
@@ -44,7 +45,7 @@ async function given(
       ...{ metadata, clock, random: systemRandom, logger: silent },
       tables: { list: () => [record.name], find: () => record, change } as unknown as Tables,
       leaders: { find: (id: string) => ({ statistics: () => statistics(id) }) } as unknown as Leaders,
-      placement: { desired: async () => ({ pool: 'default', replicas: 3, partitions: 1 }) },
+      placement: onOneNode('a', 1),
       reporters: {
         report: async ({ node }) =>
           record.partitions.map(({ id }, i) => ({ ...replica, partition: id, bytes: bytes[i]!, room: room[node]![i] })),

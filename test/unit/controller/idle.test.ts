@@ -54,7 +54,7 @@ test('tables in use are sampled in every round, and idle ones in turns', async t
   const find = (id: string) => sampled.push(id) && { statistics: () => statistics }
   const growth = new AutoSplit(
     {
-      ...{ ...deps, reporters, placement: { desired: async () => DESIRED } },
+      ...{ ...deps, reporters, placement: { desired: async () => DESIRED, place: async () => [] } },
       tables: { records: () => records } as unknown as Tables,
       leaders: { find, hostOf: () => host } as unknown as Leaders,
     },

@@ -136,5 +136,5 @@ test('the expiry backfill runs beside writes and resumes on a new leader', async
   const other = partitionSchema({ ...TABLE, timeToLive: 'other' }, {}, { version: 3 })
   await next.leader.adopt(other)
   t.is(store.reader.document('expiries'), undefined)
-  t.deepEqual(await store.expiries.due({ key: Buffer.alloc(0), expires: 0 }, 2 ** 40, 1000), [])
+  t.deepEqual((await store.expiries.due({ key: Buffer.alloc(0), expires: 0 }, 2 ** 40, 1000)).items, [])
 })

@@ -55,12 +55,13 @@ const { passing, damage, lost, noKey } = FAILURES
 
 const CONDITIONS: { [C in Condition as C['kind']]: C } = {
   unopened: { kind: 'unopened' },
+  unborn: { kind: 'unborn' },
   opening: { kind: 'opening' },
   open: { kind: 'open', replica },
   stopped: { kind: 'stopped', replica, failure: damage },
   rebuilding: { kind: 'rebuilding', failure: damage },
 }
-const { unopened, opening, open, stopped, rebuilding } = CONDITIONS
+const { unopened, unborn, opening, open, stopped, rebuilding } = CONDITIONS
 const OWNERSHIPS: Ownership[] = ['hosting', 'leaving', 'dropping', 'dropped', 'closed']
 
 const STEPS: { [S in Step as S['kind']]: S } = {
@@ -69,6 +70,7 @@ const STEPS: { [S in Step as S['kind']]: S } = {
   failed: { kind: 'failed', failure: passing },
   cancelled: { kind: 'cancelled' },
   opened: { kind: 'opened', replica },
+  'no-clone': { kind: 'no-clone' },
   'file-closed': { kind: 'file-closed' },
   reopen: { kind: 'reopen' },
   'log-sought': { kind: 'log-sought' },
@@ -132,6 +134,13 @@ const LISTED: [Condition, Step, Given, string][] = [
   [unopened, STEPS.cancelled, {}, 'unopened:'],
   [unopened, STEPS.remove, dropping, 'unopened: cancel-retry, remove'],
 
+  [unborn, reconcile, {}, 'opening: cancel-retry, open'],
+  [unborn, reconcile, { ownership: 'leaving' }, 'unborn:'],
+  [unborn, failed('passing'), {}, 'unopened(other): report-failure, follow, give-up, retry 1000'],
+  [unborn, STEPS.cancelled, {}, 'unborn:'],
+  [unborn, STEPS.remove, dropping, 'unborn: cancel-retry, remove'],
+
+  [opening, STEPS['no-clone'], {}, 'unborn: retry 100'],
   [{ ...opening, failure: lost }, STEPS.opened, {}, 'open: elect'],
   [opening, STEPS.opened, { isDetached: true }, 'open: follow, forget-leader, give-up, seek-log'],
   [opening, STEPS.opened, { ownership: 'closed', lease: undefined }, 'open: follow'],

@@ -22,9 +22,10 @@ function start(
     bytes: bytes * MIB,
     deletedBytes: deleted * MIB,
     reusableBytes: (deleted + tail) * MIB,
-    hasClearedRows: clearedPages > 0,
-    async sweep() {
-      space.hasClearedRows = calls.push('sweep') < clearedPages
+    hasDeadRows: clearedPages > 0,
+    isCleanupDue: clearedPages > 0,
+    async cleanUp() {
+      space.hasDeadRows = space.isCleanupDue = calls.push('sweep') < clearedPages
       space.deletedBytes += 5 * MIB
     },
     async compact(isThorough: boolean) {

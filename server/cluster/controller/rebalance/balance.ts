@@ -24,7 +24,7 @@ export function balanceReplicas(
     const isFine = coverage(replicas, partition, nodes) >= coverageOf(zones, partition, replicas.length)
     // This shortcut applies to most partitions most of the time.
     if (isFine && replicas.every(node => loads.held(node) < least + 2)) continue
-    if (!isCalm(partition, nodes)) continue
+    if (!isCalm(partition, nodes) || partition.hasDeadRows) continue
     for (const candidate of improvements(partition, places))
       if (!best || compare(candidate.rank, best.rank) > 0) best = candidate
   }
@@ -61,18 +61,25 @@ function improvements(partition: PartitionState, { nodes, loads, isOpen }: Place
   return replicas.flatMap(leaving => targets.flatMap(better(leaving)))
 }
 
-/** Changes one partition's preferred leader, or returns undefined if the preferred leaders are balanced. */
+/**
+ * Changes one partition's preferred leader, or returns undefined if the preferred leaders are balanced. Those of each
+ * table or index are spread first, so that a busy one uses all nodes. Balancing the totals never undoes that.
+ */
 export function balanceLeaders(
   partitions: PartitionState[],
   nodes: NodeStates,
 ): { partition: PartitionState; next: PartitionRecord } | undefined {
   const stays = (node: string) => nodes.get(node)?.draining !== true && nodes.get(node)?.lost !== true
-  const leads = new Map<string, number>()
-  for (const name of nodes.keys()) if (stays(name)) leads.set(name, 0)
-  for (const { record } of partitions) {
-    const [first] = record.replicas
-    if (leads.has(first!)) leads.set(first!, leads.get(first!)! + 1)
+  const staying = [...nodes.keys()].filter(stays)
+  const leadsOf = (some: PartitionState[]) => {
+    const leads = new Map(staying.map(name => [name, 0]))
+    for (const { record } of some) {
+      const [first] = record.replicas
+      if (leads.has(first!)) leads.set(first!, leads.get(first!)! + 1)
+    }
+    return leads
   }
+  const leads = leadsOf(partitions)
   const choices = (partition: PartitionState) => bestToLead(partition.record.replicas.filter(stays), partition, nodes)
   for (const partition of partitions) {
     const fit = choices(partition)
@@ -80,7 +87,19 @@ export function balanceLeaders(
     const successor = fit.sort((a, b) => leads.get(a)! - leads.get(b)!)[0]!
     return { partition, next: preferring(partition.record, successor) }
   }
-  return shifted(partitions, leads, choices)
+  const ofGroup = new Map<PartitionState, Map<string, number>>()
+  for (const [group, own] of Map.groupBy(partitions, ({ group }) => group)) {
+    if (group === undefined || own.length < 2) continue
+    const ownLeads = leadsOf(own)
+    const change = shifted(own, ownLeads, choices)
+    if (change) return change
+    for (const partition of own) ofGroup.set(partition, ownLeads)
+  }
+  const keepsSpread = (partition: PartitionState) => {
+    const own = ofGroup.get(partition)
+    return choices(partition).filter(to => !own || own.get(to)! < own.get(partition.record.replicas[0]!)!)
+  }
+  return shifted(partitions, leads, keepsSpread)
 }
 
 /** Finds a chain of changes from a node with many preferred leaders to one with few, and returns one link of it. */

@@ -39,6 +39,8 @@ export type PartitionState = {
   table: TableRecord | undefined
   /** A readable name, such as `orders/2` or `orders.byOwner/1`. Partitions are counted from 1. */
   name: string
+  /** The ID of the table or index whose requests the partition serves now. */
+  group?: string
   desired: PlacementRecord
   /** The leader's node, if the leader is ready. */
   leader: string | undefined
@@ -48,6 +50,8 @@ export type PartitionState = {
   end: number
   /** The live nodes whose replica has caught up, including a joining one. */
   healthy: ReadonlySet<string>
+  /** A split has left rows that are being deleted. A move would copy them too. */
+  hasDeadRows?: boolean
   /** The errors of failed replicas, by node. */
   failures: ReadonlyMap<string, string>
 }
@@ -76,7 +80,7 @@ export function clusterViewOf(
   const names = namesOf(view.tables)
   const partitions = [...view.partitions.values()].map(({ record, version }): PartitionState => {
     const { id, tableId } = record
-    const { table, name } = names.get(id) ?? { table: undefined, name: tableId }
+    const { table, name = tableId, group } = names.get(id) ?? {}
     const holders = holdersOf(record)
     const end = reached(reports, id, holders)
     const healthy = holders.filter(node => nodes.get(node)?.live && isHealthy(reports.get(node)?.get(id), end))
@@ -91,11 +95,13 @@ export function clusterViewOf(
       version,
       table,
       name,
+      group,
       desired,
       leader,
       logZone: holders.map(node => reports.get(node)?.get(id)?.logZone).find(zone => zone !== undefined),
       end,
       healthy: new Set(healthy),
+      hasDeadRows: holders.some(node => reports.get(node)?.get(id)?.hasDeadRows),
       failures: new Map(failures),
     }
   })
@@ -138,19 +144,21 @@ function nodeStates(
   return new Map([...names].sort().map(name => [name, state(name)]))
 }
 
+type Named = Pick<PartitionState, 'table' | 'name' | 'group'>
+
 /** Maps each partition to its table and name. `next` marks the children of a split, and `past` retired parents. */
-function namesOf(tables: Iterable<TableRecord>): Map<string, { table: TableRecord; name: string }> {
-  const names = new Map<string, { table: TableRecord; name: string }>()
+function namesOf(tables: Iterable<TableRecord>): Map<string, Named> {
+  const names = new Map<string, Named>()
   for (const table of tables) {
-    const add = (slices: PartitionSlice[], prefix: string) => {
+    const add = (slices: PartitionSlice[], prefix: string, group?: string) => {
       for (const [i, { id }] of slices.entries())
-        names.set(id, { table, name: `${qualifiedName(table)}${prefix}${i + 1}` })
+        names.set(id, { table, name: `${qualifiedName(table)}${prefix}${i + 1}`, group })
     }
-    add(table.partitions, '/')
+    add(table.partitions, '/', table.id)
     add(table.retired ?? [], '/past-')
     add(childrenOf(table, undefined), '/next-')
     for (const index of table.globalIndexes) {
-      add(index.partitions, `.${index.name}/`)
+      add(index.partitions, `.${index.name}/`, index.id)
       add(childrenOf(table, index.id), `.${index.name}/next-`)
     }
   }

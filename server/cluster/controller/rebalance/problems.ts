@@ -2,7 +2,7 @@
 
 import { qualifiedName } from '../../../data/model/account.ts'
 import { type ControllerRecord, holdersOf } from '../../state/records.ts'
-import { hasRoom, type ReplicaReport, type Reports } from '../../state/replica-reports.ts'
+import type { ReplicaReport, Reports } from '../../state/replica-reports.ts'
 import type { ScalingPlan } from '../../state/scaling-records.ts'
 import { childrenOf } from '../../state/table-partitions.ts'
 import type { Problem } from '../problem-reasons.ts'
@@ -132,14 +132,7 @@ function infrastructureProblems(name: string, replicas: ReplicaReport[]): Proble
     what: `${name} cannot reach the logs of ${count(stale, 'replica')}`,
     doing: 'check its connection to NATS, or to the etcd that stores the logs',
   }
-  const crowded = replicas.find(replica => !hasRoom(replica))
-  const full: Problem = {
-    reason: 'DiskAlmostFull',
-    level: 'note',
-    what: `${name} has ${((crowded?.room ?? 0) / 1e9).toFixed(1)} GB of disk left`,
-    doing: 'partitions larger than half of that cannot be split; enlarge the disk or add nodes',
-  }
-  return [...(stale > 0 ? [unreachable] : []), ...(crowded ? [full] : [])]
+  return stale > 0 ? [unreachable] : []
 }
 
 function actionForDownNode(

@@ -168,7 +168,9 @@ export class Rebalancer {
     const hadBackoffs = this.#backoffs.size > 0
     for (const [key, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(key)
     if (hadBackoffs || ![...nodes.values()].every(({ live, steady }) => live && steady)) return false
-    return partitions.every(({ record, healthy }) => record.replicas.every(node => healthy.has(node)))
+    return partitions.every(
+      ({ record, healthy, hasDeadRows }) => !hasDeadRows && record.replicas.every(node => healthy.has(node)),
+    )
   }
 
   /** Commits a step. If the guard fails, the newer record's watch event starts another round. */

@@ -4,54 +4,62 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import type { Random } from '../../../base/random.ts'
+import { partitionsFor } from '../../../data/capacity/demand.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
+import type { GlobalIndexRecord, TableRecord } from '../../../data/model/table.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
-import { listNodes } from '../../state/records.ts'
-import { askForReports, hasRoom, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
+import { listNodes, type PlacementRecord } from '../../state/records.ts'
+import { askForReports, type Reporters } from '../../state/replica-reports.ts'
+import { isFork } from '../../state/table-partitions.ts'
+import { BlockedSplits, type Obstacle } from './blocked-splits.ts'
+import { HiddenTables } from './hidden-tables.ts'
+import { chooseSplits } from './next-change.ts'
 import { beginResharding, type Cuts } from './resharding.ts'
-import {
-  isBusy,
-  isIdle,
-  type Load,
-  nextCuts,
-  type SplitPolicy,
-  weightOfItems,
-  weightOfVectors,
-} from './split-policy.ts'
+import { nextSample, type Sample } from './samples.ts'
+import { dueMerges, dueSplits, type SplitPolicy } from './split-policy.ts'
+import { SplitRoom } from './split-room.ts'
 
 export type AutoSplitDeps = {
   tables: Tables
   leaders: Leaders
-  placement: Pick<Placement, 'desired'>
-  metadata: Pick<Metadata, 'list'>
+  placement: Placement
+  metadata: Metadata
   reporters: Reporters
   clock: Clock
   random: Random
   logger: Logger
 }
 
-/** The minimum number of partitions is not a limit here, because it comes from each table's placement. */
-export type SplitLimits = Omit<SplitPolicy, 'partitions'>
+/** The other members of the policy come from each table's placement and demand. */
+export type SplitLimits = Pick<SplitPolicy, 'splitBytes' | 'splitRate' | 'idleMs'>
 
-/** The latest sample of a partition. */
-type Sample = Load & { requests: number; at: number }
+/** What one round reads at most once, and only if a table needs it. */
+type Round = { room?: Promise<SplitRoom> }
 
 const INTERVAL_MS = 5000
-/** The request rate is a moving average over about this time. */
-const RATE_WINDOW_MS = 60_000
 /** Idle tables take turns, with about this many partitions in each round. They may be due for a merge. */
 const IDLE_PER_ROUND = 16
+/** The status shows a fork that has not ended after this time. */
+const SLOW_FORK_MS = 30_000
+
+const SLOW_FORK: Obstacle = {
+  why: 'its children are still waiting for their stores or leaders',
+  doing: 'see that most of its replicas are running and have disk space; the split is given up and repeated otherwise',
+}
 
 export class AutoSplit extends Periodic {
   readonly #deps: AutoSplitDeps
   readonly #policy: SplitLimits
   readonly #ends: PartitionEnds
+  readonly #hidden: HiddenTables
+  readonly #blocked: BlockedSplits
   readonly #samples = new Map<string, Sample>()
+  /** The records whose demand has been considered. A changed one need not wait for its turn. */
+  readonly #considered = new WeakSet<TableRecord>()
   /** The place of the idle table that is checked next, and the number of idle partitions that may be sampled. */
   #turn = 0
   #credit = 0
@@ -66,20 +74,35 @@ export class AutoSplit extends Periodic {
     this.#deps = deps
     this.#policy = policy
     this.#ends = new PartitionEnds(deps)
+    this.#hidden = new HiddenTables(deps)
+    this.#blocked = new BlockedSplits(deps)
+  }
+
+  override async start(): Promise<void> {
+    super.start()
+    if (this.#isInCluster) await this.#hidden.start()
   }
 
   override stop(): void {
     super.stop()
+    this.#hidden.stop()
     this.#samples.clear()
+  }
+
+  get #isInCluster(): boolean {
+    return this.#deps.placement.countNodes !== undefined
   }
 
   /** Checks the tables that are in use and some idle ones, and starts the splits and merges that are due. */
   async check(): Promise<void> {
-    const all = allRecords(this.#deps.tables)
+    const hidden = this.#hidden.records()
+    const all = [...allRecords(this.#deps.tables), ...hidden]
     const count = all.reduce((sum, table) => sum + countOf(table), 0)
     if (this.#samples.size > count) this.#forgetAllBut(all)
+    const round: Round = {}
     for (const table of count > IDLE_PER_ROUND ? await this.#choose(all) : all)
-      if (table.status === 'ACTIVE' && !table.resharding) await this.#checkTable(table)
+      this.#blocked.note(table.id, qualifiedName(table), await this.#checkTable(table, hidden.includes(table), round))
+    await this.#blocked.record(all)
   }
 
   #forgetAllBut(tables: readonly TableRecord[]): void {
@@ -89,7 +112,7 @@ export class AutoSplit extends Periodic {
 
   async #choose(all: readonly TableRecord[]): Promise<Set<TableRecord>> {
     const isInUse = await this.#ends.readUse(all.flatMap(partitionsOf))
-    const chosen = new Set(all.filter(table => partitionsOf(table).some(isInUse)))
+    const chosen = new Set(all.filter(table => partitionsOf(table).some(isInUse) || this.#needsAttention(table)))
     this.#credit = Math.min(this.#credit, 0) + IDLE_PER_ROUND
     for (let left = all.length; left > 0 && this.#credit > 0; left--) {
       this.#turn = (this.#turn + 1) % all.length
@@ -100,53 +123,80 @@ export class AutoSplit extends Periodic {
     return chosen
   }
 
-  /** Starts at most one split or merge for the table and its indexes. */
-  async #checkTable(table: TableRecord): Promise<void> {
-    const indexes = table.globalIndexes.filter(({ status }) => status === 'ACTIVE')
-    const { partitions: least } = await this.#deps.placement.desired(qualifiedName(table))
-    for (const { partitions, id: index, vector } of [{ ...table, id: undefined, vector: undefined }, ...indexes]) {
-      await Promise.all(partitions.map(({ id }) => this.#sample(id, vector !== undefined)))
-      // A table with a stream keeps its partitions (INV-S7). Its indexes can still be merged.
-      const kept = index === undefined && table.stream ? partitions.length : least
-      const cuts = await this.#nextCuts(partitions, { ...this.#policy, partitions: kept })
-      if (cuts) return this.#begin(table, { ...cuts, index })
+  #needsAttention(table: TableRecord): boolean {
+    if (table.resharding) return true
+    if (!this.#isInCluster || this.#considered.has(table)) return false
+    return [table, ...table.globalIndexes].some(part => partitionsFor(part) > part.partitions.length)
+  }
+
+  /** Starts at most one resharding for the table and its indexes. Returns what keeps a due split from proceeding. */
+  async #checkTable(table: TableRecord, isHidden: boolean, round: Round): Promise<Obstacle | undefined> {
+    const { placement, clock } = this.#deps
+    const { resharding } = table
+    if (resharding) return isFork(resharding) && clock.now() - resharding.since > SLOW_FORK_MS ? SLOW_FORK : undefined
+    if (table.status !== 'ACTIVE' || table.filling) return undefined
+    const desired = await placement.desired(qualifiedName(table))
+    let blocked: Obstacle | undefined
+    for (const index of [undefined, ...table.globalIndexes.filter(({ status }) => status === 'ACTIVE')]) {
+      const { partitions } = index ?? table
+      await Promise.all(partitions.map(({ id }) => this.#sample(id, index?.vector !== undefined)))
+      // Servers that cannot fork would not follow a split of the hidden table either.
+      if (isHidden && !partitions.every(({ id }) => this.#samples.get(id)?.canFork)) return undefined
+      const demand = isHidden ? Number.POSITIVE_INFINITY : partitionsFor(index ?? table)
+      const { cuts, obstacle } = await this.#nextChange(table, index, demand, desired, round)
+      blocked ??= obstacle
+      if (cuts) return this.#begin(table, cuts, isHidden).then(() => blocked)
     }
+    this.#considered.add(table)
+    return blocked
   }
 
-  /**
-   * Returns the most urgent split or merge for which there is disk space. The parents remain for a while, so the
-   * children need the same space again.
-   */
-  async #nextCuts(partitions: PartitionSlice[], policy: SplitPolicy): Promise<Cuts | undefined> {
-    const sampled = partitions.filter(({ id }) => this.#samples.has(id))
-    const loads = new Map(sampled.map(({ id }) => [id, this.#samples.get(id)!]))
-    let cuts = nextCuts({ partitions }, loads, policy)
-    const reports = cuts && (await this.#report())
-    while (cuts && reports) {
-      const crowded = cuts.parents.filter(({ id }) => reports.some(replicas => !hasRoom(replicas.get(id))))
-      if (crowded.length === 0) return cuts
-      for (const { id } of crowded) loads.delete(id)
-      cuts = nextCuts({ partitions }, loads, policy)
+  /** `demand` is the number of partitions that the table or index asks for. */
+  async #nextChange(
+    table: TableRecord,
+    index: GlobalIndexRecord | undefined,
+    demand: number,
+    desired: PlacementRecord,
+    round: Round,
+  ): Promise<{ cuts?: Cuts; obstacle?: Obstacle }> {
+    const { placement } = this.#deps
+    const { partitions } = index ?? table
+    const samples = this.#samples
+    const room = () => (round.room ??= this.#readRoom())
+    const demanded = demand > partitions.length ? Math.min(demand, (await placement.countNodes?.(desired)) ?? 0) : 0
+    const isSaturated = partitions.some(({ id }) => samples.get(id)?.isSaturated)
+    const spareNodes = isSaturated ? (await room()).spareNodes(desired) : 0
+    // Nodes may be down, so their number does not limit what merges keep. A table with a stream keeps all (INV-S7).
+    const least = Math.max(desired.partitions, this.#isInCluster ? demand : 0)
+    const kept = !index && table.stream ? partitions.length : least
+    const policy = { ...this.#policy, partitions: kept, demanded, spareNodes }
+    const splits = dueSplits(partitions, samples, policy)
+    const chosen = splits.length > 0 ? chooseSplits({ table, index: index?.id, splits }, samples, await room()) : {}
+    if (chosen.cuts) return chosen
+    for (const parents of dueMerges(partitions, samples, policy)) {
+      const ids = parents.map(({ id }) => id)
+      if (!(await room()).reserve(ids, { kind: 'copies' }))
+        return { ...chosen, cuts: { parents, cuts: [], index: index?.id } }
     }
-    return undefined
+    return chosen
   }
 
-  /** Returns each node's replica reports, by partition. */
-  async #report(): Promise<ReadonlyMap<string, ReplicaReport>[]> {
-    const { reporters, clock } = this.#deps
-    return [...(await askForReports(reporters, await listNodes(this.#deps.metadata), clock)).values()]
+  async #readRoom(): Promise<SplitRoom> {
+    const { metadata, reporters, clock } = this.#deps
+    const nodes = await listNodes(metadata)
+    return new SplitRoom(nodes, await askForReports(reporters, nodes, clock))
   }
 
-  async #begin(table: TableRecord, cuts: Cuts): Promise<void> {
+  async #begin(table: TableRecord, cuts: Cuts, isHidden: boolean): Promise<void> {
     const { tables, clock, random, logger } = this.#deps
     const name = qualifiedName(table)
     const begun = (current: TableRecord, now: number) => beginResharding(current, cuts, () => random.uuid(), now)
-    if (!begun(table, clock.now())) return
-    const { resharding } = await tables.change(name, (current, now) =>
-      current.id === table.id ? (begun(current, now) ?? current) : current,
-    )
+    const next = begun(table, clock.now())
+    if (!next) return
+    const change = (current: TableRecord, now: number) => (current.id === table.id && begun(current, now)) || current
+    const isBegun = isHidden ? await this.#hidden.replace(table, next) : (await tables.change(name, change)).resharding
     const work = cuts.cuts.length === 0 ? 'merging partitions' : 'splitting a partition'
-    if (resharding) logger.info({ table: name, partitions: resharding.parents, cuts: cuts.cuts }, work)
+    if (isBegun) logger.info({ table: name, partitions: next.resharding!.parents, cuts: cuts.cuts }, work)
   }
 
   /** Samples a partition. One without a leader keeps its previous sample. */
@@ -154,18 +204,8 @@ export class AutoSplit extends Periodic {
     const { leaders, clock } = this.#deps
     const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
     if (!statistics) return
-    const { heat: load, hashes } = statistics
-    const bytes = (hasVectors ? weightOfVectors : weightOfItems)(statistics, this.#policy)
-    const at = clock.monotonic()
-    const before = this.#samples.get(id) ?? { requests: load.requests, at, rate: 0, busyMs: 0, idleMs: 0 }
-    const passed = at - before.at
-    // A new leader restarts the count.
-    const requests = load.requests < before.requests ? load.requests : load.requests - before.requests
-    const share = Math.min(1, passed / RATE_WINDOW_MS)
-    const rate = passed === 0 ? before.rate : before.rate * (1 - share) + (requests / passed) * 1000 * share
-    const busyMs = isBusy(rate, this.#policy) ? before.busyMs + passed : 0
-    const idleMs = isIdle(rate, this.#policy) ? before.idleMs + passed : 0
-    this.#samples.set(id, { bytes, rate, middle: load.middle, hashes, busyMs, idleMs, requests: load.requests, at })
+    const sampled = { at: clock.monotonic(), hasVectors, isInCluster: this.#isInCluster }
+    this.#samples.set(id, nextSample(this.#samples.get(id), statistics, sampled, this.#policy))
   }
 }
 

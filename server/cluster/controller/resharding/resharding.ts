@@ -1,9 +1,10 @@
 /**
- * The pure state machine for splitting and merging partitions while they serve. The children are filled like a global
- * index with the table's own key. Then the parents are sealed, and one commit replaces them with the children. See
- * cluster/controller/README.md.
+ * The pure state machine for splitting and merging partitions while they serve. The children of a fork begin as clones,
+ * and others are filled like a global index with the table's own key. All receive their parents' new writes. Then the
+ * parents are sealed, and one commit replaces them with the children. See cluster/controller/README.md.
  */
 
+import { isGlobal } from '../../../data/model/replication-group.ts'
 import type {
   GlobalIndexRecord,
   PartitionSlice,
@@ -14,19 +15,22 @@ import type {
 import type { HandedOver } from '../../../engine/replica/seal.ts'
 import { nextVersion, withVersionForAffected } from '../../state/schema-versions.ts'
 import type { LeaderRecords, LifecycleStep } from '../../state/table-partitions.ts'
-import { roomForIndexes } from '../../state/table-partitions.ts'
+import { isFork, overlaps, parentsOf, roomForIndexes } from '../../state/table-partitions.ts'
 import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
 
-/** Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. */
-export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string }
+/**
+ * Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. With
+ * `forkMs`, each parent is split on its own by a fork, which may take that long. Otherwise they must be adjacent.
+ */
+export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string; forkMs?: number }
 
 /**
- * Returns the table record that starts turning the adjacent `parents` into `cuts.length + 1` children. Returns
- * undefined if another split or merge is in progress, the table has changed, or a stream forbids the merge.
+ * Returns the table record that starts turning the parents into children. Returns undefined if another split or merge
+ * is in progress, the table has changed, or a stream forbids the merge.
  */
 export function beginResharding(
   table: TableRecord,
-  { parents, cuts, index }: Cuts,
+  { parents, cuts, index, forkMs }: Cuts,
   uuid: () => string,
   now: number,
 ): TableRecord | undefined {
@@ -34,11 +38,9 @@ export function beginResharding(
   const isBusy = table.resharding || table.filling || table.status === 'CREATING' || table.status === 'DELETING'
   if (isBusy || parents.length === 0 || !parents.every(isThere)) return undefined
   const sorted = parents.toSorted((a, b) => a.from - b.from)
-  const bounds = [sorted[0]!.from, ...cuts, sorted.at(-1)!.to]
-  const areAdjacent = sorted.every((slice, i) => i === 0 || slice.from === sorted[i - 1]!.to)
-  if (!areAdjacent || bounds.some((bound, i) => i > 0 && bound <= bounds[i - 1]!)) return undefined
-  if (index !== undefined && cuts.length + 1 - parents.length > roomForIndexes(table)) return undefined
-  const children = bounds.slice(1).map((to, i) => ({ id: uuid(), from: bounds[i]!, to }))
+  const ranges = forkMs === undefined ? rangesOf(sorted, cuts) : forkedRanges(sorted, cuts)
+  if (!ranges || (index !== undefined && ranges.length - parents.length > roomForIndexes(table))) return undefined
+  const children = ranges.map(range => ({ id: uuid(), ...range }))
   const resharding: Resharding = {
     id: uuid(),
     phase: 'making',
@@ -46,8 +48,31 @@ export function beginResharding(
     children,
     ...(index !== undefined && { index }),
     since: now,
+    ...(forkMs !== undefined && { forksUntil: now + forkMs }),
   }
   return mergesShards(table, resharding) ? undefined : withVersionForAffected({ ...table, resharding })
+}
+
+type Range = Omit<PartitionSlice, 'id'>
+
+/** Returns undefined unless the parents are adjacent, and the cuts lie within them in ascending order. */
+function rangesOf(parents: PartitionSlice[], cuts: number[]): Range[] | undefined {
+  const bounds = [parents[0]!.from, ...cuts, parents.at(-1)!.to]
+  const areAdjacent = parents.every((slice, i) => i === 0 || slice.from === parents[i - 1]!.to)
+  if (!areAdjacent || bounds.some((bound, i) => i > 0 && bound <= bounds[i - 1]!)) return undefined
+  return bounds.slice(1).map((to, i) => ({ from: bounds[i]!, to }))
+}
+
+/** Returns undefined unless each parent has a cut. */
+function forkedRanges(parents: PartitionSlice[], cuts: number[]): Range[] | undefined {
+  const ranges: Range[] = []
+  for (const parent of parents) {
+    const within = cuts.filter(cut => cut > parent.from && cut < parent.to).sort((a, b) => a - b)
+    const own = within.length > 0 && rangesOf([parent], within)
+    if (!own) return undefined
+    ranges.push(...own.map(range => ({ ...range, scope: parent.scope ?? parent.id })))
+  }
+  return ranges
 }
 
 /** INV-S7: the partitions of a table with a stream are not merged, because a shard can name only one parent. */
@@ -76,12 +101,13 @@ export function advanceResharding(
   const { resharding } = table
   if (!resharding) return advanceRetired(table, leaders, now)
   const { id, phase, parents, children } = resharding
-  if (phase !== 'sealing' && !isUpgrading && mergesShards(table, resharding)) {
-    // The stream was enabled during the merge. Once the parents are sealed, it begins with the child instead.
-    const { resharding: _, ...record } = table
-    return step({ record, drop: children.map(child => child.id) }, leaders)
-  }
-  const knows = (partition: string) => (leaders(partition)?.schemaVersion ?? -1) >= (table.schemaVersion ?? 0)
+  // If the stream is enabled during a merge and the parents are sealed already, it begins with the child instead.
+  const isForbidden = !isUpgrading && mergesShards(table, resharding)
+  const isOverdue = now > (resharding.forksUntil ?? Number.POSITIVE_INFINITY)
+  if (phase !== 'sealing' && (isForbidden || isOverdue)) return step(giveUp(table, resharding), leaders)
+  // The first schema of a clone has the version 0, and later ones need not reach it.
+  const version = isFork(resharding) ? 1 : (table.schemaVersion ?? 0)
+  const knows = (partition: string) => (leaders(partition)?.schemaVersion ?? -1) >= version
   const next = (phase: Resharding['phase']) =>
     step({ record: { ...table, resharding: { ...resharding, phase } }, drop: [] }, leaders)
   switch (phase) {
@@ -92,15 +118,40 @@ export function advanceResharding(
       // indexes that are being built or have no leader.
       if (resharding.index === undefined && !table.globalIndexes.every(index => canReceive(index, leaders)))
         return undefined
+      if (isFork(resharding) && !children.every(child => leaders(child.id)?.isReady)) return undefined
       return parents.every(parent => leaders(parent)?.built.includes(id)) ? next('sealing') : undefined
     case 'sealing': {
       const sealed = new Map(parents.flatMap(id => (leaders(id)?.sealed ? [[id, leaders(id)!.sealed!] as const] : [])))
-      if (sealed.size < parents.length) return undefined
-      if (resharding.index !== undefined) return step(takeIndexOver(table, resharding, sealed), leaders)
-      const heirs = isUpgrading ? children : withShards(children, table, now)
-      return step(takeOver(table, { ...resharding, children: heirs }, sealed, now), leaders)
+      // The parents of a fork do not wait for each other.
+      if (sealed.size < (isFork(resharding) ? 1 : parents.length)) return undefined
+      return step(switchOver(table, sealed, now, isUpgrading), leaders)
     }
   }
+}
+
+/** Deletes the children. The parents of an index are sent a schema again, because they would otherwise keep their last. */
+function giveUp({ resharding: _, ...table }: TableRecord, { parents, children }: Resharding): Change {
+  const told = (slice: PartitionSlice): PartitionSlice =>
+    parents.includes(slice.id) ? { ...slice, consumed: slice.consumed ?? {}, told: nextVersion(table) } : slice
+  const globalIndexes = table.globalIndexes.map(index => ({ ...index, partitions: index.partitions.map(told) }))
+  return { record: { ...table, globalIndexes }, drop: children.map(({ id }) => id) }
+}
+
+/** Replaces the sealed parents with their children. The other parents remain in the table's `resharding`. */
+function switchOver(table: TableRecord, sealed: Sealed, now: number, isUpgrading: boolean): Change {
+  const all = table.resharding!
+  const partOf = (isSealed: boolean): Resharding => ({
+    ...all,
+    parents: all.parents.filter(id => sealed.has(id) === isSealed),
+    children: all.children.filter(child => sealed.has(parentsOf(table, child)[0]!) === isSealed),
+  })
+  const [done, rest] = [partOf(true), partOf(false)]
+  const heirs = isUpgrading ? done.children : withShards(done.children, table, now)
+  const { record, drop } =
+    all.index === undefined
+      ? takeOver(table, { ...done, children: heirs }, sealed, now)
+      : takeIndexOver({ ...table, resharding: done }, done, sealed)
+  return { record: rest.parents.length > 0 ? { ...record, resharding: rest } : record, drop }
 }
 
 /** Tells whether the index can receive rows now, or needs none because it is being deleted. */
@@ -128,11 +179,13 @@ function withShards(children: PartitionSlice[], table: TableRecord, now: number)
 function takeOver(table: TableRecord, resharding: Resharding, sealed: Sealed, now: number): Change {
   const { resharding: _, partitions, retired = [], ...rest } = table
   const { parents, children } = resharding
+  // A stream keeps the parent for a day, with the files that it shares. Other regions still read its last writes.
+  const isEmptied = isFork(resharding) && hasStream(table) && !isGlobal(table)
   const left = partitions
     .filter(({ id }) => parents.includes(id))
     .map((slice): RetiredPartition => {
       const heirs = children.filter(child => overlaps(child, slice)).map(({ id }) => id)
-      return { ...slice, heirs, since: now }
+      return { ...slice, heirs, since: now, ...(isEmptied && { emptied: true }) }
     })
   const next = withChildren(partitions, resharding, sealed)
   return { record: { ...rest, partitions: next, retired: [...retired, ...left] }, drop: [] }
@@ -189,16 +242,15 @@ function withoutAdoptedPositions({ globalIndexes, ...table }: TableRecord, leade
   return { ...table, globalIndexes: indexes }
 }
 
-function overlaps(a: PartitionSlice, b: PartitionSlice): boolean {
-  return a.from < b.to && b.from < a.to
+function hasStream({ stream, pastStreams = [] }: TableRecord): boolean {
+  return stream !== undefined || pastStreams.length > 0
 }
 
 /** Deletes retired partitions that no stream, transaction or archive needs any more. */
 function advanceRetired(table: TableRecord, leaders: LeaderRecords, now: number): LifecycleStep | undefined {
   const { retired = [] } = table
-  const hasStream = table.stream !== undefined || (table.pastStreams ?? []).length > 0
   const isOver = ({ id, since, archived }: RetiredPartition) => {
-    if (!leaders(id)?.closed || (hasStream && since > now - RETENTION_MS)) return false
+    if (!leaders(id)?.closed || (hasStream(table) && since > now - RETENTION_MS)) return false
     return table.pointInTimeRecovery === undefined || archived === true
   }
   const over = retired.filter(isOver)

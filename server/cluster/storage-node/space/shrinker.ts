@@ -11,6 +11,8 @@ import { NoRoom } from '../partition-files.ts'
 const MIB = 1024 * 1024
 const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
+/** A thread deletes the dead rows, so its pages are this many times as large as those of the request thread. */
+const CLEANUP_PAGES = 64
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
@@ -27,16 +29,17 @@ export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
   return [cleanup, compaction(deps), spanCompaction(deps)]
 }
 
-/** Deletes the rows of tables that were cleared. */
+/** Deletes the rows of cleared tables, and those that the child of a split does not serve. */
 const cleanup: Job<Replica> = {
   name: 'cleanup',
   priority: 'low',
+  lane: 'cleanup',
   everyMs: INTERVAL_MS,
   retryMs: RETRY_MS,
   warning: 'obsolete rows could not be deleted; it will be tried again',
-  isDue: ({ space }) => space.hasClearedRows,
+  isDue: ({ space }) => space.isCleanupDue,
   async step({ space }, { limit }) {
-    await space.sweep(limit)
+    await space.cleanUp(CLEANUP_PAGES * limit)
     return { more: true }
   },
 }
@@ -53,7 +56,7 @@ function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
     warning: 'a partition file could not be shrunk; it will be tried again',
     isDue(replica) {
       const { bytes, share } = WORTHWHILE[level()]
-      return freeable(replica) >= Math.max(bytes, replica.space.bytes * share) && !replica.space.hasClearedRows
+      return freeable(replica) >= Math.max(bytes, replica.space.bytes * share) && !replica.space.hasDeadRows
     },
     async step(replica) {
       const { space, partition } = replica

@@ -38,13 +38,15 @@ export async function build(deps: IndexBuildDeps): Promise<string[]> {
   // Writes evaluated with the old schema send nothing to the new index, so the backfill must find them in the store.
   await batches.drained()
   await expiries.build()
-  const { table, handing, index } = schema
+  const { table, handing, index, fork } = schema
   const made = globalIndexes(table).map(index => indexBackfill(table, index))
-  if (handing !== undefined)
+  if (handing !== undefined && !fork)
     made.push({ ...wholeBackfill(table, index, handing), versions: table.replica && versionsOf(deps) })
   for (const rows of made)
     if (schema.backfill.includes(rows.id))
       await makeRows(rows.id === handing ? 'resharding' : 'index-backfill', rows, deps)
+  // The children of a fork have the older rows already.
+  if (handing !== undefined && fork) await delivered(handing, applier.state.position, deps)
   return schema.backfill
 }
 
@@ -56,20 +58,13 @@ function versionsOf({ store: { stamps }, batches }: IndexBuildDeps): LatestVersi
 }
 
 async function makeRows(name: string, rows: Backfilled, deps: IndexBuildDeps): Promise<void> {
-  const { store, applier, batches, receiver, senders, clock } = deps
-  // The index may be deleted during its backfill.
-  const signal = abortedWhen(() => deps.signal.aborted || !Object.hasOwn(applier.schema!.routes, rows.id))
+  const { store, applier, batches, receiver, clock } = deps
+  const signal = abortedWhen(() => hasEnded(rows.id, deps))
   const source: RowSource = {
     items: store.items,
     latest: (key, applied) => receiver.latest(key, batches.latest(key, applied)),
   }
   const undelivered: Position[] = []
-
-  /** Resolves when the receivers have all entries up to `position`, or no longer exist. */
-  async function delivered(position: Position): Promise<void> {
-    // A split of the index replaces its senders, which ends a wait early.
-    while (senders.acknowledged(rows.id) < position && !signal.aborted) await senders.reached(rows.id, position)
-  }
 
   const work: Backfill = {
     name,
@@ -77,12 +72,24 @@ async function makeRows(name: string, rows: Backfilled, deps: IndexBuildDeps): P
     signal,
     async load(range) {
       const page = await loadPage(rows, source, range)
-      if (undelivered.length >= MADE_PAGES) await delivered(undelivered.shift()!)
+      if (undelivered.length >= MADE_PAGES) await delivered(rows.id, undelivered.shift()!, deps)
       while (batches.shortage && !signal.aborted) await sleep(clock, SPACE_CHECK_MS)
       return page
     },
     logged: position => undelivered.push(position),
   }
   await backfill(work, deps)
-  await delivered(applier.state.position)
+  await delivered(rows.id, applier.state.position, deps)
+}
+
+/** An index may be deleted during its backfill, and a split may be given up. */
+function hasEnded(route: string, { applier, signal }: IndexBuildDeps): boolean {
+  return signal.aborted || !Object.hasOwn(applier.schema!.routes, route)
+}
+
+/** Resolves when the receivers of a route have all entries up to `position`, or no longer exist. */
+async function delivered(route: string, position: Position, deps: IndexBuildDeps): Promise<void> {
+  const { senders } = deps
+  // A split of the index replaces its senders, which ends a wait early.
+  while (senders.acknowledged(route) < position && !hasEnded(route, deps)) await senders.reached(route, position)
 }

@@ -3,9 +3,13 @@
  *
  * INV-R4  The source's position is logged together with its rows, so no entry is received twice.
  */
+import type { Item } from '../../../data/model/item.ts'
+import { parseJson } from '../../../data/model/json.ts'
+import type { TableSchema } from '../../../data/model/schema.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { Effect } from '../../partition/entry.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
+import { expiryOf } from '../../partition/expiry.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image } from '../../store/rows.ts'
 import type { Applier } from '../applier.ts'
@@ -20,6 +24,8 @@ export type IndexReceiverDeps = {
   pipeline: AppendPipeline
   /** Whether a sealing schema was proposed, after which no rows are accepted. */
   sealed(): boolean
+  /** Returns the table of the last proposed schema. */
+  table(): TableSchema
 }
 
 export class IndexReceiver {
@@ -89,7 +95,7 @@ export class IndexReceiver {
     return effects
   }
 
-  /** A successor derives local index rows from the items it receives. Global indexes already have theirs. */
+  /** A successor derives local index rows and expiry times from its items. Global indexes already have theirs. */
   #effect({ key, image, stamp }: FeedRow, before: number | undefined): Effect {
     const { reader, applier } = this.#deps
     const { table, filling } = applier.schema ?? {}
@@ -97,6 +103,8 @@ export class IndexReceiver {
     if (stamp) effect.stamp = stamp
     const hasLocal = filling && table!.indexes.some(({ kind }) => kind === 'LOCAL')
     if (hasLocal) effect.local = imageEffect(table!, key, reader.get(key), image).local
+    const timeToLive = filling && this.#deps.table().timeToLive
+    if (timeToLive) effect.expires = (image && expiryOf(parseJson<Item>(image.json), timeToLive)) ?? null
     return effect
   }
 }

@@ -34,8 +34,11 @@ export type IndexSenderDeps = {
   encryption?: Pick<FileEncryption, 'cipher'>
 }
 
-/** The entries after `since` up to `start` are read from the log. Later ones are pushed. */
-export type Past = { since: Position; start: Position }
+/**
+ * The entries after `since` up to `start` are read from the log. Later ones are pushed. The log may have
+ * lost entries from before an index existed, but a child with `isFork` needs every one after its clone.
+ */
+export type Past = { since: Position; start: Position; isFork?: boolean }
 
 type QueuedItem = FeedItem & { bytes: number }
 
@@ -47,6 +50,7 @@ export class IndexSender {
   readonly #rowsOf: (entry: EntryBody) => FeedRow[]
   readonly #since: Position
   readonly #start: Position
+  readonly #isFork: boolean
   #queue: QueuedItem[] = []
   #queued = 0
   #sent: Position = 0
@@ -62,7 +66,7 @@ export class IndexSender {
     source: string,
     slice: PartitionSlice,
     rowsOf: (entry: EntryBody) => FeedRow[],
-    { since, start }: Past,
+    { since, start, isFork = false }: Past,
   ) {
     this.#deps = deps
     this.#source = source
@@ -70,6 +74,7 @@ export class IndexSender {
     this.#slice = slice
     this.#since = since
     this.#start = start
+    this.#isFork = isFork
     this.#last = start
     void this.#run()
   }
@@ -135,6 +140,8 @@ export class IndexSender {
     let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
     while (after < this.#start) {
       const entries = await log.read(after, CATCH_UP_BYTES)
+      if (this.#isFork && entries[0]?.position !== after + 1)
+        throw new Error(`the log no longer has entry ${after + 1}`)
       const items = entries
         .filter(({ position }) => position <= this.#start)
         .map(({ position, bytes }) => ({

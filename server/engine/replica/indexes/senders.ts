@@ -37,8 +37,11 @@ export class IndexSenders {
     this.#handing = schema.handing
     for (const [index, slices] of Object.entries(schema.routes)) {
       const known = this.#senders.get(index) ?? []
+      // The children of a fork know the entry at which they were cloned.
+      const isFork = index === schema.fork?.id
+      const since = (slice: PartitionSlice) => (isNew && !isFork ? sinceOf(slice, known, position) : 0)
       const begin = (slice: PartitionSlice) =>
-        this.#sender(index, slice, { since: isNew ? sinceOf(slice, known, position) : 0, start: position })
+        this.#sender(index, slice, { since: since(slice), start: position, isFork })
       const senders = slices.map(slice => known.find(sender => sender.partition === slice.id) ?? begin(slice))
       // These partitions were replaced by a split or merge.
       for (const sender of known) if (!senders.includes(sender)) sender.stop()

@@ -62,23 +62,23 @@ export class Expiries {
     const sweep = this.#sweep ?? { after: { expires: from, key: NO_KEY }, before, items }
     this.#sweep = undefined
     if (!this.#maySweep()) return { more: false }
-    // The index does not know the sizes of the items, so their average stands in.
-    const limit = Math.min(size.limit, Math.ceil((size.maxBytes * (items + 1)) / (bytes + 1)))
-    const due = await store.expiries.due(sweep.after, sweep.before, limit)
-    if (due.length === 0) return { more: false }
+    // The index does not know the sizes of the items, so their average stands in. Estimated totals can be negative.
+    const limit = Math.min(size.limit, Math.ceil((size.maxBytes * (Math.abs(items) + 1)) / (Math.abs(bytes) + 1)))
+    const { items: due, next } = await store.expiries.due(sweep.after, sweep.before, limit)
+    if (due.length === 0 && !next) return { more: false }
     await store.items.beforeChanging(due.map(({ key }) => key))
     if (!this.#maySweep()) return { more: false }
     const numbers = due.flatMap(({ key }) => this.#delete(key as Buffer) ?? [])
     if (numbers.length > 0) await batches.after(numbers.at(-1), () => deleted(numbers.length))
     await room()
-    if (due.length === limit) this.#sweep = { ...sweep, after: due.at(-1)! }
+    if (next) this.#sweep = { ...sweep, after: next }
     return { more: this.#sweep !== undefined }
   }
 
   #maySweep(): boolean {
     const { batches, signal } = this.#deps
     return (
-      !signal.aborted && batches.schemaVersion > 0 && batches.table.timeToLive !== undefined && !batches.throttle(false)
+      !signal.aborted && batches.acceptsChanges && batches.table.timeToLive !== undefined && !batches.throttle(false)
     )
   }
 
@@ -104,7 +104,8 @@ export class Expiries {
   async build(): Promise<void> {
     const { store, applier, batches, signal } = this.#deps
     const { schema } = applier
-    if (schema?.table.timeToLive === undefined) return
+    // The children of a fork continue from their parent's cursor when they have taken over.
+    if (schema?.table.timeToLive === undefined || schema.filling || (schema.fork && schema.handing)) return
     const work: Backfill = {
       name: 'ttl-backfill',
       document: EXPIRIES,

@@ -103,7 +103,8 @@ async function readTail(partition: string, store: Store, applier: Applier, clock
   }
   const { groups } = graph
   // These rows may not change, or have been passed on to other partitions.
-  if (schema?.sealed || schema?.closing || schema?.handing) for (const group of groups) group.canUndo = false
+  if (schema?.sealed || schema?.closing || schema?.handing || schema?.fork)
+    for (const group of groups) group.canUndo = false
   const since = after === 0 || settledAt !== undefined ? undefined : writes[0]?.time
   return { after, since, lastWrite: writes.at(-1)?.time ?? settledAt, settledAt, groups }
 }

@@ -37,6 +37,10 @@ export class ReplicaVectors {
     return searchPartition({ store, vectors: this.#resident, threads: vectorThreads!, clock, checkReadable }, request)
   }
 
+  get isLoading(): boolean {
+    return this.#resident?.isLoading === true
+  }
+
   close(): void {
     this.#isClosed = true
     this.#resident?.close()

@@ -53,6 +53,10 @@ export class ResidentVectors {
     this.#open()
   }
 
+  get isLoading(): boolean {
+    return this.#usage.state === 'loading'
+  }
+
   /** Passes on the effects of an applied entry, each of which has another key. */
   applied(effects: Effect[]): void {
     if (!this.#cache || effects.length === 0) return

@@ -19,6 +19,12 @@ export type Span = { from: Key; to: Key; reverse?: boolean }
  */
 export type Extent = Span & { rows: number; bytes: number; hasItems?: boolean }
 
+/** The rows of a span. With `kept`, a key stays if its four bytes from `at` on are a number in that range. */
+export type Discarded = Span & { kept?: { at: number; from: number; to: number } }
+
+/** The items of a span before the key `next`, and their sizes. At the end of the span, `next` is its `to`. */
+export type Counted = { items: number; bytes: number; next: Key }
+
 /** `isComplete` is true if the span has no further rows. */
 export type ReadAhead = { rows: Row[]; isComplete: boolean }
 
@@ -108,8 +114,18 @@ export interface Database {
   compact(isThorough: boolean): Promise<void>
   /** Removes the deleted keys of the slowest span. Returns false if it turns out not to be slow. */
   compactSlowSpan(): Promise<boolean>
-  /** Creates a database at `to` that has all earlier writes. */
-  copy(to: string): Promise<void>
+  /** Creates a database at `to` that has all earlier writes, and perhaps later ones. It may be another partition's. */
+  copy(to: string, partition?: string): Promise<void>
+
+  /** Counts up to `limit` items. The values must be those of ../tables/item-table.ts. */
+  count(span: Span, limit: number): Promise<Counted>
+  /**
+   * Deletes some of the next `limit` rows, and returns the key at which to continue, or the span's `to`. Nothing else may
+   * write the deleted keys. It may run beside `write`, and survives whatever a later `write` survives.
+   */
+  discard(span: Discarded, limit: number): Promise<Key>
+  /** Frees the space of the deleted rows in a span. It needs little room if the span has few other rows. */
+  compactSpan(span: Span): Promise<void>
 
   /** Closes the files until their next use. It does nothing if reopening them would take long. */
   suspend(): Promise<void>

@@ -3,12 +3,13 @@
  * visible at once and never waits for the disk. A commit writes a whole layer of changes on a thread of the engine.
  *
  *     open layer      takes the changes
- *     sealed layer    is being committed, or its commit has failed and will be repeated
+ *     sealed layer    is being committed, or its commit has failed and will be repeated; a split can add a second one
  *     database
  *
  * A layer stays until its commit has succeeded, so a failed commit takes nothing back. Each layer points to the next
  * one. Rows that another thread has read are therefore brought up to date with the layers since that read began.
  */
+import { invariant } from '../../../base/invariant.ts'
 import { type Database, type Key, RESIDENT, type ReadAhead, type Row, type Span } from '../engines/engine.ts'
 import type { LayerHolder } from '../engines/layer-budget.ts'
 import { isDamage, SyncFailed } from '../failure.ts'
@@ -23,6 +24,8 @@ export type Layer = {
   keyBytes: number
   values: ValueBlocks
   next: Layer | undefined
+  /** See `Keyspace.seal`. */
+  afterCommit?: (database: Database) => Promise<void>
 }
 
 /** Values that were read from the database after `since` had become the oldest layer. */
@@ -114,8 +117,9 @@ export class Keyspace implements LayerHolder {
 
   #count(): void {
     if (!this.#isCounted) return
-    const sealed = this.#oldest === this.#open ? 0 : memoryOf(this.#oldest)
-    this.database.layers?.hold(this, sealed + memoryOf(this.#open) + this.#expectedBytes)
+    let bytes = this.#expectedBytes
+    for (let layer: Layer | undefined = this.#oldest; layer; layer = layer.next) bytes += memoryOf(layer)
+    this.database.layers?.hold(this, bytes)
   }
 
   /** Take this before another thread begins to read. */
@@ -220,11 +224,24 @@ export class Keyspace implements LayerHolder {
    */
   async commit(beforeSealing: () => void): Promise<void> {
     const wanted = this.#open
-    const isDone = () => this.#oldest !== wanted && this.#oldest.next !== wanted
-    while (this.hasChanges && !isDone()) {
+    while (this.hasChanges && this.#isUncommitted(wanted)) {
       this.#committing ??= this.#commitOldest(beforeSealing).finally(() => (this.#committing = undefined))
       await this.#committing
     }
+  }
+
+  #isUncommitted(wanted: Layer): boolean {
+    let layer: Layer | undefined = this.#oldest
+    while (layer && layer !== wanted) layer = layer.next
+    return layer !== undefined
+  }
+
+  /** Ends the open layer, which must have changes. After its commit, the next one waits for `work`. */
+  seal(work: (database: Database) => Promise<void>): void {
+    const layer = this.#open
+    invariant(layer.rows.size > 0, 'an empty layer is sealed')
+    layer.afterCommit = work
+    this.#open = layer.next = newLayer()
   }
 
   async #commitOldest(beforeSealing: () => void): Promise<void> {
@@ -245,6 +262,7 @@ export class Keyspace implements LayerHolder {
     if (this.database.layers) this.database.layers.commits += 1
     this.#oldest = layer.next!
     this.#count()
+    if (layer.afterCommit) await layer.afterCommit(this.database)
   }
 
   /** Throws if the files are damaged. */

@@ -22,8 +22,13 @@ export type Definition = {
   index?: IndexDefinition
   /** The key is a growing number. The table knows its highest one, and how many rows it has. */
   isNumbered?: true
-  /** `clear` empties the table at once, and leaves its rows to a background task. */
-  isClearable?: true
+  /**
+   * `clear` empties the table at once, and leaves its rows to a background task. With `in children`, only the child of a
+   * split may be cleared, because earlier formats would not find the later rows.
+   */
+  isClearable?: true | 'in children'
+  /** The key is that of an item, so ranges are clamped to the store's own hashes. */
+  isByItem?: true
   /** The columns that hold item data. A ciphertext is bound to its row's key and to the columns `bound` (INV-E3). */
   encrypted?: { columns: string[]; bound: string[] }
 }
@@ -85,6 +90,7 @@ export const DEFINITIONS: Record<TableName, Definition> = {
     keyColumns: 1,
     index: { prefix: 'D', key: [1] },
     isNumbered: true,
+    isClearable: 'in children',
   },
   token: {
     prefix: 'k',
@@ -92,18 +98,21 @@ export const DEFINITIONS: Record<TableName, Definition> = {
     keyColumns: 1,
     index: { prefix: 'K', key: [1] },
     isNumbered: true,
+    isClearable: 'in children',
   },
   change: {
     prefix: 'r',
     columns: ['sequence', 'time', 'by_service', 'key', 'before', 'after', 'old_image', 'new_image'],
     keyColumns: 1,
     encrypted: { columns: ['old_image', 'new_image'], bound: ['key'] },
+    isClearable: 'in children',
   },
   changed_entry: {
     prefix: 's',
     columns: ['last', 'time', 'old_images', 'new_images', 'bytes'],
     keyColumns: 1,
     encrypted: { columns: ['bytes'], bound: [] },
+    isClearable: 'in children',
   },
   expiry: {
     prefix: 'e',
@@ -111,6 +120,7 @@ export const DEFINITIONS: Record<TableName, Definition> = {
     keyColumns: 1,
     index: { prefix: 'E', key: [1, 0] },
     isClearable: true,
+    isByItem: true,
   },
   stamp: {
     prefix: 'v',
@@ -118,6 +128,7 @@ export const DEFINITIONS: Record<TableName, Definition> = {
     keyColumns: 1,
     index: { prefix: 'V', key: [3, 0] },
     isClearable: true,
+    isByItem: true,
   },
   outbox: { prefix: 'o', columns: ['last', 'time', 'keys'], keyColumns: 1, isNumbered: true, isClearable: true },
   tail: {
@@ -125,12 +136,15 @@ export const DEFINITIONS: Record<TableName, Definition> = {
     columns: ['position', 'bytes', 'lengths'],
     keyColumns: 1,
     encrypted: { columns: ['bytes'], bound: [] },
+    isClearable: 'in children',
   },
   tail_size: { prefix: resident('t'), columns: ['position', 'first', 'bytes'], keyColumns: 1 },
 }
 
 export const ITEM_PREFIX = 'i'
 export const LOCAL_INDEX_PREFIX = 'l'
+/** A table that is clearable `in children` continues under this prefix, followed by its own. */
+export const CLEARED_PREFIX = 'g'
 
 /** A ciphertext is bound to its table, its column, and the values of some columns in its row. */
 export type Cell = [table: string, column: string, ...values: Value[]]

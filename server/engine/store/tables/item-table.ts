@@ -15,6 +15,7 @@ import { damageError } from '../failure.ts'
 import type { Keyspace } from '../keyspace/keyspace.ts'
 import { ITEM_PREFIX, LOCAL_INDEX_PREFIX, type Stored } from './definitions.ts'
 import { endOf } from './keys.ts'
+import type { OwnRange } from './own-range.ts'
 import type { Settings } from './settings.ts'
 import type { TableParts } from './table.ts'
 
@@ -41,9 +42,11 @@ export class ItemTable {
   readonly number: RowTable
   readonly #keyspace: Keyspace
   readonly #settings: Settings
+  readonly #own: OwnRange
   readonly #prefix: Key
 
-  constructor(number: RowTable, { keyspace, settings }: TableParts) {
+  constructor(number: RowTable, { keyspace, settings, own }: TableParts) {
+    this.#own = own
     this.number = number
     this.#keyspace = keyspace
     this.#settings = settings
@@ -108,7 +111,12 @@ export class ItemTable {
   }
 
   spanOf({ from, to, reverse }: ItemBounds): Span {
-    return { from: from ? this.keyOf(from) : this.#prefix, to: to ? this.keyOf(to) : endOf(this.#prefix), reverse }
+    const span = {
+      from: from ? this.keyOf(from) : this.#prefix,
+      to: to ? this.keyOf(to) : endOf(this.#prefix),
+      reverse,
+    }
+    return this.#own.clamp(span, key => this.keyOf(key))
   }
 
   /** The extent ends with the item that reaches `rows` items or `bytes` of their sizes. */

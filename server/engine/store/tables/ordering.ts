@@ -5,6 +5,7 @@ import type { Keyspace } from '../keyspace/keyspace.ts'
 import type { Loader } from '../keyspace/loader.ts'
 import type { Value } from './definitions.ts'
 import { encodeKey, endOf } from './keys.ts'
+import type { OwnRange } from './own-range.ts'
 
 /** `from` and `to` are the first columns of a key, and `after` is a whole key. `to` and `after` are exclusive. */
 export type Bounds = { from?: Value[]; after?: Value[]; to?: Value[]; reverse?: boolean }
@@ -23,8 +24,11 @@ export class Ordering<R extends Value[]> {
   readonly #loader: Loader
   readonly #prefix: () => Key
   readonly #columns: number[]
+  readonly #own: OwnRange | undefined
 
-  constructor(keyspace: Keyspace, loader: Loader, prefix: () => Key, columns: number[]) {
+  /** With `own`, the keys are those of items. */
+  constructor(keyspace: Keyspace, loader: Loader, prefix: () => Key, columns: number[], own?: OwnRange) {
+    this.#own = own
     this.#keyspace = keyspace
     this.#loader = loader
     this.#prefix = prefix
@@ -72,11 +76,12 @@ export class Ordering<R extends Value[]> {
   }
 
   #spanOf({ from = [], after, to, reverse }: Bounds): Span {
-    return {
+    const span = {
       from: after ? `${this.keyOf(...after)}\0` : this.keyOf(...from),
       to: to ? this.keyOf(...to) : endOf(this.#prefix()),
       reverse,
     }
+    return this.#own ? this.#own.clamp(span, key => this.keyOf(key)) : span
   }
 }
 

@@ -2,11 +2,13 @@
 import type { Key, Span } from '../engines/engine.ts'
 import type { Keyspace } from '../keyspace/keyspace.ts'
 import type { Loader } from '../keyspace/loader.ts'
-import type { Definition, Value } from './definitions.ts'
+import { CLEARED_PREFIX, type Definition, type Value } from './definitions.ts'
+import { endOf } from './keys.ts'
 import { encodeRow, Ordering } from './ordering.ts'
+import type { OwnRange } from './own-range.ts'
 import type { Settings } from './settings.ts'
 
-export type TableParts = { keyspace: Keyspace; loader: Loader; settings: Settings }
+export type TableParts = { keyspace: Keyspace; loader: Loader; settings: Settings; own: OwnRange }
 
 /** The number of rows, and the highest key or 0. */
 type Count = { rows: number; last: number }
@@ -22,11 +24,13 @@ export class Table<R extends Value[]> extends Ordering<R> {
   readonly #settings: Settings
   readonly #index: Ordering<R> | undefined
 
-  constructor(name: string, definition: Definition, { keyspace, loader, settings }: TableParts) {
-    const { prefix, keyColumns, index, isClearable } = definition
+  constructor(name: string, definition: Definition, { keyspace, loader, settings, own }: TableParts) {
+    const { prefix, keyColumns, index, isClearable, isByItem } = definition
     const prefixOf = (prefix: string) => () =>
-      isClearable ? prefixIn(prefix, settings.get<Generations>(`generations:${name}`)?.current ?? 0) : prefix
-    super(keyspace, loader, prefixOf(prefix), [...Array(keyColumns).keys()])
+      isClearable
+        ? prefixIn(prefix, settings.get<Generations>(`generations:${name}`)?.current ?? 0, definition)
+        : prefix
+    super(keyspace, loader, prefixOf(prefix), [...Array(keyColumns).keys()], isByItem && own)
     this.#name = name
     this.#definition = definition
     this.#settings = settings
@@ -78,9 +82,16 @@ export class Table<R extends Value[]> extends Ordering<R> {
     if (!isClearable) return undefined
     const { current, swept } = this.#generations
     if (current === swept) return undefined
-    const spanOf = (prefix: string) => ({ from: prefixIn(prefix, swept), to: prefixIn(prefix, current) })
+    const spansOf = (prefix: string): Span[] => {
+      const [from, second, to] = [swept, 1, current].map(generation => prefixIn(prefix, generation, this.#definition))
+      if (from !== prefix) return [{ from: from!, to: to! }]
+      return [
+        { from, to: endOf(from) },
+        { from: second!, to: to! },
+      ]
+    }
     return {
-      spans: index ? [spanOf(prefix), spanOf(index.prefix)] : [spanOf(prefix)],
+      spans: (index ? [prefix, index.prefix] : [prefix]).flatMap(spansOf),
       swept: () => this.#settings.set(`generations:${this.#name}`, { ...this.#generations, swept: current }),
     }
   }
@@ -100,6 +111,8 @@ export class Table<R extends Value[]> extends Ordering<R> {
   }
 }
 
-function prefixIn(prefix: string, generation: number): Key {
-  return prefix + String.fromCharCode((generation >> 16) & 0xff, (generation >> 8) & 0xff, generation & 0xff)
+function prefixIn(prefix: string, generation: number, { isClearable }: Definition): Key {
+  if (isClearable === 'in children' && generation === 0) return prefix
+  const start = isClearable === 'in children' ? CLEARED_PREFIX + prefix : prefix
+  return start + String.fromCharCode((generation >> 16) & 0xff, (generation >> 8) & 0xff, generation & 0xff)
 }

@@ -3,6 +3,7 @@ import type { Keyspace } from '../keyspace/keyspace.ts'
 import type { Loader } from '../keyspace/loader.ts'
 import { DEFINITIONS, type Rows, type TableName, type Value } from './definitions.ts'
 import { ItemTable, type RowTable } from './item-table.ts'
+import { OwnRange } from './own-range.ts'
 import { Settings } from './settings.ts'
 import { Table, type TableParts } from './table.ts'
 
@@ -17,6 +18,7 @@ export type Remembered<T> = {
 
 export class Tables {
   readonly settings: Settings
+  readonly own: OwnRange
   readonly #parts: TableParts
   readonly #tables: Partial<Record<TableName, unknown>> = {}
   readonly #items: ItemTable[] = []
@@ -24,7 +26,8 @@ export class Tables {
 
   constructor(keyspace: Keyspace, loader: Loader) {
     this.settings = new Settings(keyspace, loader)
-    this.#parts = { keyspace, loader, settings: this.settings }
+    this.own = new OwnRange(this.settings)
+    this.#parts = { keyspace, loader, settings: this.settings, own: this.own }
   }
 
   get<N extends TableName>(name: N): Table<Rows[N]> {

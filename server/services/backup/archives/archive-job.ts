@@ -208,7 +208,8 @@ export class ArchiveJob implements JobSource {
     // A successor may itself have been split or merged since the last round.
     const lineage = withDescendants(Object.keys(record.archived), id => heirs.get(id))
     for (const [id, own] of heirs) if (lineage.has(id)) record.heirs = { ...record.heirs, [id]: own }
-    for (const { id } of unarchived(table, id => lineage.has(id))) {
+    for (const { id, scope } of unarchived(table, id => lineage.has(id))) {
+      if (scope !== undefined) record.scopes = { ...record.scopes, [id]: scope }
       const history = await leadingHistory(this.#deps, id)
       // The successor of an archived partition is archived from its first entry.
       const known = record.archived[id] ?? (isComplete && lineage.has(id) ? 0 : undefined)
@@ -280,6 +281,7 @@ export class ArchiveJob implements JobSource {
       for (const { name } of await archivedSegments(objects, record, partition)) await objects.delete(name)
       delete record.archived[partition]
       delete heirs[partition]
+      delete record.scopes?.[partition]
     }
   }
 

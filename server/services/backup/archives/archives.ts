@@ -106,7 +106,7 @@ export async function momentOfArchive(
     return { segments: await archivedSegments(objects, record, partition), last }
   }
   const heirs = (partition: string) => (ends.has(partition) ? [] : (record.heirs?.[partition] ?? []))
-  return { objects, manifest, time, later, heirs }
+  return { objects, manifest, time, later, heirs, scopes: record.scopes }
 }
 
 /**

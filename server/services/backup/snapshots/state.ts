@@ -28,6 +28,8 @@ export type Moment = {
   later?: (partition: string) => Promise<Later>
   /** Returns the successors of a partition that was split or merged. */
   heirs?: (partition: string) => string[]
+  /** The partitions to which the ciphertexts of successors are bound, unless those are the successors themselves. */
+  scopes?: Record<string, string>
 }
 
 /** The archived log of a partition after a snapshot. */
@@ -94,7 +96,8 @@ export async function* effectsOf(moment: Moment, part: SnapshotPart): AsyncGener
       id === part.partition
         ? { ...part, segments: [...part.log, ...segments], last: Math.max(part.end, last) }
         : { start: 0, scanned: 0, segments, last }
-    const cipher = moment.keyring && scoped(moment.keyring, id)
+    const scope = id === part.partition ? slice.scope : moment.scopes?.[id]
+    const cipher = moment.keyring && scoped(moment.keyring, scope ?? id)
     const isReached = yield* effectsIn(moment, slice, { ...range, cipher }, reached.has(id))
     if (isReached) for (const successor of heirs(id)) reached.add(successor)
   }

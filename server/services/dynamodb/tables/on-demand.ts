@@ -1,11 +1,9 @@
 /** Validates the on-demand maximums and the warm throughput of a table or global index. */
+import { INITIAL_WARM_THROUGHPUT } from '../../../data/capacity/demand.ts'
 import { invalidParameter } from '../../../data/model/errors.ts'
 import type { OnDemandThroughput, ProvisionedThroughput, WarmThroughput } from '../../../data/model/table.ts'
 import type { BillingMode, WarmRequest } from './request.ts'
 import type { Subject } from './throughput.ts'
-
-/** The warm throughput of a new on-demand table. */
-const INITIAL: WarmThroughput = { read: 12_000, write: 4_000 }
 
 export const CEILINGS = ['MaxReadRequestUnits', 'MaxWriteRequestUnits'] as const
 /** In UpdateTable, this value removes a maximum. */
@@ -44,7 +42,7 @@ export function effectiveCeilings(ceilings: OnDemandThroughput | undefined): OnD
 
 /** Returns the default warm throughput. */
 export function defaultWarmThroughput(mode: BillingMode, throughput: ProvisionedThroughput): WarmThroughput {
-  return mode === 'PAY_PER_REQUEST' ? INITIAL : { read: throughput.read, write: throughput.write }
+  return mode === 'PAY_PER_REQUEST' ? INITIAL_WARM_THROUGHPUT : { read: throughput.read, write: throughput.write }
 }
 
 /** Warm throughput never decreases. */

@@ -1,7 +1,8 @@
 /** The calls of the thread that compacts. The function is self-contained, as base/thread.ts requires. */
-import type { Span } from '../engine.ts'
+import type { Counted, Discarded, Key, Span } from '../engine.ts'
 import type { Opening, openHandle, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
+import type { deadRowMethods } from './dead-row-methods.ts'
 import type { Cost, timedRange } from './timed-range.ts'
 
 /** The work ends when `isCancelled[0]` is set. */
@@ -12,7 +13,9 @@ export function compactionMethods(
   range: typeof rangeOf,
   timed: typeof timedRange,
   blobs: typeof blobFiles,
+  deadRows: typeof deadRowMethods,
 ) {
+  const { count: countItems, discard } = deadRows(range)
   const { live } = blobs()
   const SAMPLE = { rows: 2048, bytes: 2 * 1024 * 1024 }
   const PASSES = 4
@@ -91,6 +94,12 @@ export function compactionMethods(
           oldest = next
         }
       }),
+
+    count: (target: Target, span: Span, limit: number): Promise<Counted> =>
+      using(target, async database => countItems(database, span, limit)),
+
+    discard: (target: Target, span: Discarded, limit: number): Promise<Key> =>
+      using(target, async database => discard(database, span, limit)),
 
     /** Returns the time that a range at the beginning of the span wastes. */
     measure: (target: Target, span: Span): Promise<number> => using(target, async database => wastedMs(database, span)),

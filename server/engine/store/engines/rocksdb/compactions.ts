@@ -1,6 +1,9 @@
-/** The compactions that Tavola starts in one database, in addition to RocksDB's own. A process runs one at a time. */
+/**
+ * The compactions that Tavola starts in one database, in addition to RocksDB's own, and the work on its dead rows. A
+ * process runs one of these at a time.
+ */
 import { stalledError } from '../../failure.ts'
-import { SPAN_COMPACTION_BYTES } from '../engine.ts'
+import { type Counted, type Discarded, type Key, SPAN_COMPACTION_BYTES, type Span } from '../engine.ts'
 import type { Target } from './compaction-methods.ts'
 import type { Handle } from './handle.ts'
 import type { Ranges } from './ranges.ts'
@@ -27,7 +30,7 @@ export type CompactionDeps = {
   ranges: Ranges
   files: { readonly bytes: number; readonly handle: Handle | undefined }
   /** Runs `work` with the handle for writes. */
-  writing(work: (handle: Handle) => Promise<void>): Promise<void>
+  writing<T>(work: (handle: Handle) => Promise<T>): Promise<T>
 }
 
 export class Compactions {
@@ -50,7 +53,7 @@ export class Compactions {
   whole(isThorough: boolean): Promise<void> {
     const { threads, ranges, writing } = this.#deps
     const method = isThorough ? 'compactThoroughly' : 'compactInRounds'
-    return this.#inTurn(async () => {
+    return threads.inCompactionTurn(async () => {
       await writing(handle => this.#on(handle, target => threads.compactions.call(method, target)))
       ranges.slowSpans.forget()
     })
@@ -60,7 +63,7 @@ export class Compactions {
   slowSpan(): Promise<boolean> {
     const { threads, ranges, files, writing } = this.#deps
     const { compactions } = threads
-    return this.#inTurn(async () => {
+    return threads.inCompactionTurn(async () => {
       const [{ handle }, { worst }] = [files, ranges.slowSpans]
       if (!handle || !worst) return false
       const span = { from: worst.from, to: worst.to }
@@ -83,16 +86,21 @@ export class Compactions {
     })
   }
 
-  /** The thread ends when no further compaction is waiting. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const { compactions, inCompactionTurn } = this.#deps.threads
-    return inCompactionTurn(async () => {
-      try {
-        return await work()
-      } finally {
-        if (inCompactionTurn.pendingCount === 0) await compactions.close()
-      }
-    })
+  count(span: Span, limit: number): Promise<Counted> {
+    return this.#writingInTurn(target => this.#deps.threads.compactions.call('count', target, span, limit))
+  }
+
+  discard(span: Discarded, limit: number): Promise<Key> {
+    return this.#writingInTurn(target => this.#deps.threads.compactions.call('discard', target, span, limit))
+  }
+
+  span(span: Span): Promise<void> {
+    return this.#writingInTurn(target => this.#deps.threads.compactions.call('compactSpan', target, span, 0, false))
+  }
+
+  #writingInTurn<T>(call: (target: Target) => Promise<T>): Promise<T> {
+    const { threads, writing } = this.#deps
+    return threads.inCompactionTurn(() => writing(handle => this.#on(handle, call)))
   }
 
   #on<T>({ opening, isClosing }: Handle, call: (target: Target) => Promise<T>): Promise<T> {

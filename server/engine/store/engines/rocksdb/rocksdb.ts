@@ -5,7 +5,9 @@ import { type Logger, silent } from '../../../../base/logger.ts'
 import { isDamage, isStalled, stalledError } from '../../failure.ts'
 import type {
   Change,
+  Counted,
   Database,
+  Discarded,
   Engine,
   EngineUsage,
   Extent,
@@ -20,6 +22,7 @@ import type {
 import type { LayerBudget } from '../layer-budget.ts'
 import { changesOf, MARKS, nextMark } from './commit-marks.ts'
 import { Compactions } from './compactions.ts'
+import { copyDatabase } from './copy.ts'
 import { classified } from './errors.ts'
 import { Files } from './files.ts'
 import { createCheckpointFile, openFolder, recordCommits, rowsFolder } from './folder.ts'
@@ -302,11 +305,24 @@ class RocksPartition implements Database, BufferOwner, Writable {
     return isCompacted
   }
 
-  /** The copy shares the unchanging files with this database through hard links. */
-  async copy(to: string): Promise<void> {
+  count(span: Span, limit: number): Promise<Counted> {
+    return this.#compactions.count(span, limit)
+  }
+
+  async discard(span: Discarded, limit: number): Promise<Key> {
+    await this.#threads.writeBuffers.makeRoom(() => this.#threads.writeBufferBytes)
+    return this.#compactions.discard(span, limit)
+  }
+
+  async compactSpan(span: Span): Promise<void> {
+    await this.#compactions.span(span)
+    this.#measure()
+  }
+
+  async copy(to: string, partition = this.#partition): Promise<void> {
     const { commits } = this.#files.mark
-    await this.#writing(({ rocks }) => rocks.createCheckpoint(rowsFolder(to)))
-    await createCheckpointFile(to, this.#partition, commits)
+    await this.#writing(handle => copyDatabase(handle, rowsFolder(to)))
+    await createCheckpointFile(to, partition, commits)
   }
 
   /**

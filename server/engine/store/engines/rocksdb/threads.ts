@@ -8,6 +8,7 @@ import { LayerBudget } from '../layer-budget.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
 import { compactionMethods } from './compaction-methods.ts'
+import { deadRowMethods } from './dead-row-methods.ts'
 import { FileTurns } from './file-turns.ts'
 import type { Handle } from './handle.ts'
 import { Incidents } from './incidents.ts'
@@ -19,6 +20,8 @@ import { WriteBuffers } from './write-buffers.ts'
 
 /** Commits that wait for the disk leave the rest of Node's thread pool to reads and to the log. */
 const COMMITS_AT_ONCE = 16
+/** The steps of a cleanup follow each other within this time. */
+const COMPACTION_THREAD_MS = 2000
 
 export class Threads {
   readonly ranges: Record<Priority, RangeThreads> = {
@@ -29,8 +32,7 @@ export class Threads {
   }
   /** This thread opens and closes all databases, and holds the first and last handle of each. */
   readonly files = newThread()
-  readonly compactions = new Thread(compactionMethods, openHandle, rangeOf, timedRange, blobFiles)
-  readonly inCompactionTurn = pLimit(1)
+  readonly compactions = new Thread(compactionMethods, openHandle, rangeOf, timedRange, blobFiles, deadRowMethods)
   /** The lookups that are waiting for Node's thread pool. */
   fetches = 0
   readonly turns = new FileTurns()
@@ -43,6 +45,8 @@ export class Threads {
   readonly handles = new Set<Handle>()
   readonly #binding = loadLibrary()
   readonly #backgroundThreads = Math.max(2, Math.min(8, availableParallelism()))
+  readonly #compactionTurns = pLimit(1)
+  #compactionEnd: NodeJS.Timeout | undefined
   #lastId = 0
 
   /** Errors: FatalError if the library cannot be loaded. */
@@ -75,6 +79,15 @@ export class Threads {
     }
   }
 
+  /** Runs `work`, which may call `compactions`, after all earlier work. That thread ends when it has been idle. */
+  inCompactionTurn<T>(work: () => Promise<T>): Promise<T> {
+    return this.#compactionTurns(() => {
+      clearTimeout(this.#compactionEnd)
+      const end = () => void this.#compactionTurns(() => this.compactions.close())
+      return work().finally(() => (this.#compactionEnd = setTimeout(end, COMPACTION_THREAD_MS).unref()))
+    })
+  }
+
   nextId(): number {
     return ++this.#lastId
   }
@@ -89,6 +102,7 @@ export class Threads {
   }
 
   async close(): Promise<void> {
+    clearTimeout(this.#compactionEnd)
     await Promise.all([...Object.values(this.ranges), this.compactions, this.files].map(threads => threads.close()))
   }
 }

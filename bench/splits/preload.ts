@@ -1,0 +1,70 @@
+/** Writes a dataset straight into the stores of a table's only partition. Requests would need an hour for 10 GB. */
+import { cp, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { systemClock } from '../../server/base/clock.ts'
+import { silent } from '../../server/base/logger.ts'
+import { rowKey } from '../../server/data/codec/key.ts'
+import { itemSize } from '../../server/data/model/size.ts'
+import { schemaOf, type TableRecord } from '../../server/data/model/table.ts'
+import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
+import { Store } from '../../server/engine/store/store.ts'
+import { openTableKeys } from '../../server/main/adapters/encryption.ts'
+import { type Dataset, itemText, KEY_PREFIX } from '../disk/dataset.ts'
+import type { Site } from './site.ts'
+
+const COLLECTIONS_PER_COMMIT = 50
+
+/** Returns the folder in which a storage node keeps its stores. */
+export function storesOf({ folder }: Site, node: string): string {
+  return join(folder, node, 'partitions')
+}
+
+/** Stops the cluster's own processes meanwhile. Each replica gets its own copy of the files. */
+export async function preload(site: Site, dataset: Dataset): Promise<void> {
+  const { cluster, metadata, keyFile } = site
+  const table = await site.table()
+  const { id } = table.partitions[0]!
+  for (const processes of [cluster.servers, cluster.storage]) await Promise.all(processes.map(each => each.stop()))
+  const [first, ...others] = cluster.storage.map(({ name }) => join(storesOf(site, name), id))
+  const keys = await openTableKeys(
+    { metadata, clock: systemClock, logger: silent },
+    { encryptionKeyFile: keyFile, region: 'us-east-1' },
+  )
+  const engine = new RocksEngine()
+  const store = await Store.open(engine, first!, id)
+  store.encryption.attach(await keys.keyring(table.id))
+  await write(store, table, dataset)
+  await store.close()
+  await engine.close()
+  for (const other of others) {
+    await rm(other, { recursive: true })
+    await cp(first!, other, { recursive: true })
+  }
+  for (const processes of [cluster.storage, cluster.servers]) await Promise.all(processes.map(each => each.start()))
+}
+
+/** The items are written in the order of their keys, so RocksDB need not sort them. */
+async function write(store: Store, table: TableRecord, dataset: Dataset): Promise<void> {
+  const schema = schemaOf(table).key
+  const keyOf = (collection: number, sk: number) =>
+    rowKey(schema, { pk: { S: KEY_PREFIX + collection }, sk: { N: String(sk) } })
+  const firstKeys = Array.from({ length: dataset.items / dataset.perKey }, (_, at) => keyOf(at, 0).toString('latin1'))
+  const collections = [...firstKeys.keys()].sort((a, b) => (firstKeys[a]! < firstKeys[b]! ? -1 : 1))
+  const state = store.reader.state()
+  let committed = Promise.resolve()
+  for (let at = 0; at < collections.length; at += COLLECTIONS_PER_COMMIT) {
+    store.writer.transaction(() => {
+      for (const collection of collections.slice(at, at + COLLECTIONS_PER_COMMIT))
+        for (let sk = 0; sk < dataset.perKey; sk++) {
+          const json = itemText(dataset, collection, sk, state.items++)
+          const size = itemSize(JSON.parse(json))
+          store.writer.put(keyOf(collection, sk), { json, size }, undefined)
+          state.bytes += size
+        }
+      store.writer.saveState(state)
+    })
+    await committed
+    committed = store.commit()
+  }
+  await committed
+}

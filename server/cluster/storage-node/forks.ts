@@ -1,0 +1,107 @@
+/**
+ * Passes the clones of a split from the parent's replica to those of its children. They meet only in the data folder,
+ * because different processes of the node may host them. README.md describes the steps.
+ */
+import type { Clock } from '../../base/clock.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import type { Logger } from '../../base/logger.ts'
+import { inherit, WrongClone } from '../../engine/replica/forks/child.ts'
+import type { Clones } from '../../engine/replica/forks/parent.ts'
+import { isDamage } from '../../engine/store/failure.ts'
+import type { PartitionRecord } from '../state/records.ts'
+import type { PartitionFiles } from './partition-files.ts'
+
+/** A child has no store yet, and no other replica of it has one. */
+export class AwaitsClone extends Error {}
+
+/** A child waits this long for the parent on its own node, before it copies the store of another replica. */
+const PATIENCE_MS = 10_000
+
+export type ForkDeps = { files: PartitionFiles; clock: Clock; logger: Logger }
+
+export class Forks {
+  readonly #deps: ForkDeps
+  /** The clones of each parent, which are its children's IDs. The work on them runs in order. */
+  readonly #parents = new Map<string, { children: string[]; made: Promise<unknown> }>()
+  /** The monotonic time since which each child has waited. */
+  readonly #waiting = new Map<string, number>()
+
+  constructor(deps: ForkDeps) {
+    this.#deps = deps
+  }
+
+  /** Whether clones of the partition may exist. */
+  has(parent: string): boolean {
+    return this.#parents.has(parent)
+  }
+
+  clonesOf(parent: string): Clones {
+    return { make: (children, copy) => this.#make(parent, children, copy), remove: () => this.#remove(parent) }
+  }
+
+  async #make(parent: string, children: string[], copy: Parameters<Clones['make']>[1]): Promise<void> {
+    const { files } = this.#deps
+    const clone = async (child: string) => {
+      const unfinished = files.outgoing(parent)
+      try {
+        await copy(unfinished, child)
+        await files.fileSystem.rename(unfinished, files.clone(parent, child))
+      } finally {
+        await files.fileSystem.remove(unfinished)
+      }
+    }
+    const clones = children.map(clone)
+    const made = Promise.allSettled(clones)
+    this.#parents.set(parent, { children, made })
+    await made
+    await Promise.all(clones)
+  }
+
+  async #remove(parent: string): Promise<void> {
+    const { files } = this.#deps
+    const clones = this.#parents.get(parent)
+    if (!clones) return
+    await clones.made
+    for (const child of clones.children) await files.deleteStore(files.clone(parent, child))
+    if (this.#parents.get(parent) === clones) this.#parents.delete(parent)
+  }
+
+  /**
+   * Gives a child without a store the clone of its parent. Returns false if it must copy another replica's store.
+   * Errors: AwaitsClone; those of the disk.
+   */
+  async inherit({ id, schema }: PartitionRecord): Promise<boolean> {
+    const { files, clock } = this.#deps
+    const parent = schema?.filling ? schema.sources?.[0] : undefined
+    if (parent === undefined) return false
+    if (await files.fileSystem.exists(files.clone(parent, id))) return this.#take(parent, id)
+    const since = this.#waiting.get(id) ?? clock.monotonic()
+    this.#waiting.set(id, since)
+    if (clock.monotonic() - since < PATIENCE_MS && !(await files.isAbsent(parent))) throw new AwaitsClone()
+    return false
+  }
+
+  /** Call this when the child has a store, or has left the node. */
+  forget(child: string): void {
+    this.#waiting.delete(child)
+  }
+
+  /** The store gets the child's name only when it is complete and durable, so a crash leaves no half-made child. */
+  async #take(parent: string, child: string): Promise<boolean> {
+    const { files, logger } = this.#deps
+    const incoming = files.incoming(child)!
+    await files.begin(child)
+    await files.fileSystem.rename(files.clone(parent, child), incoming)
+    try {
+      await files.change(incoming, child, store => inherit(store, parent, child))
+      await files.install(incoming, files.path(child))
+      return true
+    } catch (err) {
+      if (!(err instanceof WrongClone || err instanceof FatalError || isDamage(err))) throw err
+      logger.warn({ err, partition: child }, 'the clone for a split is not usable; another replica is copied instead')
+      return false
+    } finally {
+      await files.deleteStore(incoming)
+    }
+  }
+}

@@ -1,0 +1,45 @@
+/** Makes the estimated totals of a child exact, by counting its foreign items on the leader (store/foreign-rows.ts). */
+import type { JobKind, StepResult } from '../../../base/scheduler/job.ts'
+import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
+import type { Signal } from '../../../base/signal.ts'
+import type { Store } from '../../store/store.ts'
+import type { AppendPipeline } from '../pipeline.ts'
+
+const JOB: JobKind = { name: 'recount', priority: 'high' }
+/** A thread counts, so a page can be far larger than one of the request thread. */
+const PAGE_ITEMS = 32_768
+
+export type RecountDeps = {
+  partition: string
+  store: Store
+  pipeline: AppendPipeline
+  scheduler: Scheduler
+  signal: Signal
+}
+
+/** Resolves when the totals are exact, or the signal is aborted. Errors: NotLeading; those of the disk. */
+export async function recount({ partition, store, pipeline, scheduler, signal }: RecountDeps): Promise<void> {
+  const { foreign } = store
+  if (!foreign.uncounted) return
+  const correction = structuredClone(foreign.uncounted.surplus)
+  const left = foreign.uncounted.hashes.flatMap(hashes =>
+    foreign.itemSpans(hashes).map((span, at) => ({ span, total: correction[at]! })),
+  )
+  // A retired partition may give up its items meanwhile.
+  const isOver = () => signal.aborted || !foreign.uncounted
+
+  async function step(): Promise<StepResult> {
+    const [first] = left
+    if (!first || isOver()) return { more: false }
+    const { span, total } = first
+    const { items, bytes, next } = await store.afterCommit(database => database.count(span, PAGE_ITEMS))
+    total.items -= items
+    total.bytes -= bytes
+    span.from = next
+    if (next === span.to) left.shift()
+    return { more: true, bytes }
+  }
+
+  await scheduler.run(JOB, { partition, step })
+  if (!isOver()) await pipeline.propose({ kind: 'recount', correction })
+}

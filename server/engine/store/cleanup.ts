@@ -1,0 +1,86 @@
+/**
+ * Deletes the rows that nothing reads or writes any more: those of cleared tables, and foreign ones. A thread of the
+ * engine does that directly in the database, because there may be many millions.
+ */
+import type { Discarded, Span } from './engines/engine.ts'
+import type { ForeignSpan } from './foreign-rows.ts'
+import type { Store } from './store.ts'
+import { DEFINITIONS, type TableName } from './tables/definitions.ts'
+
+const CLEARABLE = (Object.keys(DEFINITIONS) as TableName[]).filter(name => DEFINITIONS[name].isClearable)
+
+export type CleanupDeps = Pick<Store, 'tables' | 'loader' | 'foreign' | 'writer' | 'commit' | 'afterCommit'>
+
+export class Cleanup {
+  readonly #store: CleanupDeps
+  /** The cursor in a cleared table is kept only in memory. */
+  #cleared: { spans: ForeignSpan[]; swept(): void } | undefined
+
+  constructor(store: CleanupDeps) {
+    this.#store = store
+  }
+
+  /** These two are cheap, because a node asks every idle replica. */
+  get hasDeadRows(): boolean {
+    return this.#store.foreign.spans.length > 0 || this.#clearedTable !== undefined
+  }
+
+  get isDue(): boolean {
+    return this.#foreignSpan !== undefined || this.#clearedTable !== undefined
+  }
+
+  get #foreignSpan(): ForeignSpan | undefined {
+    const { spans, uncounted } = this.#store.foreign
+    return uncounted ? undefined : spans[0]
+  }
+
+  get #clearedTable(): TableName | undefined {
+    const { tables } = this.#store
+    return CLEARABLE.find(name => tables.settings.get(`generations:${name}`) && tables.get(name).cleared)
+  }
+
+  /** Deletes up to `rows` rows, or compacts a span that is done. Errors: those of the disk. */
+  async step(rows: number): Promise<void> {
+    const { tables, foreign } = this.#store
+    const span = this.#foreignSpan
+    if (span) {
+      const next = await this.#advance(span, rows)
+      return this.#save(() => foreign.advance(span, next))
+    }
+    const name = this.#clearedTable
+    if (!name) return
+    const { spans, swept } = tables.get(name).cleared!
+    const cleared = (this.#cleared ??= { spans: spans.map(span => ({ ...span, next: span.from })), swept })
+    const first = cleared.spans[0]!
+    const next = await this.#advance(first, rows)
+    if (next === undefined) cleared.spans.shift()
+    else first.next = next
+    if (cleared.spans.length > 0) return
+    this.#cleared = undefined
+    await this.#save(cleared.swept)
+  }
+
+  /**
+   * Returns the key at which the span continues, or undefined if it is done. The commit that precedes the deletion has
+   * the change that made the rows dead, so no crash leaves the deletion without it.
+   */
+  async #advance({ next, ...span }: ForeignSpan, rows: number): Promise<string | undefined> {
+    const store = this.#store
+    if (next === span.from && (await this.#isEmpty(span))) return undefined
+    const rest: Discarded = { ...span, from: next }
+    if (next < span.to) return store.afterCommit(database => database.discard(rest, rows))
+    await store.afterCommit(database => database.compactSpan(span))
+    return undefined
+  }
+
+  async #isEmpty({ from, to }: Span): Promise<boolean> {
+    const isEmpty = ([first]: Iterable<unknown>) => first === undefined
+    return this.#store.loader.span({ from, to, rows: 1, bytes: 1 }, 'background', rows => isEmpty(rows()))
+  }
+
+  async #save(change: () => void): Promise<void> {
+    if (this.#store.loader.isClosed) return
+    this.#store.writer.transaction(change)
+    await this.#store.commit()
+  }
+}
