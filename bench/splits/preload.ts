@@ -1,7 +1,8 @@
 /** Writes a dataset straight into the stores of a table's only partition. Requests would need an hour for 10 GB. */
-import { cp, rm } from 'node:fs/promises'
+import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemClock } from '../../server/base/clock.ts'
+import { syncFolder } from '../../server/base/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { rowKey } from '../../server/data/codec/key.ts'
 import { itemSize } from '../../server/data/model/size.ts'
@@ -39,6 +40,8 @@ export async function preload(site: Site, dataset: Dataset): Promise<void> {
   for (const other of others) {
     await rm(other, { recursive: true })
     await cp(first!, other, { recursive: true })
+    // The files of a real replica are on its disk.
+    for (const name of await readdir(other, { recursive: true })) await syncFolder(join(other, name))
   }
   for (const processes of [cluster.storage, cluster.servers]) await Promise.all(processes.map(each => each.start()))
 }

@@ -29,7 +29,8 @@ export class Traffic {
   /** Starts requests on time, however many are waiting. */
   async atRate(perSecond: number): Promise<void> {
     for (let due = performance.now(); !this.#isOver; due += 1000 / perSecond) {
-      if (due > performance.now()) await sleep(due - performance.now())
+      const waitMs = due - performance.now()
+      if (waitMs > 0) await sleep(waitMs)
       void this.#send()
     }
   }

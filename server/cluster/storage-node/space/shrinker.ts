@@ -2,6 +2,7 @@
  * The jobs that remove what deleted rows leave behind. The engine does that only in a compaction, and compacts by itself
  * only as far as new writes push it. A compaction rewrites files while the replica serves, so it must be worth that.
  */
+import { sleep } from '../../../base/clock.ts'
 import type { Job } from '../../../base/scheduler/job.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { SPAN_COMPACTION_BYTES } from '../../../engine/store/engines/engine.ts'
@@ -12,7 +13,11 @@ const MIB = 1024 * 1024
 const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
 /** A thread deletes the dead rows, so its pages are this many times as large as those of the request thread. */
-const CLEANUP_PAGES = 64
+const CLEANUP_PAGES = 32
+/** The scheduler sees only the request thread. While requests arrive, the cleanup rests this many times as long as it works. */
+const CLEANUP_REST = 3
+/** A step may have waited for another compaction, and a process that stops waits for the step. */
+const MAX_REST_MS = 1000
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
@@ -23,25 +28,29 @@ const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
   full: { bytes: MIB, share: 0.02 },
 }
 
-type ShrinkerDeps = Pick<HostedDeps, 'files' | 'logger'> & { level(): DiskLevel }
+type ShrinkerDeps = Pick<HostedDeps, 'files' | 'clock' | 'requests' | 'logger'> & { level(): DiskLevel }
 
 export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
-  return [cleanup, compaction(deps), spanCompaction(deps)]
+  return [cleanup(deps), compaction(deps), spanCompaction(deps)]
 }
 
 /** Deletes the rows of cleared tables, and those that the child of a split does not serve. */
-const cleanup: Job<Replica> = {
-  name: 'cleanup',
-  priority: 'low',
-  lane: 'cleanup',
-  everyMs: INTERVAL_MS,
-  retryMs: RETRY_MS,
-  warning: 'obsolete rows could not be deleted; it will be tried again',
-  isDue: ({ space }) => space.isCleanupDue,
-  async step({ space }, { limit }) {
-    await space.cleanUp(CLEANUP_PAGES * limit)
-    return { more: true }
-  },
+function cleanup({ clock, requests }: ShrinkerDeps): Job<Replica> {
+  return {
+    name: 'cleanup',
+    priority: 'low',
+    lane: 'cleanup',
+    everyMs: INTERVAL_MS,
+    retryMs: RETRY_MS,
+    warning: 'obsolete rows could not be deleted; it will be tried again',
+    isDue: ({ space }) => space.isCleanupDue,
+    async step({ space }, { limit }) {
+      const start = clock.monotonic()
+      await space.cleanUp(CLEANUP_PAGES * limit)
+      if (requests?.exist) await sleep(clock, Math.min(MAX_REST_MS, CLEANUP_REST * (clock.monotonic() - start)))
+      return { more: true }
+    },
+  }
 }
 
 /** Returns the space of deleted rows to the disk. */

@@ -4,7 +4,8 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { newFork, type PartitionSchema } from '../../partition/schema.ts'
+import { type Fork, newFork, type PartitionSchema } from '../../partition/schema.ts'
+import type { Database } from '../../store/engines/engine.ts'
 import type { Store } from '../../store/store.ts'
 
 /** Where the clones of one parent wait for the children. */
@@ -25,6 +26,7 @@ const HOLD_MS = 2000
 
 export class ForkParent {
   readonly #deps: ParentDeps
+  #current: Fork | undefined
 
   constructor(deps: ParentDeps) {
     this.#deps = deps
@@ -32,23 +34,25 @@ export class ForkParent {
 
   /** Call this right after a schema entry that begins or ends a fork has been applied. */
   changed(schema: PartitionSchema, before: PartitionSchema | undefined): void {
-    const { store, clones, clock } = this.#deps
     if (before?.fork) void this.removeClones()
-    const children = newFork(schema, before)?.children.map(({ id }) => id)
-    if (!children) return
-    const committed = store.commitThen(
-      database =>
-        new Promise<void>(release => {
-          const cancel = clock.after(HOLD_MS, release)
-          void clones
-            .make(children, (to, child) => database.copy(to, child))
-            .catch(err => this.#warn(err, 'a partition could not be cloned for its split'))
-            .then(cancel)
-            .then(release)
-        }),
-    )
+    const fork = newFork(schema, before)
+    this.#current = fork
     // The node's checkpoint task repeats a failed commit, and reports its error.
-    committed.catch(() => {})
+    if (fork) this.#deps.store.commitThen(database => this.#clone(fork, database)).catch(() => {})
+  }
+
+  async #clone(fork: Fork, database: Database): Promise<void> {
+    const { store, clones, clock } = this.#deps
+    // A replica that catches up may have applied the end of the split by now.
+    if (fork !== this.#current || store.loader.isClosed) return
+    const children = fork.children.map(({ id }) => id)
+    const made = clones
+      .make(children, (to, child) => database.copy(to, child))
+      .catch(err => this.#warn(err, 'a partition could not be cloned for its split'))
+    await new Promise<void>(release => {
+      const cancel = clock.after(HOLD_MS, release)
+      void made.then(cancel).then(release)
+    })
   }
 
   /** It never rejects. The next start deletes what is left. */

@@ -35,10 +35,10 @@ export type IndexSenderDeps = {
 }
 
 /**
- * The entries after `since` up to `start` are read from the log. Later ones are pushed. The log may have
- * lost entries from before an index existed, but a child with `isFork` needs every one after its clone.
+ * The entries after `since` up to `start` are read from the log. Later ones are pushed. An earlier sender may have let
+ * entries without rows be trimmed. With `isHeld` there was none, so the log must have them all.
  */
-export type Past = { since: Position; start: Position; isFork?: boolean }
+export type Past = { since: Position; start: Position; isHeld?: boolean }
 
 type QueuedItem = FeedItem & { bytes: number }
 
@@ -50,7 +50,7 @@ export class IndexSender {
   readonly #rowsOf: (entry: EntryBody) => FeedRow[]
   readonly #since: Position
   readonly #start: Position
-  readonly #isFork: boolean
+  readonly #isHeld: boolean
   #queue: QueuedItem[] = []
   #queued = 0
   #sent: Position = 0
@@ -66,7 +66,7 @@ export class IndexSender {
     source: string,
     slice: PartitionSlice,
     rowsOf: (entry: EntryBody) => FeedRow[],
-    { since, start, isFork = false }: Past,
+    { since, start, isHeld = false }: Past,
   ) {
     this.#deps = deps
     this.#source = source
@@ -74,7 +74,7 @@ export class IndexSender {
     this.#slice = slice
     this.#since = since
     this.#start = start
-    this.#isFork = isFork
+    this.#isHeld = isHeld
     this.#last = start
     void this.#run()
   }
@@ -140,7 +140,7 @@ export class IndexSender {
     let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
     while (after < this.#start) {
       const entries = await log.read(after, CATCH_UP_BYTES)
-      if (this.#isFork && entries[0]?.position !== after + 1)
+      if (this.#isHeld && entries[0]?.position !== after + 1)
         throw new Error(`the log no longer has entry ${after + 1}`)
       const items = entries
         .filter(({ position }) => position <= this.#start)

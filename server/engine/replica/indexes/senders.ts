@@ -41,7 +41,7 @@ export class IndexSenders {
       const isFork = index === schema.fork?.id
       const since = (slice: PartitionSlice) => (isNew && !isFork ? sinceOf(slice, known, position) : 0)
       const begin = (slice: PartitionSlice) =>
-        this.#sender(index, slice, { since: since(slice), start: position, isFork })
+        this.#sender(index, slice, { since: since(slice), start: position, isHeld: isFork && isNew })
       const senders = slices.map(slice => known.find(sender => sender.partition === slice.id) ?? begin(slice))
       // These partitions were replaced by a split or merge.
       for (const sender of known) if (!senders.includes(sender)) sender.stop()

@@ -69,7 +69,8 @@ export function openHandle(opening: Opening, mayRepair = true): RocksDatabase {
   }
 }
 
-export type RangeOptions = { fillCache: boolean; readaheadSize?: number }
+/** With `values: false`, the rows have only their keys. */
+export type RangeOptions = { fillCache: boolean; readaheadSize?: number; values?: false }
 
 /**
  * The binding takes 4,096 bytes for both bounds together. With longer ones it gets only the beginning of the first, and

@@ -3,7 +3,7 @@ import type { Counted, Discarded, Key, Span } from '../engine.ts'
 import type { RocksDatabase, rangeOf } from './binding.ts'
 
 export function deadRowMethods(range: typeof rangeOf) {
-  /** Closing the database waits for a call, so one of large values must end early. */
+  /** Closing the database waits for a call, so a count of large values must end early. */
   const MAX_BYTES = 64 * 1024 * 1024
   /** The commits of requests wait for a write, so each is small. */
   const KEYS_PER_WRITE = 512
@@ -23,13 +23,12 @@ export function deadRowMethods(range: typeof rangeOf) {
 
   function discard(database: RocksDatabase, { kept, ...span }: Discarded, limit: number): Key {
     const keys: Key[] = []
-    let [rows, bytes, next] = [0, 0, span.to]
-    for (const [key, value] of range(database, span, READING)) {
-      if (rows++ >= limit || bytes >= MAX_BYTES) {
+    let [rows, next] = [0, span.to]
+    for (const [key] of range(database, span, { ...READING, values: false })) {
+      if (rows++ >= limit) {
         next = key
         break
       }
-      bytes += value.length
       const hash = kept && Buffer.from(key.slice(kept.at, kept.at + 4), 'latin1').readUInt32BE()
       if (!kept || hash! < kept.from || hash! >= kept.to) keys.push(key)
     }
