@@ -85,7 +85,9 @@ export class FollowerProgress extends Periodic {
   holds(partition: string): { node: string; durable: Position; revoke?(): void }[] {
     const followers = this.#led.get(partition)?.followers ?? []
     const now = this.#deps.clock.monotonic()
-    const furthest = Math.max(...followers.map(({ durable }) => durable))
+    // A copy that is still running is no second disk.
+    const complete = followers.filter(({ isComing }) => !isComing)
+    const furthest = Math.max(...(complete.length > 0 ? complete : followers).map(({ durable }) => durable))
     return followers.flatMap(progress => {
       const { node, durable, at, isComing, revokedAt } = progress
       if (durable === furthest) return { node, durable }

@@ -135,3 +135,15 @@ test('the grace period of a settled follower begins when its node stops answerin
   await round()
   t.is(progress.durable('p199'), 9)
 })
+
+test('a copy that is still running does not replace the furthest follower', async t => {
+  const { progress, applied, answers, down, round } = await leading()
+  applied.set('p0', 9)
+  down.add('a')
+  answers.set('b p0', { applied: 0, durable: 9, isComing: true })
+  for (let i = 0; i < 3; i++) await round()
+  t.is(progress.durable('p0'), 5)
+  answers.set('b p0', { applied: 9, durable: 9 })
+  await round()
+  t.is(progress.durable('p0'), 9)
+})
