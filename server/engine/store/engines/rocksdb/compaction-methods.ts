@@ -108,15 +108,15 @@ export function compactionMethods(
     measure: (target: Target, span: Span): Promise<number> => using(target, async database => wastedMs(database, span)),
 
     /**
-     * Removes the deleted keys of a span that has wasted `ms`. RocksDB moves a file that overlaps no other to the last
-     * level as it is. Rewriting that level also copies all large values of its files, so it is only the second attempt.
+     * Removes the deleted keys of a span. RocksDB moves a file that overlaps no other to the last level as it is.
+     * Rewriting that level also copies all large values of its files, so it is done only if `slowMs` are still wasted.
      */
-    compactSpan: (target: Target, span: Span, ms: number, mayRewriteAll: boolean): Promise<void> =>
+    compactSpan: (target: Target, span: Span, slowMs?: number): Promise<void> =>
       using(target, async database => {
         const bounds = { start: span.from, end: span.to }
         await flush(database)
         await database.compact(bounds)
-        if (mayRewriteAll && wastedMs(database, span) > ms / 2) await database.compact({ ...bounds, bottommost: true })
+        if (slowMs && wastedMs(database, span) >= slowMs) await database.compact({ ...bounds, bottommost: true })
       }),
   }
 }

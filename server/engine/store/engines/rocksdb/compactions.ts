@@ -72,8 +72,8 @@ export class Compactions {
       try {
         const ms = await handle.keepFor(this.#on(handle, target => compactions.call('measure', target, span)))
         const isSlow = ms >= SLOW_SPAN_MS
-        const isSmall = files.bytes <= SPAN_COMPACTION_BYTES
-        const compact = (target: Target) => compactions.call('compactSpan', target, span, ms, isSmall)
+        const slowMs = files.bytes <= SPAN_COMPACTION_BYTES ? SLOW_SPAN_MS : undefined
+        const compact = (target: Target) => compactions.call('compactSpan', target, span, slowMs)
         if (isSlow) await writing(handle => this.#on(handle, compact))
         else restMs = FALSE_ALARM_MS
         ranges.slowSpans.settled(worst)
@@ -95,7 +95,7 @@ export class Compactions {
   }
 
   span(span: Span): Promise<void> {
-    return this.#writingInTurn(target => this.#deps.threads.compactions.call('compactSpan', target, span, 0, false))
+    return this.#writingInTurn(target => this.#deps.threads.compactions.call('compactSpan', target, span))
   }
 
   #writingInTurn<T>(call: (target: Target) => Promise<T>): Promise<T> {
