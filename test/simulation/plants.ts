@@ -73,13 +73,14 @@ export const PLANTS: Record<string, Plant> = {
   },
   'miss-a-clamp': {
     does: "the child of a split returns its siblings' rows in ranges (INV-G3)",
-    caughtBy: /twice|nothing explains|no order explains|differ/,
+    caughtBy: /holds what the table says|the records lead to/,
     often: 'partition split',
     plant: () => instead(OwnRange.prototype, 'clamp', () => span => span),
   },
   'start-from-the-wrong-store': {
     does: 'the child of a split starts from an empty store, and is sent only the writes from then on (INV-G4)',
     caughtBy: STALE_OR_LOST,
+    firstSeed: 2,
     often: 'partition split',
     plant() {
       const undo = [

@@ -541,7 +541,7 @@ groups:
           problem: DiskAlmostFull
           summary: 'A storage node has too little space to split a partition.'
           action: >-
-            Enlarge its volume, or add nodes to its pool. A split needs free space of twice the size of the partition.
+            Enlarge its volume, or add nodes to its pool. `tavola status` names the node and the space that it needs.
 
       - alert: TavolaMixedFormats
         expr: max(tavola_problems{reason="MixedFormats"}) > 0
@@ -660,8 +660,8 @@ groups:
           problem: SplitBlocked
           summary: 'A partition is too large or too busy, and cannot be split.'
           action: >-
-            Run `tavola status` to see the table and the reason. Usually a disk is too full, no other node has room, or
-            one partition key has most of the items or requests.
+            Run `tavola status` to see the table and the reason. Usually no other node has room, or one partition key
+            has most of the items or requests.
 
       - alert: TavolaAuthenticationNotRequired
         expr: max(tavola_problems{reason="AuthenticationNotRequired"}) > 0

@@ -12,7 +12,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from './lease-keeper.ts'
 
 export type ProcessProblem = {
-  reason: 'ProcessStarved' | 'LogSyncSlow' | 'FileSyncSlow' | 'LogUnreachable' | 'SplitBlocked'
+  reason: 'ProcessStarved' | 'LogSyncSlow' | 'FileSyncSlow' | 'LogUnreachable' | 'SplitBlocked' | 'DiskAlmostFull'
   level: 'risk' | 'note'
   what: string
   doing: string

@@ -76,7 +76,8 @@ export class FileEncryption {
   adoptKey(): void {
     if (!this.hasNewKey) return
     // The child of a split has a hash, and rows, before its first entry.
-    const isEmpty = !this.#tables.get('state').get()?.[1]
+    const [position, chain] = this.#tables.get('state').get() ?? []
+    const isEmpty = !position && !chain
     const hasPlaintext = this.state?.hasPlaintext ?? !isEmpty
     this.save({ keys: this.#keyring!.wrapped!, phase: isEmpty ? 'done' : 'rows', hasPlaintext })
   }

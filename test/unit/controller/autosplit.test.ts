@@ -1,4 +1,4 @@
-/** The controller starts a split only if there is disk space for it. */
+/** When the controller starts a split or merge. */
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'

@@ -100,7 +100,15 @@ export class Model {
       const full = holdersOf(record).filter(node => !healthy.includes(node) && this.nodes.get(node)!.isFull)
       const logZone = this.logZones.get(id)
       const failures = new Map(full.map(node => [node, 'no space left']))
-      const shared = { record, version: 1, table: undefined, name: id, desired: this.desired, end: 0 }
+      const shared = {
+        record,
+        version: 1,
+        table: undefined,
+        name: id,
+        group: record.tableId,
+        desired: this.desired,
+        end: 0,
+      }
       return { ...shared, leader: this.leaders.get(id), healthy: new Set(healthy), failures, logZone }
     })
     return { now: this.#now, nodes, partitions }

@@ -158,11 +158,6 @@ test('each problem names its cause and the action', async t => {
     ['risk: a cannot reach the logs of 2 replicas: check its connection to NATS, or to the etcd that stores the logs'],
   )
   t.true(
-    (await sentences({}, { a: [{ partition: 'p1', bytes: 12e9, room: 20e9 }] })).includes(
-      'note: a has 20.0 GB of disk left: partitions larger than half of that cannot be split; enlarge the disk or add nodes',
-    ),
-  )
-  t.true(
     (await sentences({}, { a: [{ partition: 'p1', state: 'leading', doubt: 'a and b differ' }] })).includes(
       'risk: the replicas of orders/1 differ: when all of its replicas answer, the one that is wrong is rebuilt: a and b differ',
     ),

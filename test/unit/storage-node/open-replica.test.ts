@@ -47,6 +47,7 @@ test('a file is closed if marking it fails, so that it can be opened again', asy
       files,
       conversion: { run: async () => {} },
       followers: { durable: () => 0 },
+      forks: { clonesOf: () => undefined },
       copies: new CopyQueue(noOtherNodes, systemClock, 1e9),
     },
     ...{ clock: systemClock, tracer: untraced, logger: silent },

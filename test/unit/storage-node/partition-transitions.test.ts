@@ -352,6 +352,7 @@ class Walk {
       case 'open': {
         this.#check(this.#files.size === 0, 'a file is opened once')
         if (!work(true)) return false
+        if (this.#oneIn(5)) return this.#step(STEPS['no-clone'])
         const replica = {} as Replica
         this.#files.add(replica)
         return this.#step({ kind: 'opened', replica })
@@ -446,8 +447,8 @@ test('no order of outcomes and notices is refused, loses a file or lets a stoppe
     for (const each of walk.met) met.add(each)
   })
   fc.assert(property, { seed: 1, numRuns: 500 })
-  // The repair reports its own errors, so nothing cancels these two.
-  const rare = ['stopped cancelled', 'rebuilding cancelled']
+  // The repair reports its own errors, so nothing cancels the first two. An unborn child only waits.
+  const rare = ['stopped cancelled', 'rebuilding cancelled', 'unborn cancelled']
   const listed = new Set(LISTED.map(([condition, step]) => `${condition.kind} ${step.kind}`))
   t.deepEqual(
     [...listed].filter(each => !met.has(each) && !rare.includes(each)),

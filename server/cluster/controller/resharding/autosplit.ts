@@ -6,7 +6,7 @@ import { Periodic } from '../../../base/periodic.ts'
 import type { Random } from '../../../base/random.ts'
 import { partitionsFor } from '../../../data/capacity/demand.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import type { GlobalIndexRecord, TableRecord } from '../../../data/model/table.ts'
+import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
@@ -139,7 +139,7 @@ export class AutoSplit extends Periodic {
     let blocked: Obstacle | undefined
     for (const index of [undefined, ...table.globalIndexes.filter(({ status }) => status === 'ACTIVE')]) {
       const { partitions } = index ?? table
-      await Promise.all(partitions.map(({ id }) => this.#sample(id, index?.vector !== undefined)))
+      await Promise.all(partitions.map(slice => this.#sample(slice, index?.vector !== undefined)))
       // Servers that cannot fork would not follow a split of the hidden table either.
       if (isHidden && !partitions.every(({ id }) => this.#samples.get(id)?.canFork)) return undefined
       const demand = isHidden ? Number.POSITIVE_INFINITY : partitionsFor(index ?? table)
@@ -200,11 +200,11 @@ export class AutoSplit extends Periodic {
   }
 
   /** Samples a partition. One without a leader keeps its previous sample. */
-  async #sample(id: string, hasVectors: boolean): Promise<void> {
+  async #sample({ id, base }: PartitionSlice, hasVectors: boolean): Promise<void> {
     const { leaders, clock } = this.#deps
     const statistics = await Promise.resolve(leaders.find(id)?.statistics()).catch(() => undefined)
     if (!statistics) return
-    const sampled = { at: clock.monotonic(), hasVectors, isInCluster: this.#isInCluster }
+    const sampled = { at: clock.monotonic(), isChild: base !== undefined, hasVectors, isInCluster: this.#isInCluster }
     this.#samples.set(id, nextSample(this.#samples.get(id), statistics, sampled, this.#policy))
   }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { type ProcessProblem, recordProcessProblems } from '../../state/process-problems.ts'
 
-export type Obstacle = { why: string; doing: string }
+export type Obstacle = { why: string; doing: string; reason?: 'DiskAlmostFull' }
 
 const NAME = 'splits'
 /** The record ends soon after its controller. It is written again when half of this time has passed. */
@@ -24,8 +24,9 @@ export class BlockedSplits {
   /** `name` is the table's qualified name. */
   note(id: string, name: string, obstacle: Obstacle | undefined): void {
     if (!obstacle) return void this.#problems.delete(id)
-    const what = `a partition of ${name} is due for a split, but ${obstacle.why}`
-    this.#problems.set(id, { reason: 'SplitBlocked', level: 'note', what, doing: obstacle.doing, table: name })
+    const { reason = 'SplitBlocked', why, doing } = obstacle
+    const what = `a partition of ${name} is due for a split, but ${why}`
+    this.#problems.set(id, { reason, level: 'note', what, doing, table: name })
   }
 
   /** Errors: MetadataUnavailable. */

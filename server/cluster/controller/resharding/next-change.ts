@@ -48,7 +48,7 @@ export function chooseSplits(
       keepsRows: index === undefined && isGlobal(table),
     } as const
     const why = room.reserve([slice.id], canFork(slice) ? clones : { kind: 'copies' })
-    return why === undefined ? undefined : { why, doing: 'enlarge the disk or add nodes' }
+    return why === undefined ? undefined : { reason: 'DiskAlmostFull', why, doing: 'enlarge the disk or add nodes' }
   }
 
   let obstacle: Obstacle | undefined

@@ -17,9 +17,11 @@ export type Sample = Load & {
   requests: number
   processRequests: number
   at: number
+  firstAt: number
 }
 
-export type Sampled = { at: number; hasVectors: boolean; isInCluster: boolean }
+/** `isChild` says that the partition has come from a split or merge. */
+export type Sampled = { at: number; isChild: boolean; hasVectors: boolean; isInCluster: boolean }
 
 /** The request rate is a moving average over about this time. */
 const RATE_WINDOW_MS = 60_000
@@ -27,13 +29,15 @@ const RATE_WINDOW_MS = 60_000
 const SATURATED = 0.75
 /** A partition is blamed for that if it has this share of the process's requests, and at least this rate. */
 const BLAMED = { share: 1 / 3, rate: 50 }
+/** Children begin on their parent's nodes. They are not blamed before they could move to others. */
+const SETTLING_MS = 90_000
 /** A partition whose requests take this share of a thread is not idle, whatever their rate. */
 const NOTICEABLE = 0.1
 
 export function nextSample(
   before: Sample | undefined,
   statistics: PartitionStatistics,
-  { at, hasVectors, isInCluster }: Sampled,
+  { at, isChild, hasVectors, isInCluster }: Sampled,
   policy: Pick<SplitPolicy, 'splitBytes' | 'splitRate'>,
 ): Sample {
   const { heat, hashes, process, isEstimated, canFork = false } = statistics
@@ -42,7 +46,7 @@ export function nextSample(
   const bytes = Math.max(weight, isInCluster ? weightOnVolume(statistics, volumeBytes, policy) : 0)
   const { middle, quantiles, requests } = heat
   const size = { bytes, storedBytes: Math.max(0, statistics.bytes), isEstimated, hashes }
-  const known = { ...size, middle, quantiles, canFork, requests, processRequests, at }
+  const known = { ...size, middle, quantiles, canFork, requests, processRequests, at, firstAt: before?.firstAt ?? at }
   if (!before) return { ...known, rate: 0, busyMs: 0, idleMs: 0 }
   const passed = at - before.at
   if (passed === 0) return { ...before, ...known }
@@ -54,7 +58,8 @@ export function nextSample(
   const part = Math.min(1, passed / RATE_WINDOW_MS)
   const rate = before.rate * (1 - part) + latestRate * part
   const share = latestRate < BLAMED.rate ? 0 : own / Math.max(own, since(processRequests, before.processRequests))
-  const isSaturated = isInCluster && policy.splitRate > 0 && busy >= SATURATED && share >= BLAMED.share
+  const hasSettled = !isChild || at - before.firstAt >= SETTLING_MS
+  const isSaturated = isInCluster && hasSettled && policy.splitRate > 0 && busy >= SATURATED && share >= BLAMED.share
   const busyMs = isSaturated || isBusy(rate, policy) ? before.busyMs + passed : 0
   const idleMs = isIdle(rate, policy) && busy * share < NOTICEABLE ? before.idleMs + passed : 0
   return { ...known, rate, isSaturated, busyMs, idleMs }

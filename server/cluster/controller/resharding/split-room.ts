@@ -5,6 +5,8 @@ import type { ReplicaReport, Reports } from '../../state/replica-reports.ts'
 
 /** A node has room for another leader while one of its request threads is less busy than this. */
 const SPARE = 0.5
+/** The first compactions of each child can rewrite all of a small store. */
+const COMPACTED_BYTES = 2 * 1024 ** 3
 
 /**
  * How the children get their rows. `copies` are made by a merge, and by a split before all nodes can fork. The parent of
@@ -16,7 +18,7 @@ export type Means = { kind: 'copies' } | { kind: 'clones'; children: number; kee
 function neededBy({ bytes, lacksHardLinks }: ReplicaReport, means: Means): number {
   if (means.kind === 'copies') return 2 * bytes
   if (lacksHardLinks) return (means.children + 1) * bytes
-  return means.keepsRows ? bytes : bytes / 4
+  return Math.max(means.keepsRows ? bytes : bytes / 4, Math.min(2 * bytes, COMPACTED_BYTES))
 }
 
 export class SplitRoom {

@@ -5,7 +5,9 @@ import type { Keyspace } from '../keyspace/keyspace.ts'
 import type { Loader } from '../keyspace/loader.ts'
 import type { Value } from './definitions.ts'
 import { encodeKey, endOf } from './keys.ts'
-import type { OwnRange } from './own-range.ts'
+
+/** Limits a span of items to those that the store serves. */
+export type Clamp = { clamp(span: Span, keyOf: (key: Uint8Array) => Key): Span }
 
 /** `from` and `to` are the first columns of a key, and `after` is a whole key. `to` and `after` are exclusive. */
 export type Bounds = { from?: Value[]; after?: Value[]; to?: Value[]; reverse?: boolean }
@@ -24,10 +26,10 @@ export class Ordering<R extends Value[]> {
   readonly #loader: Loader
   readonly #prefix: () => Key
   readonly #columns: number[]
-  readonly #own: OwnRange | undefined
+  readonly #own: Clamp | undefined
 
   /** With `own`, the keys are those of items. */
-  constructor(keyspace: Keyspace, loader: Loader, prefix: () => Key, columns: number[], own?: OwnRange) {
+  constructor(keyspace: Keyspace, loader: Loader, prefix: () => Key, columns: number[], own?: Clamp) {
     this.#own = own
     this.#keyspace = keyspace
     this.#loader = loader

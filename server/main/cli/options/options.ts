@@ -102,12 +102,12 @@ export const servingOptions = (defaults: { splitRate: number; backupStore: strin
     option('--partitions <n>', 'partitions per new table', integer(1, 1024)).default(1),
     option(
       '--split-bytes <n>',
-      'split a partition that holds more bytes of items than this',
+      'split a partition that holds more bytes of items than this, or in a cluster than an eighth of its volume',
       integer(1, Number.MAX_SAFE_INTEGER),
     ).default(10 * GIB, '10 GiB'),
     option(
       '--split-rate <n>',
-      'split a partition that gets more requests per second than this; 0 disables it',
+      'split a partition that gets more requests per second than this, or saturates a storage node; 0 disables both',
       integer(0, 1_000_000),
     ).default(defaults.splitRate),
   ]),
