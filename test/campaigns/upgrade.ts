@@ -35,7 +35,7 @@ const isRight = await runUpgrades({
   isShort: values.short,
   before,
   isVersion03,
-  hasSameFormat: values.from.startsWith(VERSION_0_4.slice(0, 7)),
+  isVersion04: values.from.startsWith(VERSION_0_4.slice(0, 7)),
   now: own,
   next: following,
   report,

@@ -85,10 +85,13 @@ function indexPartitionRecords(table: TableRecord, index: GlobalIndexRecord): Un
     ...(schema && { schema }),
   })
   const children = index.status === 'DELETING' ? [] : childrenOf(table, index.id)
+  // A controller of version 0.4 makes each parent ask every child.
+  const sourcesOf = (child: PartitionSlice) =>
+    isFork(table.resharding) ? parentsOf(table, child) : table.resharding!.parents
   return [
     ...index.partitions.map(slice => recordOf(slice.id, indexSchema(table, index, slice))),
     ...children.map(child =>
-      recordOf(child.id, { ...indexPartitionSchema(table, index), filling: true, sources: parentsOf(table, child) }),
+      recordOf(child.id, { ...indexPartitionSchema(table, index), filling: true, sources: sourcesOf(child) }),
     ),
   ]
 }

@@ -35,7 +35,7 @@ export type SiteOptions = {
 export const BACKUP_STORE = 'backup-store'
 
 const ZONES = 3
-const REALM = { account: '123456789012', region: 'us-east-1' }
+export const REALM = { account: '123456789012', region: 'us-east-1' }
 const OWN_WEIGHT = 100
 /** Each attempt takes a few seconds. */
 const METADATA_TRIES = 3

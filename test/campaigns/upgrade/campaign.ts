@@ -15,6 +15,8 @@ import { makeTempFolder } from '../../helpers/temp.ts'
 import { until, waitFor } from '../../helpers/wait.ts'
 import type { Client } from '../faults/clients.ts'
 import { Load } from '../faults/load.ts'
+import { Resharder } from '../faults/resharder.ts'
+import { REALM } from '../faults/site.ts'
 import { PARTITIONS } from '../faults/table.ts'
 import { Verifier } from '../faults/verifier.ts'
 import { Teller } from '../transactions/teller.ts'
@@ -29,8 +31,8 @@ export type UpgradeOptions = {
   before: Build
   /** Whether `before` has bypasses and shared streams, so that no log is moved. */
   isVersion03: boolean
-  /** Whether `before` has the format of `now`, so that nothing is migrated. */
-  hasSameFormat: boolean
+  /** Whether `before` has the files of `now`, so that nothing is converted. Partitions are then split in every step. */
+  isVersion04: boolean
   now: Build
   next: Build
   report(line: string): void
@@ -122,13 +124,18 @@ async function migrate(roll: Roll, { before, now, isVersion03, isShort }: Upgrad
   await roll.step('and again to this build', [second], now)
 }
 
-/** Each process can return to the earlier version at any time. */
+/** Each process can return to the earlier version until all have been upgraded. */
 async function replace(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
   const { storage, servers } = roll.cluster
   await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
   await roll.step('all storage nodes to this build', storage, now)
-  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
   await roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
+  roll.expectNone(NEWER)
+  // A partition that was created while a node was down began with an older format, and has reported its upgrade.
+  roll.forgetLogs()
+  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
+  await roll.stepUntil(() => roll.logged(RAISED), 'the new format', [])
+  await roll.step('a restart during forks', storage.slice(2), now)
   for (const text of [CONVERTED, NEWER]) roll.expectNone(text)
 }
 
@@ -136,7 +143,7 @@ async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
   const { now, next } = options
   const { storage, servers } = roll.cluster
   const [first, second, third] = storage as [Server, Server, Server]
-  await (options.hasSameFormat ? replace : migrate)(roll, options)
+  await (options.isVersion04 ? replace : migrate)(roll, options)
   roll.forgetLogs()
   if (options.isShort) return
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
@@ -189,6 +196,8 @@ class Roll {
     const clients = this.#judge.clients.filter(({ server }: Client) => !names.includes(server))
     const paceMs = this.#options.isShort ? LIGHT_PACE_MS : undefined
     const load = new Load({ prefix: `u${number}`, paceMs, seed: seed + number, clients, tellers: this.#judge.tellers })
+    const endSplits = this.#options.isVersion04 ? await this.#beginSplits() : undefined
+    let splits: number | undefined
     try {
       await sleep(PEACE_MS)
       for (const build of builds) {
@@ -201,14 +210,40 @@ class Roll {
         }
       }
       await end()
+      splits = await endSplits?.()
     } finally {
       await load.stop()
     }
     await this.#judge.verify(load)
     const { requests, failures, failed, slowestMs } = load.tally
+    if (splits !== undefined) what += `, during ${splits} splits and merges`
     report(`${what}: ${requests} requests, ${failed} failed, the slowest took ${Math.round(slowestMs)} ms`)
     if (failed > 0) throw new Error(`${what}: ${[...failures].map(([why, count]) => `${count} ${why}`).join(', ')}`)
     this.expectNone('the replicas of a partition are not the same')
+  }
+
+  /** Splits and merges partitions until the result is called, which returns their number. */
+  async #beginSplits(): Promise<() => Promise<number>> {
+    const metadata = this.#metadata()
+    const resharder = await Resharder.open(metadata, REALM)
+    let isOver = false
+    const played = resharder
+      .play(() => isOver)
+      .finally(() => {
+        resharder.close()
+        return metadata.close()
+      })
+    // It is awaited by the result, unless the step fails first.
+    played.catch(() => {})
+    return () => {
+      isOver = true
+      return played
+    }
+  }
+
+  #metadata(): EtcdMetadata {
+    const endpoints = this.cluster.etcd.urls
+    return new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: keepAliveClock })
   }
 
   /** Starts the earlier version after the format was raised. Its replicas stop or never open, and the others serve. */
@@ -232,13 +267,8 @@ class Roll {
    */
   async stepDuringBypass(signal: NodeJS.Signals, node: Server, build: Build): Promise<void> {
     const { seed, report } = this.#options
-    const { nats, etcd } = this.cluster
-    const metadata = new EtcdMetadata({
-      endpoints: etcd.urls,
-      prefix: 'tavola/',
-      leaseSeconds: 5,
-      clock: keepAliveClock,
-    })
+    const { nats } = this.cluster
+    const metadata = this.#metadata()
     const hasClaim = (text: string) => async () =>
       (await metadata.list(LOG_CLAIMS)).some(({ value }) => value.includes(text))
     const { clients, tellers } = this.#judge
