@@ -126,7 +126,7 @@ for (const [commit, isEncrypted] of [
     t.deepEqual(await (await start(t, args)).contents(), contents)
   })
 
-test('data of 0.4 opens unchanged, and 0.4 opens it again afterwards', async t => {
+test('data of 0.4 opens without a conversion, and 0.4 refuses it afterwards', async t => {
   const [folder, build] = [await tempFolder(t), await ofCommit(VERSION_0_4)]
   t.teardown(() => build.remove())
   const args = ['--data-dir', join(folder, 'data'), '--partitions', '2']
@@ -141,8 +141,10 @@ test('data of 0.4 opens unchanged, and 0.4 opens it again afterwards', async t =
   await server.count()
   await eventually(() => server.counters('global'), Array(10).fill(1))
   const after = await server.contents()
+  t.notRegex(server.stderr(), /a partition file was converted/)
   await server.kill()
-  t.deepEqual(await (await start(t, args, build)).contents(), after)
+  await t.throwsAsync(start(t, args, build), { message: /is of a newer Tavola/ })
+  t.deepEqual(await (await start(t, args)).contents(), after)
 })
 
 for (const commit of builds.keys())
