@@ -74,7 +74,9 @@ export function partitionRecords(table: TableRecord): Unplaced[] {
     ...childrenOf(table, undefined).map(slice => ({ id: slice.id, tableId, schema: fillingSchema(table, slice) })),
   ]
   if (table.status === 'DELETING') return own
-  return [...own, ...table.globalIndexes.flatMap(index => indexPartitionRecords(table, index))]
+  // Nothing would delete the partitions of a dropped index a second time.
+  const indexes = table.globalIndexes.filter(({ dropped }) => !dropped)
+  return [...own, ...indexes.flatMap(index => indexPartitionRecords(table, index))]
 }
 
 /** Returns the records of an index's partitions. They have a schema only for vectors, and for a split or merge. */
