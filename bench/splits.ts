@@ -13,11 +13,13 @@ const { values } = parseArgs({
     rows: { type: 'string' },
     /** The items of the large partition. The disk needs room for four times as much. */
     megabytes: { type: 'string', default: '10000' },
+    /** The cleanup is followed for at most this long. */
+    minutes: { type: 'string', default: '90' },
   },
 })
 const megabytes = atLeast('--megabytes', values.megabytes, 10)
 const ROWS = new Map([
-  ['large', () => largePartition(megabytes)],
+  ['large', () => largePartition(megabytes, atLeast('--minutes', values.minutes, 1))],
   ['hot', hotTable],
 ])
 

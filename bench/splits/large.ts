@@ -19,7 +19,7 @@ const GOALS = { seconds: 20, waitMs: 2000, slowdown: 2 }
 /** The space has returned when the stores of each node are at most this much larger than the parent was. */
 const RETURNED = 1.1
 
-export function largePartition(megabytes: number): Promise<string> {
+export function largePartition(megabytes: number, minutes: number): Promise<string> {
   const dataset: Dataset = { items: megabytes * 1000, bytes: 1000, perKey: QUERY_ITEMS, order: 'collections' }
   return withSite(3, async site => {
     const { port } = site
@@ -41,25 +41,23 @@ export function largePartition(megabytes: number): Promise<string> {
       await sleep(500)
     })
     let [space, peak] = [before, before.used]
-    const cleanup = await during(() =>
-      waitFor(
-        'the space returns',
-        async () => {
-          space = await spaceOf(site)
-          peak = Math.max(peak, space.used)
-          return space.linked <= RETURNED * before.used
-        },
-        Boolean,
-        PATIENCE,
-      ),
-    )
-    const after = await during(() => sleep(WINDOW_MS))
+    const hasReturned = () => space.linked <= RETURNED * before.used
+    const cleanup = await during(async () => {
+      const end = performance.now() + minutes * 60_000
+      do {
+        await sleep(1000)
+        space = await spaceOf(site)
+        peak = Math.max(peak, space.used)
+      } while (!hasReturned() && performance.now() < end)
+    })
+    const after = hasReturned() ? await during(() => sleep(WINDOW_MS)) : undefined
     traffic.stop()
     await running
     const sizes = [before.used, peak, (await spaceOf(site)).used].map(bytes => (bytes / 1e9).toFixed(2))
     return [
-      report({ idle, split, cleanup, after }),
-      `A node's stores took ${sizes[0]} GB before, ${sizes[1]} GB at most, and ${sizes[2]} GB afterwards.`,
+      report({ idle, split, cleanup, ...(after && { after }) }),
+      `A node's stores took ${sizes[0]} GB before, ${sizes[1]} GB at most, and ${sizes[2]} GB at the end.`,
+      ...(after ? [] : [`The cleanup has not ended. The children still have ${(space.linked / 1e9).toFixed(2)} GB.`]),
       `The table counts ${await itemCount(port)} of ${dataset.items} items.`,
     ].join('\n')
   })
@@ -86,8 +84,8 @@ async function spaceOf(site: Site): Promise<{ used: number; linked: number }> {
   return most
 }
 
-function report(windows: Record<'idle' | 'split' | 'cleanup' | 'after', Window>): string {
-  const { idle, split, cleanup, after } = windows
+function report(windows: Record<'idle' | 'split' | 'cleanup', Window> & { after?: Window }): string {
+  const { idle, split, cleanup, after = idle } = windows
   const lines = Object.entries(windows).map(([name, { seconds, requests, failures, p50, p99, max }]) => [
     ...[name, seconds.toFixed(1), String(requests), String(failures)],
     ...[p50, p99, max].map(ms => ms.toFixed(1)),
@@ -98,6 +96,6 @@ function report(windows: Record<'idle' | 'split' | 'cleanup' | 'after', Window>)
   return [
     table(['phase', 'seconds', 'requests', 'failed', 'p50 ms', 'p99 ms', 'max ms'], lines),
     `Goal (a split in under ${GOALS.seconds} s, without a failure or a wait above 2 s): ${verdict(isQuick)}.`,
-    `The cleanup's p99 is ${slowdown.toFixed(2)} times the mean of the two idle ones. Goal (${GOALS.slowdown}): ${verdict(slowdown <= GOALS.slowdown)}.`,
+    `The cleanup's p99 is ${slowdown.toFixed(2)} times the idle one. Goal (${GOALS.slowdown}): ${verdict(slowdown <= GOALS.slowdown)}.`,
   ].join('\n')
 }
