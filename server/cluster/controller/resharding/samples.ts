@@ -59,8 +59,9 @@ export function nextSample(
   const rate = before.rate * (1 - part) + latestRate * part
   const share = latestRate < BLAMED.rate ? 0 : own / Math.max(own, since(processRequests, before.processRequests))
   const hasSettled = !isChild || at - before.firstAt >= SETTLING_MS
-  const isSaturated = isInCluster && hasSettled && policy.splitRate > 0 && busy >= SATURATED && share >= BLAMED.share
+  const splitsByTime = isInCluster && policy.splitRate > 0
+  const isSaturated = splitsByTime && hasSettled && busy >= SATURATED && share >= BLAMED.share
   const busyMs = isSaturated || isBusy(rate, policy) ? before.busyMs + passed : 0
-  const idleMs = isIdle(rate, policy) && busy * share < NOTICEABLE ? before.idleMs + passed : 0
+  const idleMs = isIdle(rate, policy) && !(splitsByTime && busy * share >= NOTICEABLE) ? before.idleMs + passed : 0
   return { ...known, rate, isSaturated, busyMs, idleMs }
 }
