@@ -135,8 +135,8 @@ const CASES: [string, Given, string][] = [
   ],
   [
     'splits share the disk',
-    { record: { partitions: cut(2) }, statistics: big, report: { room: 4e9 } },
-    '1 fork into 3; a has 4.0 GB of disk left, and needs 5.9 GB',
+    { record: { partitions: cut(2) }, statistics: big, report: { room: 30e9 } },
+    '1 fork into 3; a has 30.0 GB of disk left, and needs 47.2 GB',
   ],
   [
     'without hard links, each child needs room',

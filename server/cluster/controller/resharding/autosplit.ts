@@ -175,8 +175,7 @@ export class AutoSplit extends Periodic {
     if (chosen.cuts) return chosen
     for (const parents of dueMerges(partitions, samples, policy)) {
       const ids = parents.map(({ id }) => id)
-      if (!(await room()).reserve(ids, { kind: 'copies' }))
-        return { ...chosen, cuts: { parents, cuts: [], index: index?.id } }
+      if (!(await room()).reserve(ids)) return { ...chosen, cuts: { parents, cuts: [], index: index?.id } }
     }
     return chosen
   }

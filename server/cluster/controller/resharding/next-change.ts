@@ -1,5 +1,4 @@
 /** Chooses among the due splits and merges of a table or index what can begin now, and says why the rest cannot. */
-import { isGlobal } from '../../../data/model/replication-group.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { roomForIndexes } from '../../state/table-partitions.ts'
 import type { Obstacle } from './blocked-splits.ts'
@@ -42,12 +41,7 @@ export function chooseSplits(
     if (cuts.length === 0) return lacksNode ? OBSTACLES.noSpareNode : OBSTACLES.oneKey
     if (isBuilding) return OBSTACLES.indexBuild
     if (cuts.length > routes) return OBSTACLES.routes
-    const clones = {
-      kind: 'clones',
-      children: cuts.length + 1,
-      keepsRows: index === undefined && isGlobal(table),
-    } as const
-    const why = room.reserve([slice.id], canFork(slice) ? clones : { kind: 'copies' })
+    const why = room.reserve([slice.id], canFork(slice) ? cuts.length + 1 : 0)
     return why === undefined ? undefined : { reason: 'DiskAlmostFull', why, doing: 'enlarge the disk or add nodes' }
   }
 

@@ -5,20 +5,13 @@ import type { ReplicaReport, Reports } from '../../state/replica-reports.ts'
 
 /** A node has room for another leader while one of its request threads is less busy than this. */
 const SPARE = 0.5
-/** The first compactions of each child can rewrite all of a small store. */
-const COMPACTED_BYTES = 2 * 1024 ** 3
 
 /**
- * How the children get their rows. `copies` are made by a merge, and by a split before all nodes can fork. The parent of
- * a global table keeps its rows for as long as its stream, so its `clones` come to take as much space again.
+ * Returns the free space that a replica needs. Clones share their files, but each rewrites its part before the last one
+ * lets go of them.
  */
-export type Means = { kind: 'copies' } | { kind: 'clones'; children: number; keepsRows: boolean }
-
-/** Returns the free space that a replica needs. Clones share their files, but compactions run before the cleanup ends. */
-function neededBy({ bytes, lacksHardLinks }: ReplicaReport, means: Means): number {
-  if (means.kind === 'copies') return 2 * bytes
-  if (lacksHardLinks) return (means.children + 1) * bytes
-  return Math.max(means.keepsRows ? bytes : bytes / 4, Math.min(2 * bytes, COMPACTED_BYTES))
+function neededBy({ bytes, lacksHardLinks }: ReplicaReport, clones: number): number {
+  return Math.max(2, lacksHardLinks ? clones + 1 : 0) * bytes
 }
 
 export class SplitRoom {
@@ -33,13 +26,13 @@ export class SplitRoom {
   }
 
   /** Reserves the space for splitting or merging the partitions. Returns the reason if a node lacks it. */
-  reserve(partitions: string[], means: Means): string | undefined {
+  reserve(partitions: string[], clones = 0): string | undefined {
     const needs = new Map<string, number>()
     for (const [node, reports] of this.#reports) {
       const own = partitions.flatMap(id => reports.get(id) ?? [])
       const room = own[0]?.room
       if (room === undefined) continue
-      const needed = own.reduce((sum, report) => sum + neededBy(report, means), this.#reserved.get(node) ?? 0)
+      const needed = own.reduce((sum, report) => sum + neededBy(report, clones), this.#reserved.get(node) ?? 0)
       if (needed >= room) return `${node} has ${gigabytes(room)} of disk left, and needs ${gigabytes(needed)}`
       needs.set(node, needed)
     }
