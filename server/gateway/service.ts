@@ -12,6 +12,7 @@ import type { Streams } from '../cluster/router/streams.ts'
 import type { Items } from '../cluster/state/database.ts'
 import type { Leaders } from '../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
+import type { Placement } from '../cluster/state/placement.ts'
 import type { Regions } from '../cluster/state/regions.ts'
 import type { Reporters } from '../cluster/state/replica-reports.ts'
 import type { TableRecord } from '../data/model/table.ts'
@@ -57,12 +58,15 @@ export type BulkWriter = {
   items: Items
   /** Errors: those of `write`, and a refusal if the table's account is full. */
   admit<T>(table: TableRecord, items: number, write: () => Promise<T>): Promise<T>
+  /** Returns the bytes that the account's quota still allows. */
+  bytesLeft(account: string): Promise<number>
 }
 
 /** What an API server offers its services. */
 export type Server = Common & {
   tables: AllTables
   leaders: Leaders
+  placement: Placement
   /** Asks storage nodes about their replicas. A request process has none, because it runs no controller tasks. */
   reporters: Reporters | undefined
   regions: Regions

@@ -3,7 +3,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
-import { ExportFiles } from '../../server/services/backup/exports/export-files.ts'
+import { DataFiles } from '../../server/services/backup/exports/export-files.ts'
 import { numbers, search, vectorIndex } from '../api/vectors.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
@@ -215,14 +215,14 @@ scenario('a table is imported from a bucket, changed and deleted', async t => {
 scenario('an export to a bucket shows its progress', async t => {
   const TableName = 'exported'
   const resumed = Promise.withResolvers<void>()
-  const { write } = ExportFiles.prototype
+  const { write } = DataFiles.prototype
   let lines = 0
-  ExportFiles.prototype.write = async function (line) {
+  DataFiles.prototype.write = async function (line) {
     if (++lines > 3) await resumed.promise
     return write.call(this, line)
   }
   t.teardown(() => {
-    ExportFiles.prototype.write = write
+    DataFiles.prototype.write = write
     resumed.resolve()
   })
   await mkdir(join(temp.path, 'exports'))

@@ -15,7 +15,7 @@ const LAYERS = [
   ['base'],
   ...['model', 'item-files', 'codec', 'expression', 'partiql', 'capacity', 'policy'].map(name => [`data/${name}`]),
   ...['etcd', 'nats', 'metadata', 'log', 'objects', 'encryption'].map(name => [`ports/${name}`]),
-  ...['store', 'partition', 'vectors', 'replica'].map(name => [`engine/${name}`]),
+  ...['store', 'partition', 'detached', 'vectors', 'replica'].map(name => [`engine/${name}`]),
   ['cluster/state'],
   ['cluster/jobs', 'cluster/consumers'],
   ['cluster/router', 'cluster/controller', 'cluster/storage-node'],

@@ -146,7 +146,10 @@ function addRenewal(draft: Draft, survey: PartitionSurvey, { name, base }: NewLo
   const drafted = draft.puts.get(key)
   const { move: _move, lead: _lead, halted: _halted, ...current } = drafted ? records.parsePartition(drafted) : record
   // A partition without any store starts empty, which the table's fate has allowed.
-  if (!survey.best) delete current.isFork
+  if (!survey.best) {
+    delete current.isFork
+    delete current.builtBy
+  }
   const answering = answeringNodes(survey)
   draft.puts.set(key, JSON.stringify({ ...current, replicas: answering.length > 0 ? answering : [source], log: name }))
   // Naming the first leader saves a race, and the transfer of leadership that would follow it.

@@ -3,10 +3,12 @@
 import { LEADERS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import type { DetachedStores } from '../state/detached-stores.ts'
 import type { LeaderHost, Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteHost, remoteLeader, remoteReader } from './leader.ts'
+import { remoteDetachedStores } from './node-client.ts'
 import { processAddress } from './process-preface.ts'
 
 export type PartitionDirectoryDeps = {
@@ -111,6 +113,10 @@ export class PartitionDirectory implements Leaders {
     const others = (this.#holding.get(partition) ?? []).filter(node => node !== this.#leaderOf(partition))
     const addresses = others.flatMap(node => this.addressOf(node) ?? []).filter(address => !client.isSlow(address))
     return addresses.map(address => remoteReader(client, address, partition))
+  }
+
+  detachedOn(node: string): DetachedStores {
+    return remoteDetachedStores(this.#deps.client, node, name => this.addressOf(name))
   }
 
   hint(partition: string, node: string | undefined): void {

@@ -2,6 +2,7 @@
 
 import { DynamoError } from '../../data/model/errors.ts'
 import { isOverloadCause, overloaded, Throttled } from '../../data/model/throttling.ts'
+import { WorkLost } from '../../engine/detached/errors.ts'
 import { Interrupted, LeaderError, NotLeading } from '../../engine/replica/errors.ts'
 import { LogUnavailable } from '../../ports/log/log.ts'
 import type { FrameReader, FrameWriter } from './frames.ts'
@@ -17,7 +18,7 @@ type Sent =
       'type' | 'code' | 'message' | 'members' | 'status' | 'consumed'
     >)
   | { kind: 'notLeading' | 'interrupted'; message: string; leader: string | undefined }
-  | { kind: 'logUnavailable'; message: string }
+  | { kind: 'logUnavailable' | 'workLost'; message: string }
   | { kind: 'internal'; name: string; message: string }
 
 export function writeError(out: FrameWriter, error: unknown): void {
@@ -35,6 +36,8 @@ export function readError(fields: FrameReader): Error {
       return new Interrupted(sent.message, sent.leader)
     case 'logUnavailable':
       return new LogUnavailable(sent.message)
+    case 'workLost':
+      return new WorkLost(sent.message)
     default:
       return new RemoteError(`${sent.name}: ${sent.message}`)
   }
@@ -42,7 +45,7 @@ export function readError(fields: FrameReader): Error {
 
 /** Tells whether the error is an expected outcome of a call rather than a fault. */
 export function isAnswer(error: unknown): boolean {
-  return error instanceof DynamoError || error instanceof LeaderError || error instanceof LogUnavailable
+  return [DynamoError, LeaderError, LogUnavailable, WorkLost].some(expected => error instanceof expected)
 }
 
 function sentOf(error: unknown): Sent {
@@ -56,6 +59,7 @@ function sentOf(error: unknown): Sent {
     const kind = error instanceof Interrupted ? 'interrupted' : 'notLeading'
     return { kind, message, leader: error.leader }
   }
+  if (error instanceof WorkLost) return { kind: 'workLost', message }
   return error instanceof LogUnavailable ? { kind: 'logUnavailable', message } : { kind: 'internal', name, message }
 }
 

@@ -4,6 +4,7 @@ import type { DigestAnswer, DigestQuestion, Finding } from '../../engine/replica
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
+import type { DetachedStores } from '../state/detached-stores.ts'
 import type { EndsAnswer, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
@@ -30,6 +31,7 @@ export type Codec<T> = { write(out: FrameWriter, value: T): void; read(fields: F
 /** The functions of a storage node that methods call. cluster/storage-node/host.ts implements them. */
 export interface StorageNode {
   readonly recovery?: ReplicaRecovery
+  detachedStores?(): DetachedStores | undefined
   leader(partition: string): WholeLeader | undefined
   replica(partition: string): PartitionReader | undefined
   standings(partitions: string[]): Map<string, ReplicaProgress>

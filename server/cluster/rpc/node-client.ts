@@ -3,9 +3,11 @@
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import { FORMAT } from '../../engine/store/format.ts'
+import { DETACHED_CALLS, type Detached, type DetachedStores } from '../state/detached-stores.ts'
 import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
+import { detached } from './methods/detached.ts'
 import {
   chain,
   digest,
@@ -42,6 +44,13 @@ export function remoteReporters(client: RpcCaller): Reporters {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),
   }
+}
+
+/** A call that names its partition reaches the process that has the replica, and the others reach the main process. */
+export function remoteDetachedStores(client: RpcCaller, node: string, addressOf: AddressOf): DetachedStores {
+  const proxyOf = (call: keyof DetachedStores) => async (request: Detached) =>
+    client.ask(known(node, addressOf(node)), detached, call === 'freeze' ? request.partition : '', { ...request, call })
+  return Object.fromEntries(DETACHED_CALLS.map(call => [call, proxyOf(call)])) as unknown as DetachedStores
 }
 
 function known(node: string, address: string | undefined): string {

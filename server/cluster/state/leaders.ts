@@ -31,6 +31,7 @@ import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { Held, Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
 import type { LoggedEntry, Position } from '../../ports/log/log.ts'
+import type { DetachedStores } from './detached-stores.ts'
 
 /** The calls that an API server makes to a leader. */
 export interface PartitionLeader {
@@ -110,6 +111,7 @@ export interface Leaders {
   reader?(partition: string): PartitionReader | undefined
   /** Returns the replicas on running nodes, except the leader. */
   followers?(partition: string): PartitionReader[]
+  detachedOn?(node: string): DetachedStores
   /** Records a redirect: the node that was called is not the leader and named `node` instead. */
   hint?(partition: string, node: string | undefined): void
 }

@@ -95,6 +95,8 @@ export type PartitionRecord = {
   halted?: string
   /** The partition began as a clone of its parent's store, so its log does not have all of its rows (INV-G4). */
   isFork?: true
+  /** It began with a store that this attempt at a restore or import has built. Its log lacks those rows too. */
+  builtBy?: string
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }

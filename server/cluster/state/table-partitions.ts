@@ -270,3 +270,12 @@ export function roomForIndexes({ partitions, globalIndexes }: TableRecord): numb
   const indexPartitions = globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
   return Math.floor(MAX_PAIRS / partitions.length) - indexPartitions
 }
+
+/** A partition must be able to split and move while the others fill its volume. Smaller ones would only be too many. */
+const VOLUME_SHARE = 1 / 8
+const LEAST_SPLIT_BYTES = 256 * 1024 ** 2
+
+/** Returns the size at which a partition splits at the latest, on a volume of this size. */
+export function splitBytesOn(volumeBytes: number): number {
+  return Math.max(LEAST_SPLIT_BYTES, volumeBytes * VOLUME_SHARE)
+}

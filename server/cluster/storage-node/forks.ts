@@ -11,7 +11,7 @@ import { isDamage } from '../../engine/store/failure.ts'
 import type { PartitionRecord } from '../state/records.ts'
 import type { PartitionFiles } from './partition-files.ts'
 
-/** A child has no store yet, and no other replica of it has one. */
+/** A child or a restored partition has no store yet, and no other replica of it has one. */
 export class AwaitsClone extends Error {}
 
 /** A child waits this long for the parent on its own node, before it copies the store of another replica. */

@@ -27,6 +27,7 @@ import { Assignments } from './assignments.ts'
 import { Conversion, NotConverted } from './conversion.ts'
 import { COPY_RATE, CopyQueue } from './copy-queue.ts'
 import type { FailedPartition, HostedDeps } from './deps.ts'
+import { DetachedHost, type DetachedHostDeps } from './detached-host.ts'
 import { DiskHealth } from './disk-health.ts'
 import { RETRY_MS } from './election.ts'
 import { EndJournal } from './end-journal.ts'
@@ -75,6 +76,8 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   /** The folder for partition files. Undefined keeps them in memory. */
   folder: string | undefined
   fileSystem?: FileSystem
+  /** Without it, the node keeps no detached stores. */
+  detached?: Pick<DetachedHostDeps, 'program' | 'random'>
   logSpace?: LogSpaceReader
   grace?: Grace
   idleLimits?: IdleLimits
@@ -104,6 +107,7 @@ export class PartitionHost {
   readonly conversion: Conversion
   /** Measures files and free space in the background, so that `report` needs no disk access. */
   readonly diskUsage: Periodic
+  readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
   readonly #publishLag: HostDeps['publishLag']
   readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
@@ -118,6 +122,7 @@ export class PartitionHost {
   constructor({
     folder,
     fileSystem,
+    detached,
     logSpace,
     grace = GRACE,
     idleLimits,
@@ -172,6 +177,7 @@ export class PartitionHost {
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, files)
+    this.#detached = detached && new DetachedHost({ ...deps, ...detached, files, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
@@ -227,6 +233,10 @@ export class PartitionHost {
         each => each.replica || each.isStopped || each.isLockedOut || each.lacksLog || each.isUnborn,
       )
     return this.#isReady
+  }
+
+  detachedStores(): DetachedHost | undefined {
+    return this.#detached
   }
 
   leader(partition: string): Leader | undefined {

@@ -1,4 +1,4 @@
-/** Opens a node's replica from its own file, from the log, from its parent's clone, or from a copy of another replica's file. */
+/** Opens a node's replica from its own file, from the log, from its parent's clone, from a built store, or from a copy of another replica's file. */
 
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Distance } from '../../base/network-timeouts.ts'
@@ -70,6 +70,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   }
   if (record.halted && (await files.isAbsent(id))) throw new LogLost(record.halted)
   if (record.isFork && (await files.isAbsent(id))) await inherit(record, deps, signal)
+  if (record.builtBy && (await files.isAbsent(id))) await takeBuilt(record, record.builtBy, deps, signal)
   await files.begin(id)
   if (!replicas.includes(node)) await join(record, deps, signal)
   else if ((await files.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
@@ -124,6 +125,25 @@ async function inherit(record: PartitionRecord, deps: OpenReplicaDeps, signal: A
   forks.forget(id)
 }
 
+/** INV-G4 holds for a restored or imported partition too. One node has built its store, and the others copy that. */
+async function takeBuilt(
+  record: PartitionRecord,
+  attempt: string,
+  deps: OpenReplicaDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id, replicas } = record
+  const { files, logs } = deps
+  const built = files.detached(id, attempt, 'built')
+  await files.begin(id)
+  if (await files.fileSystem.exists(built)) return files.install(built, files.path(id))
+  // This also reports a lost log, which a recovery must know of.
+  const isNew = (await logs.open(logOf(record), 0)).end() === 0 && !(await files.isMissing(id))
+  if (isNew && !(await sourceOf(id, replicas, deps))) throw new AwaitsClone()
+  if (holdersOf(record).length === 1) throw missing(files.path(id))
+  await copy(id, replicas, deps, signal, (await files.isMissing(id)) ? 'warn' : 'info')
+}
+
 function missing(path: string): FatalError {
   return new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
 }
@@ -143,12 +163,18 @@ async function join(
 }
 
 /** Copies the file of the furthest replica. */
-async function copy(partition: string, replicas: string[], deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
+async function copy(
+  partition: string,
+  replicas: string[],
+  deps: OpenReplicaDeps,
+  signal: AbortSignal,
+  level: 'info' | 'warn' = 'warn',
+): Promise<void> {
   const { files, copies, logger } = deps
   await copies.turn(signal, async () => {
     const node = await sourceOf(partition, replicas, deps)
     if (!node) throw new Error(NO_SOURCE)
-    logger.warn({ partition, node }, 'this replica copies the file of another one')
+    logger[level]({ partition, node }, 'this replica copies the file of another one')
     await receiveSnapshot(partition, copies.from(node, partition, signal), files)
   })
 }

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path'
 import { type FileSystem, reserveOf, systemFiles } from '../../base/filesystem.ts'
+import { invariant } from '../../base/invariant.ts'
 import { Converter } from '../../engine/store/conversion/converter.ts'
 import type { Engine } from '../../engine/store/engines/engine.ts'
 import { FORMAT } from '../../engine/store/format.ts'
@@ -26,6 +27,11 @@ const CONVERTING = '.converting'
 const CLONE = '.clone'
 /** The suffixes of the files that belong to a SQLite file. It comes last, because it is worthless without its WAL. */
 const SQLITE_PARTS = ['-wal', '-shm', '']
+
+/** The name of a detached store has its partition, the attempt of its job, and its kind. */
+const DETACHED = /^[\w-]+\.([\w-]+)\.(frozen|building|built)$/
+
+export type DetachedKind = 'frozen' | 'building' | 'built'
 
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
@@ -94,6 +100,20 @@ export class PartitionFiles {
     return `${this.path(parent)}.${child}${CLONE}`
   }
 
+  /** See ../state/detached-stores.ts. */
+  detached(partition: string, attempt: string, kind: DetachedKind): string {
+    const name = `${partition}.${attempt}.${kind}`
+    invariant(DETACHED.test(name), `${JSON.stringify(name)} is not the name of a detached store`)
+    return this.path(name)
+  }
+
+  async listDetached(): Promise<{ path: string; attempt: string; kind: DetachedKind }[]> {
+    return (await this.fileSystem.list(this.#folder!)).flatMap(name => {
+      const [, attempt, kind] = DETACHED.exec(name) ?? []
+      return attempt === undefined ? [] : { path: this.path(name), attempt, kind: kind as DetachedKind }
+    })
+  }
+
   /** Returns a new path for the result of a conversion. */
   converting(partition: string): string {
     return `${this.path(partition)}.${++this.#copies}${CONVERTING}`
@@ -117,7 +137,7 @@ export class PartitionFiles {
   /** Throws NoRoom if only the reserve is left. */
   async checkRoom(): Promise<void> {
     await this.#measureRoom()
-    if (this.#room === 0) throw new NoRoom('the disk has too little room for the file of another replica')
+    if (this.#room === 0) throw new NoRoom('the disk has too little room for another store')
   }
 
   /** Whether a compaction may write this much. It may use half of the reserve, because it frees space. */

@@ -13,6 +13,7 @@ export function storageNodeTasks(host: PartitionHost, checkpoints?: CheckpointSc
     host.formatUpgrade,
     host.diskUsage,
     host.space,
+    host.detachedStores(),
     checkpoints,
   ].filter(task => task !== undefined)
 }

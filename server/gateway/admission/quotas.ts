@@ -63,6 +63,15 @@ export class AccountQuotas {
     if (refusal) throw refusal
   }
 
+  /** Waits for a recent measurement. */
+  async bytesLeft(account: string): Promise<number> {
+    const quotas = this.of(account)
+    if (quotas.bytes === undefined) return Number.POSITIVE_INFINITY
+    const size = this.#sizeOf(account, quotas)
+    await size.measuring
+    return quotas.bytes - size.bytes
+  }
+
   #sizeOf(account: string, quotas: Quotas): Size {
     const { clock, tablesOf } = this.#deps
     const known = this.#sizes.get(account)

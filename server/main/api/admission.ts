@@ -64,6 +64,7 @@ export async function startAdmission(
     tablesOf: account => new QuotaTables(deps, account, deps.tablesOf(account)),
     bulk: {
       items: bulkItems(deps.items, quotas, queueing),
+      bytesLeft: account => quotas.bytesLeft(account),
       admit(table, items, write) {
         const refusal = quotas.bytesRefusal(accountOf(table))
         return refusal ? Promise.reject(refusal) : queueing.inBackground(write, items)

@@ -191,6 +191,7 @@ export async function assembleApi(
     ...base,
     tables,
     leaders,
+    placement,
     reporters,
     regions,
     callOf,

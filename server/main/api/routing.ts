@@ -5,6 +5,7 @@ import type { Shutdown } from '../../base/shutdown.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import type { RpcClient } from '../../cluster/rpc/client.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
+import type { DetachedStores } from '../../cluster/state/detached-stores.ts'
 import type { LeaderHost, WholeLeader } from '../../cluster/state/leaders.ts'
 import { type Leaders, peers } from '../../cluster/state/leaders.ts'
 import { KnownPlaces, onOneNode, overNodes, type Placement } from '../../cluster/state/placement.ts'
@@ -53,11 +54,12 @@ export type EmbeddedRoutingOptions = {
 export function embeddedRouting(
   base: Common,
   find: FindLeader,
-  host: LeaderHost,
+  host: LeaderHost & { detachedStores?(): DetachedStores | undefined },
   { partitions, indexLagMs }: EmbeddedRoutingOptions,
 ): Routing {
+  const detached = host.detachedStores?.()
   return {
-    leaders: { find, hostOf: () => host },
+    leaders: { find, hostOf: () => host, ...(detached && { detachedOn: () => detached }) },
     peers: peersOf(base, find),
     placement: onOneNode(LOCAL_NODE, partitions),
     indexWaitMs: indexLagMs === undefined ? EMBEDDED_INDEX_WAIT_MS : 0,

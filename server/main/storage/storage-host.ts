@@ -80,6 +80,7 @@ export type StorageHostOptions = VectorSettings &
   }
 
 const SWEEP_MS = 5000
+const DETACHED_THREAD = new URL('./detached-thread.ts', import.meta.url)
 
 function delayed(indexes: IndexPartitions, clock: Clock, ms: number): IndexPartitions {
   return { ...indexes, feed: (...args) => sleep(clock, ms).then(() => indexes.feed(...args)) }
@@ -111,10 +112,12 @@ export function createStorageHost(
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const { vectorThreads = new VectorThreads(clock, options) } = backend
   const appends = new AppendMeter(clock)
+  const hasRealFiles = files.folder !== undefined && !files.fileSystem
   const host = new PartitionHost({
     ...base,
     ...others,
     ...files,
+    ...(hasRealFiles && { detached: { program: DETACHED_THREAD, random: base.random } }),
     node,
     logs,
     appends,

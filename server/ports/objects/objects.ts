@@ -5,6 +5,8 @@
  * INV-O2  A list shows, in the order of the names' UTF-8 bytes, every object whose put resolved before the list began.
  */
 
+import { forEachAtOnce } from '../../base/concurrency.ts'
+
 /** `etag` changes when the object is replaced with other bytes. */
 export type ObjectEntry = { name: string; size: number; etag?: string }
 
@@ -104,10 +106,20 @@ export function getIfPresent(objects: ObjectStore, name: string): Promise<Buffer
   return getWhole(objects, name).catch(error => (error instanceof ObjectMissing ? undefined : Promise.reject(error)))
 }
 
-export async function deleteAll(objects: ObjectStore, prefix: string): Promise<void> {
+const DELETES_AT_ONCE = 16
+const LISTED_DELETES = 1000
+
+/** Deletes the objects under a prefix, or those of them that `isDeleted` selects. */
+export async function deleteAll(
+  objects: ObjectStore,
+  prefix: string,
+  isDeleted = (_name: string) => true,
+): Promise<void> {
   const names: string[] = []
-  for await (const { name } of objects.list(prefix)) names.push(name)
-  for (const name of names) await objects.delete(name)
+  const deleteListed = () => forEachAtOnce(names.splice(0), DELETES_AT_ONCE, name => objects.delete(name))
+  for await (const { name } of objects.list(prefix))
+    if (isDeleted(name) && names.push(name) >= LISTED_DELETES) await deleteListed()
+  await deleteListed()
 }
 
 /** Reports whether a name is safe to use as a relative path. */

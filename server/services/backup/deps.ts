@@ -8,6 +8,7 @@ import type { Realm } from '../../cluster/state/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { Buckets, ObjectStore, StoreGuard } from '../../ports/objects/objects.ts'
+import type { Sharing } from './sharing/sharing.ts'
 
 export type BackupDeps = {
   metadata: Metadata
@@ -26,6 +27,10 @@ export type BackupDeps = {
   storeAt?(url: string): ObjectStore
   buckets: Buckets
   encryption?: TableKeys
+  /** Without it, the controller does all work itself. */
+  sharing?: Sharing
+  /** Returns the bytes that the account's quota still allows. */
+  bytesLeft?(account: string): Promise<number>
   clock: Clock
   random: Random
   logger: Logger

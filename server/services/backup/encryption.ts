@@ -7,6 +7,7 @@ import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { ARCHIVES, BACKUPS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
+import type { PutDataFile } from './exports/export-files.ts'
 import type { ExportRequest } from './exports/exports.ts'
 import { FileRefused } from './formats/lines.ts'
 import type { ArchiveRecord, BackupRecord } from './records.ts'
@@ -17,9 +18,6 @@ const MAX_ENCRYPTED_BYTES = 128 * 1024 * 1024
 
 /** An export asks for encryption, and neither its bucket nor this server can provide it. */
 export class NoExportKey extends Error {}
-
-/** Stores a data file of an export, and returns the stored bytes. */
-export type PutDataFile = (name: string, bytes: Buffer) => Promise<Buffer>
 
 /** `put` stores the files that have no items, such as manifests. */
 export type OutputWriter = Pick<ObjectStore, 'put'> & { putData: PutDataFile }

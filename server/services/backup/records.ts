@@ -42,6 +42,13 @@ export type ArchiveRecord = {
   latest: number
   /** The periods whose entries were trimmed before they were archived. Their bounds can be restored. */
   gaps?: Gap[]
+  /**
+   * Asks for a base whose time is `after` or later. `since` is the record's count at that time. With `gapFrom`, entries
+   * were lost, and nothing after that time can be restored until the base is complete.
+   */
+  nextBase?: { after: number; since: number; gapFrom?: number }
+  /** The folders that lie before the recovery period, until their objects are deleted. */
+  expired?: string[]
   /** While the table takes no writes, the shared time with this name continues `latest`. */
   idleIn?: string
   /** The store has lost what followed `latest`. */

@@ -11,25 +11,37 @@ import * as operations from './api/operations.ts'
 import { CopyTask } from './installations/copy-task.ts'
 import { backupServices } from './services.ts'
 
-type BackupOptions = { backupStore?: string; adoptBackups?: boolean; acceptBackupStore?: string }
+type BackupOptions = {
+  backupStore?: string
+  adoptBackups?: boolean
+  acceptBackupStore?: string
+  buckets?: string
+  splitBytes: number
+}
 
-export function backup(
+export async function backup(
   server: Server,
-  { adoptBackups, acceptBackupStore, backupStore }: BackupOptions,
-): StartedService {
-  const { bulk, stores, group, shutdown } = server
-  const { runner, metrics, servicesOf } = backupServices({
+  { adoptBackups, acceptBackupStore, backupStore, buckets, splitBytes }: BackupOptions,
+): Promise<StartedService> {
+  const { bulk, stores, group, placement, reporters, shutdown } = server
+  const hasOwnStore = backupStore === undefined
+  const { runner, worker, metrics, servicesOf, stop } = backupServices({
     ...server,
     ...stores,
     items: bulk.items,
     admitBulk: bulk.admit,
+    bytesLeft: bulk.bytesLeft,
+    // Only a main process runs jobs, and it has reporters.
+    shareWith: { placement, reporters: reporters!, splitBytes, hasOwnStore, hasOwnBuckets: buckets === undefined },
     adoptBackups,
     acceptBackupStore,
     isFolderStore: backupStore?.startsWith('file:'),
     checkJson: convertImportedItem,
     inMain: group.inMain,
   })
-  shutdown.add(() => runner.stop())
+  shutdown.add(stop)
+  // Otherwise only the controller runs parts, and it starts the worker when it has some.
+  if (group.isMain && !hasOwnStore) await worker.start()
   const backupOf = perAccount(servicesOf)
   const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
   const { guardedStore: store } = stores

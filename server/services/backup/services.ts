@@ -1,7 +1,10 @@
 /** Assembles the backup services that requests use and the jobs that do the work. */
 
 import { JobRunner } from '../../cluster/jobs/job-runner.ts'
+import { PartWorker } from '../../cluster/jobs/shared/part-worker.ts'
+import { SharedJobs } from '../../cluster/jobs/shared/shared-jobs.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
+import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import type { Call } from '../../gateway/operation.ts'
 import type { MainProcessCalls } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
@@ -21,6 +24,10 @@ import { Exports } from './exports/exports.ts'
 import { ImportJob } from './imports/import-job.ts'
 import { Imports } from './imports/imports.ts'
 import { RestoreJob } from './restores/restore-job.ts'
+import { JOB_ERRORS } from './sharing/errors.ts'
+import { JobThreads } from './sharing/job-threads.ts'
+import { partWork } from './sharing/part-work.ts'
+import type { Sharing } from './sharing/sharing.ts'
 import { acceptanceJob } from './store/acceptance.ts'
 
 /** The services that API handlers use. */
@@ -37,6 +44,8 @@ export type BackupCall = Call & { backup: BackupServices }
 export type ServiceDeps = BackupDeps & {
   tables: AllTables
   admitBulk: AdmitBulk
+  leaseKeeper: LeaseKeeper
+  shareWith: Omit<Sharing, 'jobs' | 'onThread'>
   adoptBackups?: boolean
   acceptBackupStore?: string
   inMain: MainProcessCalls['inMain']
@@ -46,11 +55,20 @@ export type BackupSystem = {
   servicesOf(account: string): BackupServices
   /** The runner does the jobs of all accounts. */
   runner: JobRunner
+  /** The worker runs the parts of shared jobs, on any API server. */
+  worker: PartWorker
   metrics: Definition[]
+  stop(): Promise<void>
 }
 
 /** The job runner is returned unstarted, because only the controller runs it. */
-export function backupServices(deps: ServiceDeps): BackupSystem {
+export function backupServices(given: ServiceDeps): BackupSystem {
+  const threads = new JobThreads()
+  const jobs = new SharedJobs({ ...given, errorClasses: JOB_ERRORS, startWorker: () => worker.start() })
+  const deps = { ...given, sharing: { ...given.shareWith, jobs, onThread: threads.run } }
+  const work = partWork(deps)
+  const isController = (): boolean => runner.isActive
+  const worker = new PartWorker({ ...given, errorClasses: JOB_ERRORS, isController, workOf: step => work.get(step) })
   const healthJob = new HealthJob(deps)
   const archiveJob = new ArchiveJob(deps)
   const sources = [
@@ -61,6 +79,7 @@ export function backupServices(deps: ServiceDeps): BackupSystem {
     new ImportJob(deps),
     new BulkJob(deps),
     healthJob,
+    jobs,
     ...(deps.acceptBackupStore === undefined ? [] : [acceptanceJob(deps, deps.acceptBackupStore)]),
     ...(deps.adoptBackups ? [new AdoptionJob(deps)] : []),
   ]
@@ -79,5 +98,7 @@ export function backupServices(deps: ServiceDeps): BackupSystem {
       bulk: new BulkOperations(own),
     }
   }
-  return { servicesOf, runner, metrics: backupMetrics(() => (runner.isActive ? healthJob.health : undefined)) }
+  const stop = () => Promise.all([runner.stop(), worker.stop()]).then(() => threads.close())
+  const metrics = backupMetrics(() => (runner.isActive ? healthJob.health : undefined))
+  return { servicesOf, runner, worker, metrics, stop }
 }

@@ -12,9 +12,8 @@ import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
 import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
 import type { ArchiveRecord } from '../../../server/services/backup/records.ts'
-import { itemsAt } from '../../../server/services/backup/snapshots/state.ts'
 import { item, N, put } from '../partition/fixtures.ts'
-import { all, given, tableRecord } from './fixtures.ts'
+import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
 export const DAYS = 2
 export const realm = { account: '123456789012', region: 'r' }
@@ -53,9 +52,7 @@ export async function archived({ tellsEnds = false } = {}) {
   }
   const at = async (time: number) =>
     (
-      await all(
-        itemsAt(await momentOfArchive({ metadata, objects }, { tableId: table.id, archive: 'archive-1' }, time)),
-      )
+      await textsAt(await momentOfArchive({ metadata, objects }, { tableId: table.id, archive: 'archive-1' }, time))
     ).sort()
   const names = async () => (await all(objects.list(''))).map(({ name }) => name)
   return { ...world, tables, metadata, objects, round, restart, record, at, names }

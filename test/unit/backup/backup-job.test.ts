@@ -10,11 +10,10 @@ import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { BucketDenied, NO_STORE } from '../../../server/ports/objects/objects.ts'
 import { BackupJob } from '../../../server/services/backup/backups/backup-job.ts'
 import { Backups } from '../../../server/services/backup/backups/backups.ts'
-import { readManifest } from '../../../server/services/backup/snapshots/snapshot.ts'
-import { itemsAt } from '../../../server/services/backup/snapshots/state.ts'
+import { readManifest } from '../../../server/services/backup/snapshots/manifest.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { realm } from './archived.ts'
-import { all, given, tableRecord } from './fixtures.ts'
+import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
 /** Registers a backup of one item. Writing the manifest fails while `world.failure` is set. */
 async function begun() {
@@ -55,7 +54,7 @@ test('a failed backup is retried and its first attempt is removed', async t => {
   const { status, manifest: ref } = (await record())!
   t.is(status, 'AVAILABLE')
   const manifest = await readManifest(objects, ref!)
-  t.deepEqual(await all(itemsAt({ objects, manifest, time: manifest.time })), [JSON.stringify(item('a', 1))])
+  t.deepEqual(await textsAt({ objects, manifest, time: manifest.time }), [JSON.stringify(item('a', 1))])
   const folder = ref!.name.slice(0, -'manifest.zst'.length)
   for (const { name } of await all(objects.list(''))) t.true(name.startsWith(folder))
 })

@@ -3,6 +3,7 @@ import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
+import { itemsAt, type Moment } from '../../../server/services/backup/snapshots/state.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { type LedPartition, lead } from '../replica/fakes.ts'
 
@@ -74,4 +75,8 @@ export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = []
   for await (const item of items) found.push(item)
   return found
+}
+
+export async function textsAt(moment: Moment): Promise<string[]> {
+  return (await all(itemsAt(moment))).map(({ json }) => json)
 }

@@ -22,7 +22,7 @@ async function given(
   format: ImportRequest['format'] = 'DYNAMODB_JSON',
   more: object = {},
 ) {
-  const { clock, leader, was } = await led()
+  const { clock, leader, leaders, was } = await led()
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const world = { made: undefined as TableRecord | undefined, isKnown: true, beforeActive: async () => {} }
   const tables = {
@@ -45,7 +45,16 @@ async function given(
   } as Partial<Tables> as Tables
   const items = { write: (_, command) => leader.write(command) } as Items
   const shared = { metadata, clock, realm }
-  const job = new ImportJob({ ...shared, tables, items, buckets, logger: silent, checkJson: () => {}, ...more })
+  const job = new ImportJob({
+    ...shared,
+    tables,
+    items,
+    buckets,
+    logger: silent,
+    leaders,
+    random: systemRandom,
+    ...more,
+  })
   const imports = new Imports({ ...shared, random: systemRandom })
   const request: ImportRequest = { bucket: 'b', format, compression: 'NONE', parameters: {} }
   await (await buckets.open('b'))!.put('items', file)

@@ -1,11 +1,12 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
+import { systemRandom } from '../../../server/base/random.ts'
 import { Aborted, abortedWhen } from '../../../server/base/signal.ts'
 import type { Items, Tables } from '../../../server/cluster/state/database.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { RestoreJob } from '../../../server/services/backup/restores/restore-job.ts'
 import { item, N, put } from '../partition/fixtures.ts'
-import { archived, live } from './archived.ts'
+import { archived, live, realm } from './archived.ts'
 import { given as emptyPartition, tableRecord } from './fixtures.ts'
 
 /** Creates a table that awaits a restore from an archive, and the restore job. */
@@ -32,6 +33,8 @@ async function given(more = 0) {
       tables: tables as Partial<Tables> as Tables,
       items: { write, range } as Items,
       logger: silent,
+      random: systemRandom,
+      realm,
     }
     for (const task of await new RestoreJob(deps).tasks()) await task.run(abortedWhen(stopped), () => {})
     return written

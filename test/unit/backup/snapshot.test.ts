@@ -4,24 +4,26 @@ import type { Leaders } from '../../../server/cluster/state/leaders.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
 import type { Item } from '../../../server/data/model/item.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { getWhole } from '../../../server/ports/objects/objects.ts'
 import { changesOfPart } from '../../../server/services/backup/snapshots/changes.ts'
-import { packEntries } from '../../../server/services/backup/snapshots/segment.ts'
+import { type CutDeps, cutTable } from '../../../server/services/backup/snapshots/cut.ts'
 import {
   type Manifest,
   objectsOf,
   readManifest,
-  takeSnapshot,
-} from '../../../server/services/backup/snapshots/snapshot.ts'
-import { itemsAt, type Later } from '../../../server/services/backup/snapshots/state.ts'
+  writeManifest,
+} from '../../../server/services/backup/snapshots/manifest.ts'
+import { packEntries } from '../../../server/services/backup/snapshots/segment.ts'
+import type { Later } from '../../../server/services/backup/snapshots/state.ts'
 import { Damaged, putVerified } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import fc from '../../helpers/fast-check.ts'
 import { command } from '../partition/arbitraries.ts'
 import { item, N, PLAIN, put, S } from '../partition/fixtures.ts'
-import { all, type Given, given, tableRecord } from './fixtures.ts'
+import { all, type Given, given, tableRecord, textsAt } from './fixtures.ts'
 
 /** So large that a page of rows holds three of them. */
 const BALLAST = S('x'.repeat(100_000))
@@ -39,7 +41,14 @@ async function write({ leader }: Given, commands: WriteCommand[], pause: () => P
   }
 }
 
-const UNCHANGED = { latest: async () => undefined }
+async function take(table: TableRecord, deps: Omit<CutDeps, 'tables'>) {
+  const tables = { latest: async () => undefined }
+  return writeManifest(
+    deps.objects,
+    'x/',
+    await cutTable(table, { ...deps, tables }, { prefix: 'x/', signal: NEVER_ABORTED }),
+  )
+}
 
 const turn = () => new Promise(resolve => setImmediate(resolve))
 
@@ -55,15 +64,10 @@ test('a snapshot taken amid writes is the table at its time', async t => {
       await write(world, before, turn)
       const objects = new MemoryObjectStore()
       const writing = write(world, during, turn)
-      const { manifest, ref } = await takeSnapshot(
-        world.table,
-        { ...world, objects, tables: UNCHANGED },
-        'x/',
-        NEVER_ABORTED,
-      )
+      const { manifest, ref } = await take(world.table, { ...world, objects })
       await writing
       t.deepEqual(await readManifest(objects, ref), manifest)
-      const found = rowsOf(await all(itemsAt({ objects, manifest, time: manifest.time })))
+      const found = rowsOf(await textsAt({ objects, manifest, time: manifest.time }))
       t.deepEqual(sorted(found), sorted(await world.was(time => time <= manifest.time)))
     }),
     { numRuns: 40 },
@@ -82,12 +86,7 @@ test('changes between two times have their old and new images', async t => {
       const world = await given()
       const objects = new MemoryObjectStore()
       await write(world, first, turn)
-      const { manifest } = await takeSnapshot(
-        world.table,
-        { ...world, objects, tables: UNCHANGED },
-        'x/',
-        NEVER_ABORTED,
-      )
+      const { manifest } = await take(world.table, { ...world, objects })
       await write(world, second, turn)
       const from = world.clock.now()
       await write(world, third, turn)
@@ -125,19 +124,14 @@ test('missing or altered objects are detected', async t => {
     Array.from({ length: 30 }, (_, i) => put(item('z', i))),
     turn,
   )
-  const { manifest, ref } = await takeSnapshot(
-    world.table,
-    { ...world, objects, tables: UNCHANGED },
-    'x/',
-    NEVER_ABORTED,
-  )
+  const { manifest, ref } = await take(world.table, { ...world, objects })
   await busy
   const read = async () => {
     const again = await readManifest(objects, ref)
-    return all(itemsAt({ objects, manifest: again, time: again.time }))
+    return textsAt({ objects, manifest: again, time: again.time })
   }
   const whole = await read()
-  for (const { name } of [...objectsOf(manifest), ref]) {
+  for (const { name } of [...(await objectsOf(objects, manifest.parts[0]!)), ref]) {
     const bytes = await getWhole(objects, name)
     const bad = Buffer.from(bytes)
     bad[bad.length >> 1]! ^= 4
@@ -155,21 +149,21 @@ test('missing or altered objects are detected', async t => {
 test('a gap in the log is detected', async t => {
   const world = await given()
   const objects = new MemoryObjectStore()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
+  const { manifest } = await take(world.table, { ...world, objects })
   for (let i = 0; i < 6; i++) await world.leader.write(put(item('a', i)))
   const log = await wholeLog(world, objects)
   const cut: Manifest = {
     ...manifest,
     parts: [{ ...manifest.parts[0]!, end: log.last, log: [{ ...log, first: manifest.parts[0]!.start + 2 }] }],
   }
-  const read = () => all(itemsAt({ objects, manifest: cut, time: world.clock.now() }))
+  const read = () => textsAt({ objects, manifest: cut, time: world.clock.now() })
   await t.throwsAsync(read, { instanceOf: Damaged, message: /are missing before/ })
 })
 
 test('the last owner of an item decides its value across splits and merges', async t => {
   const objects = new MemoryObjectStore()
   const world = await given()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
+  const { manifest } = await take(world.table, { ...world, objects })
   // One half was split again, and a part of it merged with the other half.
   const heirs: Record<string, string[]> = {
     source: ['left', 'right'],
@@ -190,7 +184,7 @@ test('the last owner of an item decides its value across splits and merges', asy
   const later = async (partition: string) => logs.get(partition) ?? { segments: [], last: 0 }
   const moment = { objects, manifest, time: Date.now(), later, heirs: (partition: string) => heirs[partition] ?? [] }
   t.deepEqual(
-    (await all(itemsAt(moment))).map(json => JSON.parse(json)),
+    (await textsAt(moment)).map(json => JSON.parse(json)),
     [item('a', 1, { n: N(2) })],
   )
 })
@@ -198,13 +192,13 @@ test('the last owner of an item decides its value across splits and merges', asy
 test('gaps in later successors are ignored', async t => {
   const objects = new MemoryObjectStore()
   const world = await given()
-  const { manifest } = await takeSnapshot(world.table, { ...world, objects, tables: UNCHANGED }, 'x/', NEVER_ABORTED)
+  const { manifest } = await take(world.table, { ...world, objects })
   for (let i = 0; i < 3; i++) await world.leader.write(put(item('a', i)))
   const log = await wholeLog(world, objects)
   const later = async (partition: string) =>
     partition === 'source' ? { segments: [log], last: log.last } : { segments: [], last: 9 }
   const heirs = (partition: string) => (partition === 'source' ? ['heir'] : [])
-  const read = (time: number) => all(itemsAt({ objects, manifest, time, later, heirs }))
+  const read = (time: number) => textsAt({ objects, manifest, time, later, heirs })
   t.deepEqual(await read(manifest.time), [])
   await t.throwsAsync(read(world.clock.now()), { instanceOf: Damaged })
 })
@@ -233,9 +227,8 @@ async function two() {
     { id: 'first', from: 0, to: half },
     { id: 'second', from: half, to: 2 * half },
   ]
-  const deps = { leaders, clock: first.clock, objects: new MemoryObjectStore(), tables: UNCHANGED }
-  const take = () => takeSnapshot(tableRecord({ partitions }), deps, 'x/', NEVER_ABORTED)
-  return { first: first.leader, second: second.leader, take }
+  const deps = { leaders, clock: first.clock, objects: new MemoryObjectStore() }
+  return { first: first.leader, second: second.leader, take: () => take(tableRecord({ partitions }), deps) }
 }
 
 /** All entries after the snapshot's beginning, as one segment. */

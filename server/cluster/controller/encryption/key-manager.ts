@@ -11,6 +11,7 @@ import { KeyRefused, KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../../ports/encryption/records.ts'
 import { leaderKey } from '../../state/records.ts'
 import type { ServiceProblem } from '../../state/service-problems.ts'
+import { type JobSummary, listSharedJobs } from '../../state/shared-jobs.ts'
 import { awaitsRotation, keyRequestOf, nodesWithoutKey } from '../../state/table-encryption.ts'
 import { type BackedUpTables, type KeyUser, KeyUsers } from './key-users.ts'
 import { inProgress, keyFailed, keyInaccessible, saveProblems, waitingFor } from './problems.ts'
@@ -35,7 +36,12 @@ export const UNUSED_MS = 7 * 24 * 3600_000
 type Check = { nextAt: number; failure?: string; failingSince?: number; record?: KeyRecord; stamp?: string }
 
 /** What a round reads at most once, and only if a table needs it. */
-type Round = { stamp?: string; reports?: ReturnType<typeof readReports>; nodesWithoutKey?: Promise<string[]> }
+type Round = {
+  stamp?: string
+  reports?: ReturnType<typeof readReports>
+  nodesWithoutKey?: Promise<string[]>
+  jobs?: Promise<JobSummary[]>
+}
 
 export class KeyManager implements BackgroundTask {
   readonly #deps: KeyManagerDeps
@@ -195,10 +201,19 @@ export class KeyManager implements BackgroundTask {
     // Attempts at a final backup reuse object names, so those objects are not rewritten meanwhile.
     if (table?.farewell) return 'waiting for its final backup'
     const reportsOf = await (round.reports ??= readReports(this.#deps))
+    const progress =
+      replicaProgress(reportsOf(tableId), keyId) ??
+      (await this.#jobProgress(tableId, round)) ??
+      this.#backups?.progress(tableId, keyId)
     if (!this.#backups) return undefined
-    const progress = replicaProgress(reportsOf(tableId), keyId) ?? this.#backups.progress(tableId, keyId)
     if (progress === undefined) await this.#update(tableId, record, { isComplete: true })
     return progress
+  }
+
+  /** The detached stores of a shared job may have an earlier key, and other servers are writing its objects. */
+  async #jobProgress(tableId: string, round: Round): Promise<string | undefined> {
+    const job = (await (round.jobs ??= listSharedJobs(this.#deps.metadata))).find(job => job.tableId === tableId)
+    return job && `waiting for its ${job.kind}`
   }
 
   async #removeUnused(users: ReadonlyMap<string, KeyUser>): Promise<void> {

@@ -1,5 +1,6 @@
 /** Pure functions that decide when and where partitions are split and merged. */
 import type { PartitionSlice } from '../../../data/model/table.ts'
+import { splitBytesOn } from '../../state/table-partitions.ts'
 
 export type SplitPolicy = {
   /** A partition whose items exceed this size is split. */
@@ -73,17 +74,13 @@ export function weightOfItems(
   return Math.max(bytes, (largeBytes / MAX_LARGE_BYTES) * splitBytes)
 }
 
-/** A partition must be able to split and move while the others fill its volume. Smaller ones would only be too many. */
-const VOLUME_SHARE = 1 / 8
-const LEAST_SPLIT_BYTES = 256 * 1024 ** 2
-
-/** Returns the size that counts on a small volume, of which VOLUME_SHARE weighs as much as a full partition. */
+/** Returns the size that counts on a small volume, where a smaller partition is full. */
 export function weightOnVolume(
   { bytes }: { bytes: number },
   volumeBytes: number | undefined,
   { splitBytes }: Pick<SplitPolicy, 'splitBytes'>,
 ): number {
-  return volumeBytes ? (bytes / Math.max(LEAST_SPLIT_BYTES, volumeBytes * VOLUME_SHARE)) * splitBytes : 0
+  return volumeBytes ? (bytes / splitBytesOn(volumeBytes)) * splitBytes : 0
 }
 
 export function isBusy(rate: number, { splitRate }: Pick<SplitPolicy, 'splitRate'>): boolean {

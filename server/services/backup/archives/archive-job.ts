@@ -3,33 +3,31 @@
  * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
  */
 
-import type { Signal } from '../../../base/signal.ts'
+import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
-import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
 import { withVersionForAffected, withVersionForAll } from '../../../cluster/state/schema-versions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
-import { ARCHIVE } from '../../../engine/replica/history.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVES, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
-import { deleteAll, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, storedRecordName } from '../records.ts'
-import { leadingHistory } from '../snapshots/partitions.ts'
-import { packEntries } from '../snapshots/segment.ts'
-import { objectsOf, otherPartitions, readManifest, takeSnapshot } from '../snapshots/snapshot.ts'
-import { putVerified } from '../snapshots/verified-objects.ts'
-import { archivedSegments, DAY_MS, hasSameArchive, isArchived, segmentName } from './archives.ts'
+import { otherPartitions } from '../snapshots/cut.ts'
+import { DAY_MS, hasSameArchive, isArchived } from './archives.ts'
+import { awaitsBase, baseJobId, takeLargeBase, takeSmallBase } from './bases.ts'
+import { deleteExpired, expire } from './expiry.ts'
 import { reportGap } from './gaps.ts'
 import { IdleArchives } from './idle-archives.ts'
 import { readArchive } from './latest-time.ts'
+import { copyLogs, retainLogs } from './log-copy.ts'
 
-type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'random' | 'logger'>
+type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'sharing' | 'random' | 'logger'>
 
 /** This interval bounds the writes that the archive lacks when a disk is lost. */
 const INTERVAL_MS = 10_000
@@ -39,7 +37,6 @@ const MIN_INTERVAL_MS = 200
 const TIDY_MS = 60_000
 /** A new base is taken only after this many bytes of entries. */
 const MIN_BASE_BYTES = 64 * 1024 * 1024
-const READ_BYTES = 4 * 1024 * 1024
 
 export class ArchiveJob implements JobSource {
   readonly watched = [TABLES]
@@ -52,6 +49,8 @@ export class ArchiveJob implements JobSource {
   readonly #idle: IdleArchives
   /** The tables whose rounds are running. */
   readonly #running = new Set<string>()
+  /** The saved records that ask for a base or a deletion, by table id. */
+  readonly #asking = new Map<string, ArchiveRecord>()
   #advancedAt = Number.NEGATIVE_INFINITY
   /** The keys of the archives when they were last found to be exactly those of the tables, and the monotonic time. */
   #tidy: { keys: string; at: number } | undefined
@@ -65,7 +64,7 @@ export class ArchiveJob implements JobSource {
   }
 
   get isAwake(): boolean {
-    return !this.#idle.isEmpty
+    return !this.#idle.isEmpty || this.#asking.size > 0
   }
 
   /** Requests an early round for the table, and returns the milliseconds until it is due. */
@@ -79,7 +78,7 @@ export class ArchiveJob implements JobSource {
     const live = all.filter(isArchived)
     await this.#advanceIdle(live)
     const unused = await this.#unusedArchives(all)
-    const tasks: Task[] = []
+    const tasks = this.#sideTasks(live)
     for (const table of live) {
       const isRequested = this.#requested.has(table.id)
       if (this.#running.has(table.id) || (!isRequested && this.#idle.has(table.id))) continue
@@ -89,6 +88,38 @@ export class ArchiveJob implements JobSource {
     }
     for (const entry of unused) tasks.push({ key: entry.key, run: signal => this.#remove(entry, signal) })
     return tasks
+  }
+
+  /** These tasks can take hours, so no round waits for them. */
+  #sideTasks(live: TableRecord[]): Task[] {
+    const tables = new Map(this.#asking.size > 0 ? live.map(table => [table.id, table]) : [])
+    return [...this.#asking].flatMap(([id, { id: archive, nextBase, expired }]) => {
+      const table = tables.get(id)
+      if (!table || table.pointInTimeRecovery!.id !== archive) {
+        this.#asking.delete(id)
+        return []
+      }
+      const { metadata, objects } = this.#deps
+      const base = this.#sideTask('base', table, async (record, signal) => {
+        if (record.nextBase) await takeLargeBase(table, record, this.#deps, signal)
+      })
+      const expiry = this.#sideTask('expiry', table, async (record, signal) => {
+        if (record.expired) await deleteExpired(record, metadata, cancellableStore(objects, signal))
+      })
+      return [...(nextBase ? [base] : []), ...(expired ? [expiry] : [])]
+    })
+  }
+
+  /** The work gets the current record, and ends when the table is no longer archived. */
+  #sideTask(name: string, table: TableRecord, work: (record: ArchiveRecord, signal: Signal) => Promise<void>): Task {
+    const { metadata, tables } = this.#deps
+    const isOver = () => !hasSameArchive(tables.find(qualifiedName(table)), table)
+    const run = async (signal: Signal) => {
+      const stored = await readArchive(metadata, archiveKey(table.id, table.pointInTimeRecovery!.id))
+      const own = abortedWhen(() => signal.aborted || isOver())
+      if (stored) await work(stored.record, own).catch(error => (isOver() ? undefined : Promise.reject(error)))
+    }
+    return { key: `${name}/${table.id}`, run }
   }
 
   async #advanceIdle(live: TableRecord[]): Promise<void> {
@@ -157,30 +188,27 @@ export class ArchiveJob implements JobSource {
     const entry = await readArchive(metadata, key)
     const record = entry?.record ?? { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
     const archivedBefore = JSON.stringify(record.archived)
-    const isComplete = await this.#retainLogs(table, record)
-    const from = isComplete || record.bases.length === 0 ? undefined : record.latest || record.bases[0]!.time
-    if (from !== undefined) await reportGap(this.#deps, table, from)
-    if (!isComplete || record.since > Math.max(this.#baseBytes, record.bases.at(-1)?.bytes ?? 0))
-      await this.#takeBase(table, record, signal)
-    const gap = from !== undefined && { from, to: record.bases.at(-1)!.time }
-    if (gap) record.gaps = [...(record.gaps ?? []).filter(({ to }) => to > record.bases[0]!.time), gap]
+    await this.#askForBase(table, record, await retainLogs(table, record, this.#deps))
+    const gap = record.nextBase && (await takeSmallBase(table, record, this.#deps, signal))
     const time = clock.now()
-    for (const { id } of unarchived(table, id => record.archived[id] !== undefined))
-      await this.#copy(record, id, time, signal)
+    await copyLogs(table, record, time, this.#deps, signal)
     // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
-    if (!(await otherPartitions(table, this.#deps))) record.latest = time
-    await this.#sweep(table, record, cancellableStore(this.#deps.objects, signal))
+    if (!awaitsBase(record) && !(await otherPartitions(table, this.#deps))) record.latest = time
+    await this.#expire(table, record, signal)
     if (JSON.stringify(record.archived) !== archivedBefore)
       await this.#deps.objects.put(storedRecordName(record), Buffer.from(JSON.stringify(record)))
     const guard = { key, version: entry?.version ?? 0 }
     // The guard fails if another process has changed or removed the archive.
     if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return
     this.#rounds.set(table.id, clock.monotonic())
+    if (record.nextBase || record.expired) this.#asking.set(table.id, record)
+    else this.#asking.delete(table.id)
     if (gap) await reportGap(this.#deps, table, gap.from, gap.to)
     if (!entry) this.#tidy = undefined
     await this.#markRetiredArchived(table)
     // Only a round that has copied nothing has released all entries of the logs.
-    if (record.latest !== time || JSON.stringify(record.archived) !== archivedBefore) return
+    if (record.latest !== time || JSON.stringify(record.archived) !== archivedBefore || this.#asking.has(table.id))
+      return
     const dueAt = (record.bases[1]?.time ?? Number.POSITIVE_INFINITY) + table.pointInTimeRecovery!.days * DAY_MS
     this.#idle.offer({ table, record, dueAt })
   }
@@ -198,91 +226,25 @@ export class ArchiveJob implements JobSource {
     })
   }
 
-  /**
-   * Retains each log from its committed archive position, because a round may fail after copying more. Returns false if
-   * a new base is needed: entries were lost, or this is the first round.
-   */
-  async #retainLogs(table: TableRecord, record: ArchiveRecord): Promise<boolean> {
-    let isComplete = record.bases.length > 0
-    const heirs = new Map(table.retired?.map(({ id, heirs }) => [id, heirs]))
-    // A successor may itself have been split or merged since the last round.
-    const lineage = withDescendants(Object.keys(record.archived), id => heirs.get(id))
-    for (const [id, own] of heirs) if (lineage.has(id)) record.heirs = { ...record.heirs, [id]: own }
-    for (const { id, scope } of unarchived(table, id => lineage.has(id))) {
-      if (scope !== undefined) record.scopes = { ...record.scopes, [id]: scope }
-      const history = await leadingHistory(this.#deps, id)
-      // The successor of an archived partition is archived from its first entry.
-      const known = record.archived[id] ?? (isComplete && lineage.has(id) ? 0 : undefined)
-      const after = await history.retain(ARCHIVE, known)
-      const end = await history.settled(0)
-      const [next] = await history.entries(after, 1)
-      // The gap may reach to the end of the log.
-      if ((next?.position ?? end + 1) > after + 1) {
-        if (!(await this.#isStillArchived(table)))
-          throw new Error(`the table ${qualifiedName(table)} is no longer archived`)
-        isComplete = false
-        record.archived[id] = await history.retain(ARCHIVE)
-      } else record.archived[id] = after
-    }
-    return isComplete
-  }
-
-  async #takeBase(table: TableRecord, record: ArchiveRecord, signal: Signal): Promise<void> {
-    const prefix = `${archiveObjects(record)}base-${String(this.#deps.clock.now()).padStart(14, '0')}/`
-    const { manifest, ref } = await takeSnapshot(table, this.#deps, prefix, signal)
-    const bytes = objectsOf(manifest).reduce((sum, { size }) => sum + size, 0)
-    record.bases.push({ time: manifest.time, manifest: ref, bytes })
-    record.since = 0
-  }
-
-  /** Archives at least all entries up to `time`. */
-  async #copy(record: ArchiveRecord, partition: string, time: number, signal: Signal): Promise<void> {
-    const { objects } = this.#deps
-    const history = await leadingHistory(this.#deps, partition)
-    const end = await history.settled(time)
-    for (let after = record.archived[partition]!; after < end; ) {
-      signal.throwIfAborted()
-      const entries = await history.entries(after, READ_BYTES)
-      if (entries[0]?.position !== after + 1) throw new Error(`partition ${partition} no longer has entry ${after + 1}`)
-      const last = entries.at(-1)!.position
-      const nameOf = (sha256: string) => segmentName(record, partition, after + 1, last, sha256)
-      record.since += (await putVerified(objects, nameOf, packEntries(entries))).size
-      after = record.archived[partition] = last
-    }
+  /** A base is due in the first round, after a gap, and when the entries since the last one have outgrown it. */
+  async #askForBase(table: TableRecord, record: ArchiveRecord, hasGap: boolean): Promise<void> {
+    const { bases, since, latest, nextBase } = record
+    const isOutgrown = bases.length === 0 || since > Math.max(this.#baseBytes, bases.at(-1)!.bytes)
+    if (!hasGap && (nextBase || !isOutgrown)) return
+    if (hasGap && !(await this.#isStillArchived(table)))
+      throw new Error(`the table ${qualifiedName(table)} is no longer archived`)
+    const gapFrom = hasGap && bases.length > 0 ? latest || bases[0]!.time : undefined
+    if (gapFrom !== undefined) await reportGap(this.#deps, table, gapFrom)
+    record.nextBase = { after: this.#deps.clock.now(), since, gapFrom }
   }
 
   /** Keeps the last base before the window, all later ones, and the entries from there on. */
-  async #sweep(table: TableRecord, record: ArchiveRecord, objects: ObjectStore): Promise<void> {
+  async #expire(table: TableRecord, record: ArchiveRecord, signal: Signal): Promise<void> {
     const begin = this.#deps.clock.now() - table.pointInTimeRecovery!.days * DAY_MS
     const oldest = record.bases.findLastIndex(({ time }) => time <= begin)
     if (oldest <= 0 || (await this.#archivesInUse(this.#cachedTables())).has(archiveKey(record.tableId, record.id)))
       return
-    const gone = record.bases.splice(0, oldest)
-    for (const { manifest } of gone)
-      await deleteAll(objects, manifest.name.slice(0, manifest.name.lastIndexOf('/') + 1))
-    const { parts } = await readManifest(objects, record.bases[0]!.manifest)
-    await this.#sweepRetired(
-      record,
-      parts.map(({ partition }) => partition),
-      objects,
-    )
-    for (const { partition, start } of parts) {
-      for (const { name, last } of await archivedSegments(objects, record, partition)) {
-        if (last <= start) await objects.delete(name)
-      }
-    }
-  }
-
-  /** Removes the segments of partitions that were retired before the oldest base. */
-  async #sweepRetired(record: ArchiveRecord, oldest: string[], objects: ObjectStore): Promise<void> {
-    const { heirs = {} } = record
-    const kept = withDescendants(oldest, id => heirs[id])
-    for (const partition of Object.keys(record.archived).filter(id => !kept.has(id))) {
-      for (const { name } of await archivedSegments(objects, record, partition)) await objects.delete(name)
-      delete record.archived[partition]
-      delete heirs[partition]
-      delete record.scopes?.[partition]
-    }
+    await expire(record, oldest, cancellableStore(this.#deps.objects, signal))
   }
 
   /** Returns the keys of the archives that restores or exports are reading. */
@@ -296,14 +258,8 @@ export class ArchiveJob implements JobSource {
 
   async #remove({ key, version, value }: MetadataEntry, signal: Signal): Promise<void> {
     const record = JSON.parse(value) as ArchiveRecord
+    await this.#deps.sharing?.jobs.end(baseJobId(record))
     await deleteAll(cancellableStore(this.#deps.objects, signal), archiveObjects(record))
     await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
   }
-}
-
-/**
- * Returns the live partitions, and the retired ones that belong to the archive (`isKnown`) and are not complete in it.
- */
-function unarchived({ partitions, retired = [] }: TableRecord, isKnown: (id: string) => boolean): PartitionSlice[] {
-  return [...retired.filter(({ id, archived }) => !archived && isKnown(id)), ...partitions]
 }

@@ -5,8 +5,8 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, type Gap } from '../records.ts'
+import { folderOf, readManifest } from '../snapshots/manifest.ts'
 import type { Segment } from '../snapshots/segment.ts'
-import { readManifest } from '../snapshots/snapshot.ts'
 import type { Moment } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
@@ -106,7 +106,8 @@ export async function momentOfArchive(
     return { segments: await archivedSegments(objects, record, partition), last }
   }
   const heirs = (partition: string) => (ends.has(partition) ? [] : (record.heirs?.[partition] ?? []))
-  return { objects, manifest, time, later, heirs, scopes: record.scopes }
+  const laterBytes = base === record.bases.at(-1) ? record.since : Number.POSITIVE_INFINITY
+  return { objects, manifest, time, later, heirs, scopes: record.scopes, laterBytes, folder: folderOf(base.manifest) }
 }
 
 /**
@@ -124,7 +125,7 @@ async function endsAfter(objects: ObjectStore, { bases }: ArchiveRecord, time: n
 }
 
 /** Lists a partition's segments in order. Their names contain their positions and checksums. */
-export async function archivedSegments(
+async function archivedSegments(
   objects: ObjectStore,
   archive: Pick<ArchiveRecord, 'tableId' | 'id'>,
   partition: string,
@@ -132,10 +133,16 @@ export async function archivedSegments(
   const segments: Segment[] = []
   const folder = segmentFolder(archive, partition)
   for await (const { name, size } of objects.list(folder)) {
-    const parts = /^(\d{16})-(\d{16})-([0-9a-f]{64})\.zst$/.exec(name.slice(folder.length))
-    if (parts) segments.push({ name, size, sha256: parts[3]!, first: Number(parts[1]), last: Number(parts[2]) })
+    const segment = segmentNamed(name, folder)
+    if (segment) segments.push({ ...segment, size })
   }
   return segments
+}
+
+/** Returns undefined if the object is no segment. */
+export function segmentNamed(name: string, folder: string): Omit<Segment, 'size'> | undefined {
+  const parts = /^(\d{16})-(\d{16})-([0-9a-f]{64})\.zst$/.exec(name.slice(folder.length))
+  return parts ? { name, sha256: parts[3]!, first: Number(parts[1]), last: Number(parts[2]) } : undefined
 }
 
 export function segmentName(
@@ -149,6 +156,6 @@ export function segmentName(
   return `${segmentFolder(archive, partition)}${padded(first)}-${padded(last)}-${sha256}.zst`
 }
 
-function segmentFolder(archive: Pick<ArchiveRecord, 'tableId' | 'id'>, partition: string): string {
+export function segmentFolder(archive: Pick<ArchiveRecord, 'tableId' | 'id'>, partition: string): string {
   return `${archiveObjects(archive)}log/${partition}/`
 }

@@ -12,8 +12,8 @@ import { BACKUPS } from '../../../ports/metadata/keys.ts'
 import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
-import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
-import { Damaged, type ObjectRef } from '../snapshots/verified-objects.ts'
+import { bytesOf, checkPresent, readManifest } from '../snapshots/manifest.ts'
+import { Damaged } from '../snapshots/verified-objects.ts'
 
 type AdoptionJobDeps = DepsWith<'objects' | 'realm' | 'logger'>
 
@@ -74,9 +74,8 @@ async function recordOf(objects: ObjectStore, name: string, id: string): Promise
   const stored = await getWhole(objects, name)
   const ref = { name, size: stored.length, sha256: hash('sha256', stored, 'hex') }
   const manifest = await readManifest(objects, ref)
-  if (manifest.format !== 1) throw new Damaged(`${name} was written by a newer version of Tavola`)
-  const parts = objectsOf(manifest)
-  await checkPresent(objects, name.slice(0, name.lastIndexOf('/') + 1), parts)
+  // The lost installation may have been in the middle of deleting the backup.
+  await checkPresent(objects, { manifest, ref })
   const { farewell: _, ...table } = manifest.table
   return {
     id,
@@ -85,15 +84,7 @@ async function recordOf(objects: ObjectStore, name: string, id: string): Promise
     status: 'AVAILABLE',
     createdAt: Number.parseInt(id, 10),
     table,
-    statistics: { items: 0, bytes: parts.reduce((sum, { size }) => sum + size, 0) },
+    statistics: { items: 0, bytes: bytesOf(manifest) },
     manifest: ref,
   }
-}
-
-/** The lost installation may have been in the middle of deleting the backup. Errors: Damaged. */
-async function checkPresent(objects: ObjectStore, folder: string, parts: ObjectRef[]): Promise<void> {
-  const missing = new Set(parts.map(({ name }) => name))
-  for await (const { name } of objects.list(folder)) missing.delete(name)
-  const [first] = missing
-  if (first !== undefined) throw new Damaged(`the object ${first} is missing`)
 }

@@ -16,17 +16,19 @@ import { BucketDenied, deleteAll, NO_STORE, NO_STORE_MESSAGE } from '../../../po
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { same } from '../restores/restore-job.ts'
+import { folderOf } from '../snapshots/manifest.ts'
 import { takeSnapshot } from '../snapshots/snapshot.ts'
+import type { ObjectRef } from '../snapshots/verified-objects.ts'
 
 const DAY_MS = 24 * 3600 * 1000
-/** A backup that keeps failing is abandoned after this time. */
+/** A backup that keeps failing is abandoned after this time without progress. */
 const RETRY_LIMIT_MS = 6 * 3600 * 1000
 /** The final backup of a deleted table is kept this long. */
 const SYSTEM_DAYS = 35
 /** A new controller retries an overdue final backup this long, because the cluster may just have been restarted. */
 const MIN_RETRY_MS = 10 * 60_000
 
-type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'random' | 'realm' | 'logger'>
+type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'sharing' | 'random' | 'realm' | 'logger'>
 
 export class BackupJob implements JobSource {
   readonly watched = [TABLES, BACKUPS]
@@ -68,19 +70,13 @@ export class BackupJob implements JobSource {
     return entries.map(entry => [entry, JSON.parse(entry.value) as BackupRecord])
   }
 
-  /** Takes a backup. A transient failure is thrown, so that the runner retries with a new snapshot. */
+  /** Takes a backup. A transient failure is thrown, so that the runner tries again. */
   async #take(entry: MetadataEntry, record: BackupRecord, signal: Signal, count: Count): Promise<void> {
-    const { objects, clock } = this.#deps
-    const all = backupObjects(record)
-    // Each attempt has its own prefix, because a former controller may still be writing.
-    const own = `${all}${clock.now()}/`
-    let manifest: BackupRecord['manifest']
+    let manifest: ObjectRef
     try {
-      manifest = (await takeSnapshot(record.table, this.#deps, own, signal, count)).ref
+      manifest = await this.#snapshot(entry.key, record, signal, count)
     } catch (error) {
-      // What is left is removed after the next attempt, or with the backup.
-      if (!signal.aborted) await deleteAll(objects, own).catch(() => {})
-      if (signal.aborted || (await this.#isRetryable(error, record))) throw error
+      if (signal.aborted || (await this.#isRetryable(error, entry.key, record))) throw error
       await this.#report(
         'BackupFailed',
         record.table,
@@ -90,15 +86,37 @@ export class BackupJob implements JobSource {
       return this.#markDeleting(entry, record)
     }
     // A commit that fails may still have taken effect, so its objects must stay.
-    if (!(await this.#put(entry, { ...record, status: 'AVAILABLE', manifest }))) return
-    for await (const { name } of objects.list(all)) if (!name.startsWith(own)) await objects.delete(name)
+    if (await this.#put(entry, { ...record, status: 'AVAILABLE', manifest }))
+      await this.#tidy(entry.key, record, manifest)
   }
 
-  async #isRetryable(error: unknown, { table, createdAt }: BackupRecord): Promise<boolean> {
+  /** `key` is that of the backup's record. */
+  async #snapshot(key: string, record: BackupRecord, signal: Signal, count: Count): Promise<ObjectRef> {
+    const prefix = `${backupObjects(record)}${this.#deps.clock.now()}/`
+    const request = { id: key, kind: 'backup' as const, table: record.table, prefix, signal, count }
+    return (await takeSnapshot(request, this.#deps)).ref
+  }
+
+  /** Removes what the attempts at a backup have left, once its manifest is recorded. */
+  async #tidy(key: string, record: BackupRecord, manifest: ObjectRef): Promise<void> {
+    const { objects, sharing } = this.#deps
+    await sharing?.jobs.end(key)
+    await deleteAll(objects, backupObjects(record), name => !name.startsWith(folderOf(manifest)))
+  }
+
+  /** A backup whose rows are frozen needs its table no more. */
+  async #isRetryable(error: unknown, key: string, { table, createdAt }: BackupRecord): Promise<boolean> {
     const { tables, clock } = this.#deps
+    const advancedAt = await this.#advancedAt(key)
     const current = await tables.latest(qualifiedName(table))
-    if (current?.id !== table.id || current.status === 'DELETING' || error instanceof BucketDenied) return false
-    return clock.now() < createdAt + RETRY_LIMIT_MS
+    const isGone = current?.id !== table.id || current.status === 'DELETING'
+    if (error instanceof BucketDenied || (isGone && advancedAt === undefined)) return false
+    return clock.now() < (advancedAt ?? createdAt) + RETRY_LIMIT_MS
+  }
+
+  /** Returns the time of a shared backup's last progress. */
+  async #advancedAt(key: string): Promise<number | undefined> {
+    return (await this.#deps.sharing?.jobs.find(key))?.advancedAt
   }
 
   async #markDeleting(entry: MetadataEntry, record: BackupRecord): Promise<void> {
@@ -106,6 +124,7 @@ export class BackupJob implements JobSource {
   }
 
   async #remove(entry: MetadataEntry, record: BackupRecord, signal: Signal): Promise<void> {
+    await this.#deps.sharing?.jobs.end(entry.key)
     await deleteAll(cancellableStore(this.#deps.objects, signal), backupObjects(record))
     await this.#deps.metadata.commit({ guards: [guardOf(entry)], deletes: [entry.key] })
   }
@@ -132,13 +151,20 @@ export class BackupJob implements JobSource {
   }
 
   /** Full disks cannot wait for hours, because deleting a table is the way to free them. */
-  async #retriesFinalBackup({ id, farewell }: TableRecord): Promise<boolean> {
+  async #retriesFinalBackup(table: TableRecord): Promise<boolean> {
     const { objects, clock, metadata } = this.#deps
+    const { id, farewell } = table
     if (objects === NO_STORE) return false
-    const since = this.#failingSince.get(id) ?? clock.now()
+    const advancedAt = (await this.#advancedAt(this.#finalKey(table))) ?? 0
+    const since = Math.max(advancedAt, this.#failingSince.get(id) ?? clock.now())
     this.#failingSince.set(id, since)
     if (clock.now() < since + MIN_RETRY_MS) return true
-    return clock.now() < farewell!.time + RETRY_LIMIT_MS && !(await readFullTables(metadata)).has(id)
+    const isInTime = clock.now() < Math.max(advancedAt, farewell!.time) + RETRY_LIMIT_MS
+    return isInTime && !(await readFullTables(metadata)).has(id)
+  }
+
+  #finalKey(table: TableRecord): string {
+    return backupKey({ ...this.#deps.realm, account: accountOf(table) }, table.name, table.farewell!.backup)
   }
 
   /** Logs an abandoned backup and shows it in the cluster status for a day. */
@@ -158,9 +184,9 @@ export class BackupJob implements JobSource {
   }
 
   async #takeFinalBackup(table: TableRecord, signal: Signal, count: Count): Promise<void> {
-    const { tables, metadata, realm } = this.#deps
+    const { tables, metadata } = this.#deps
     const { backup: id, time } = table.farewell!
-    const key = backupKey({ ...realm, account: accountOf(table) }, table.name, id)
+    const key = this.#finalKey(table)
     if (await metadata.get(key)) return
     if (this.#deps.objects === NO_STORE) throw new BucketDenied(NO_STORE_MESSAGE)
     const { farewell: _, ...source } = table
@@ -174,9 +200,10 @@ export class BackupJob implements JobSource {
       table: source,
       statistics: (await tables.statistics(table)).table,
     }
-    const { ref } = await takeSnapshot(table, this.#deps, backupObjects(record), signal, count)
-    const value = JSON.stringify({ ...record, manifest: ref })
-    await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] })
+    const manifest = await this.#snapshot(key, record, signal, count)
+    const value = JSON.stringify({ ...record, manifest })
+    if (await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] }))
+      await this.#tidy(key, record, manifest)
   }
 
   /** Returns false if the record was changed concurrently. */

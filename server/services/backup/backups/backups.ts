@@ -10,8 +10,8 @@ import { BACKUPS } from '../../../ports/metadata/keys.ts'
 import { NO_STORE, NO_STORE_MESSAGE, StoreOutdated } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey } from '../records.ts'
-import { objectsOf, readManifest } from '../snapshots/snapshot.ts'
-import { Damaged, getIntact } from '../snapshots/verified-objects.ts'
+import { bytesOf, checkPresent, objectsOf, readManifest } from '../snapshots/manifest.ts'
+import { getIntact } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
 
 type BackupsDeps = DepsWith<'tables' | 'objects' | 'guardedStore' | 'random' | 'realm'>
@@ -20,6 +20,8 @@ type BackupsDeps = DepsWith<'tables' | 'objects' | 'guardedStore' | 'random' | '
 const SETTLE_MS = 2000
 /** Backups up to this size are verified completely before a restore is accepted. */
 const CHECKED_BYTES = 64 * 1024 * 1024
+/** Listing the objects of a larger backup would outlast the request. */
+const LISTED_BYTES = 16 * 1024 ** 3
 
 export class Backups {
   readonly #deps: BackupsDeps
@@ -91,21 +93,15 @@ export class Backups {
     return backupKey(this.#deps.realm, record.table.name, record.id)
   }
 
-  /** Verifies the checksums of a small backup, or the object sizes of a large one. Errors: Damaged. */
+  /** Verifies the checksums of a small backup, or the object sizes of a medium one. Errors: Damaged. */
   async check({ manifest: ref }: BackupRecord): Promise<void> {
     await this.requireStore()
     const { objects } = this.#deps
     const manifest = await readManifest(objects, ref!).catch(refuseKey)
-    const parts = objectsOf(manifest)
-    if (parts.reduce((sum, { size }) => sum + size, 0) <= CHECKED_BYTES) {
-      for (const part of parts) await getIntact(objects, part)
-      return
-    }
-    const sizes = new Map<string, number>()
-    const folder = ref!.name.slice(0, ref!.name.lastIndexOf('/') + 1)
-    for await (const { name, size } of objects.list(folder)) sizes.set(name, size)
-    for (const { name, size } of parts)
-      if ((sizes.get(name) ?? -1) < size) throw new Damaged(`the object ${name} is missing or truncated`)
+    const bytes = bytesOf(manifest)
+    if (bytes > LISTED_BYTES) return
+    if (bytes > CHECKED_BYTES) return checkPresent(objects, { manifest, ref: ref! })
+    for (const part of manifest.parts) for (const each of await objectsOf(objects, part)) await getIntact(objects, each)
   }
 }
 

@@ -133,6 +133,7 @@ function storeProblem(error: unknown): ProblemRecord {
 
 function archiveLate(table: string): ProblemRecord {
   const what = `the archive of the table ${table} is over ${LATE_MINUTES} minutes behind: newer writes cannot be restored, and its logs grow`
-  const doing = 'make sure that a backup store is configured and available, or disable point-in-time recovery'
+  const doing =
+    'wait for its base snapshot if the status lists one; otherwise make sure that a backup store is configured and available, or disable point-in-time recovery'
   return { reason: 'ArchiveLate', table, level: 'risk', what, doing }
 }

@@ -4,7 +4,6 @@ import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { gzip as gzipSync } from 'node:zlib'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
-import type { PutDataFile } from '../encryption.ts'
 import { type ExportRecord, exportsFolder } from './exports.ts'
 
 /** What the manifests say about an export. */
@@ -12,8 +11,11 @@ export type ExportAbout = Pick<ExportRecord, 'id' | 'tableArn' | 'exportArn' | '
   archive: { tableId: string }
 }
 
+/** Stores a data file of an export, and returns the stored bytes. */
+export type PutDataFile = (name: string, bytes: Uint8Array) => Promise<Uint8Array>
+
 /** A line of manifest-files.json. */
-type DataFile = { itemCount: number; md5Checksum: string; etag: string; dataFileS3Key: string }
+export type DataFile = { itemCount: number; md5Checksum: string; etag: string; dataFileS3Key: string }
 
 /** Bytes of lines in a file, before compression. */
 const FILE_BYTES = 16 * 1024 * 1024
@@ -22,25 +24,19 @@ const NAME_LENGTH = 26
 
 const gzip = promisify(gzipSync)
 
-export class ExportFiles {
-  readonly #objects: Pick<ObjectStore, 'put'>
-  readonly #record: ExportAbout
-  readonly #putData: PutDataFile
-  readonly #folder: string
+/** Writes one series of data files. The names depend on `series`, so that several can be written at once. */
+export class DataFiles {
+  readonly #about: ExportAbout
+  readonly #put: PutDataFile
+  readonly #series: string
   readonly #files: DataFile[] = []
   #lines: string[] = []
   #bytes = 0
-  #items = 0
 
-  constructor(objects: Pick<ObjectStore, 'put'>, record: ExportAbout, putData: PutDataFile) {
-    this.#putData = putData
-    this.#objects = objects
-    this.#record = record
-    this.#folder = exportsFolder(record.request.prefix)
-  }
-
-  begin(): Promise<void> {
-    return this.#objects.put(`${this.#folder}${this.#record.id}/_started`, Buffer.alloc(0))
+  constructor(about: ExportAbout, put: PutDataFile, series = '') {
+    this.#about = about
+    this.#put = put
+    this.#series = series
   }
 
   /** The lines of a file stay in memory until they reach `fileBytes`. */
@@ -50,40 +46,50 @@ export class ExportFiles {
     if (this.#bytes >= fileBytes) await this.#cut()
   }
 
-  /** Ends a partition, which always gets at least one file. `before` is the result of `count` at its start. */
-  async endPartition(before: number): Promise<void> {
-    if (this.#lines.length > 0 || this.count() === before) await this.#cut()
-  }
-
-  /** Returns the number of files written so far. */
-  count(): number {
-    return this.#files.length
-  }
-
-  /** Writes the manifests and returns the result for the export record. `bytes` is the total item size. */
-  async finish(bytes: number, endedAt: number): Promise<NonNullable<ExportRecord['result']>> {
-    const folder = `${this.#folder}${this.#record.id}/`
-    const files = `${folder}manifest-files.json`
-    const manifest = `${folder}manifest-summary.json`
-    await this.#putChecked(files, this.#files.map(file => `${JSON.stringify(file)}\n`).join(''))
-    const summary = summaryOf(this.#record, files, { items: this.#items, bytes, endedAt })
-    await this.#putChecked(manifest, JSON.stringify(summary))
-    return { manifest, items: this.#items, bytes }
+  /** Returns the files. There is always at least one. */
+  async end(): Promise<DataFile[]> {
+    if (this.#lines.length > 0 || this.#files.length === 0) await this.#cut()
+    return this.#files
   }
 
   async #cut(): Promise<void> {
-    const compressed = await gzip(this.#lines.map(line => `${line}\n`).join(''))
-    const { id, request } = this.#record
+    const compressed = await gzip(this.#lines.map(line => `${line}\n`).join(''), { chunkSize: 256 * 1024 })
+    const { id, request } = this.#about
     const suffix = request.format === 'ION' ? 'ion' : 'json'
-    const folder = request.from === undefined ? `${this.#folder}${id}/data/` : `${this.#folder}data/`
-    const name = `${folder}${nameOf(`${id}/${this.#files.length}`)}.${suffix}.gz`
-    const stored = await this.#putData(name, compressed)
-    const md5Checksum = hash('md5', stored, 'base64')
-    const etag = hash('md5', stored, 'hex')
-    this.#files.push({ itemCount: this.#lines.length, md5Checksum, etag, dataFileS3Key: name })
-    this.#items += this.#lines.length
+    const folder = `${exportsFolder(request.prefix)}${request.from === undefined ? `${id}/` : ''}data/`
+    const name = `${folder}${nameOf(`${id}/${this.#series}${this.#files.length}`)}.${suffix}.gz`
+    const md5 = hash('md5', await this.#put(name, compressed), 'buffer')
+    const checksums = { md5Checksum: md5.toString('base64'), etag: md5.toString('hex') }
+    this.#files.push({ itemCount: this.#lines.length, ...checksums, dataFileS3Key: name })
     this.#lines = []
     this.#bytes = 0
+  }
+}
+
+/** Writes the files of an export that have no items. */
+export class ExportFiles {
+  readonly #objects: Pick<ObjectStore, 'put'>
+  readonly #about: ExportAbout
+  readonly #folder: string
+
+  constructor(objects: Pick<ObjectStore, 'put'>, about: ExportAbout) {
+    this.#objects = objects
+    this.#about = about
+    this.#folder = `${exportsFolder(about.request.prefix)}${about.id}/`
+  }
+
+  begin(): Promise<void> {
+    return this.#objects.put(`${this.#folder}_started`, Buffer.alloc(0))
+  }
+
+  /** Writes the manifests and returns the result for the export record. `bytes` is the total item size. */
+  async finish(data: DataFile[], bytes: number, endedAt: number): Promise<NonNullable<ExportRecord['result']>> {
+    const files = `${this.#folder}manifest-files.json`
+    const manifest = `${this.#folder}manifest-summary.json`
+    const items = data.reduce((sum, { itemCount }) => sum + itemCount, 0)
+    await this.#putChecked(files, data.map(file => `${JSON.stringify(file)}\n`).join(''))
+    await this.#putChecked(manifest, JSON.stringify(summaryOf(this.#about, files, { items, bytes, endedAt })))
+    return { manifest, items, bytes }
   }
 
   async #putChecked(name: string, text: string): Promise<void> {

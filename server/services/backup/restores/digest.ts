@@ -1,6 +1,5 @@
-/** The digest of a set of items is the sum of their hashes, so it does not depend on their order or partitions. */
+/** Reads a small restored table back through its leaders. */
 
-import { hash } from 'node:crypto'
 import type { Signal } from '../../../base/signal.ts'
 import { type FillDeps, retryTransient } from '../../../cluster/jobs/fill.ts'
 import type { RangePage } from '../../../cluster/state/database.ts'
@@ -9,13 +8,10 @@ import { hashRange } from '../../../data/codec/range.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
+import { itemDigest } from '../../../engine/detached/row-batch.ts'
 
 /** Pages are small, because requests wait while one is read and hashed. */
 const PAGE = { limit: 500, maxBytes: 256 * 1024 }
-
-export function itemDigest(json: string): bigint {
-  return BigInt(`0x${hash('sha256', json)}`)
-}
 
 /** Reads all items from the leaders of a table that nobody writes to. Errors: Aborted, NotLeading. */
 export async function tableDigest({ items, clock }: FillDeps, table: TableRecord, signal: Signal): Promise<bigint> {

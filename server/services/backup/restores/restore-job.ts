@@ -1,25 +1,26 @@
 /** Fills restored tables from a backup or an archive, verifies their items, and then activates them. */
 
 import type { Signal } from '../../../base/signal.ts'
-import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
-import type { Item } from '../../../data/model/item.ts'
-import { parseJson } from '../../../data/model/json.ts'
 import { isRestoring, type Restoring, type TableRecord } from '../../../data/model/table.ts'
+import { itemDigest } from '../../../engine/detached/row-batch.ts'
 import { TABLES } from '../../../ports/metadata/keys.ts'
-import { momentOfArchive } from '../archives/archives.ts'
 import type { DepsWith } from '../deps.ts'
-import type { BackupRecord } from '../records.ts'
-import { readManifest } from '../snapshots/snapshot.ts'
-import { itemsAt, type Moment, withKeyring } from '../snapshots/state.ts'
+import { checkPartitions, loadTable, sharingForLoad } from '../loading/load-table.ts'
+import { countingParts, type Sharing } from '../sharing/sharing.ts'
+import { itemsAt, type Moment, storedBytesOf } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
-import { itemDigest, tableDigest } from './digest.ts'
+import { tableDigest } from './digest.ts'
 import { untilIndexed } from './readiness.ts'
+import { type MomentDeps, momentOf, type RestoreState, restoreSource } from './restore-source.ts'
 
-type RestoreJobDeps = DepsWith<'tables' | 'items' | 'objects' | 'storeAt' | 'encryption' | 'logger'>
+type RestoreJobDeps = MomentDeps & DepsWith<'tables' | 'items' | 'leaders' | 'sharing' | 'random' | 'realm' | 'logger'>
+
+/** `table` has the partitions that were filled. */
+type Restored = { table: TableRecord; matchedSource: boolean }
 
 export class RestoreJob implements JobSource {
   readonly watched = [TABLES]
@@ -36,64 +37,83 @@ export class RestoreJob implements JobSource {
       const { filling } = table
       if (table.status !== 'CREATING' || !isRestoring(filling)) return []
       return {
-        key: `restore/${table.id}`,
+        key: jobId(table),
         job: { kind: 'restore', table: qualifiedName(table) },
         run: (signal, count) => this.#restore(table, filling, signal, count),
       }
     })
   }
 
-  /** A restore is idempotent and starts again after a crash. If its source is damaged, the table is deleted. */
-  async #restore(table: TableRecord, filling: Restoring, signal: Signal, count: Count): Promise<void> {
-    const { tables, logger } = this.#deps
-    const current = await tables.latest(qualifiedName(table))
+  /** If the source is damaged, the table is deleted. */
+  async #restore(cached: TableRecord, filling: Restoring, signal: Signal, count: Count): Promise<void> {
+    const { tables, logger, sharing } = this.#deps
+    const table = await tables.latest(qualifiedName(cached))
     // Another process has filled it, and its users may have changed it since.
-    if (current?.id !== table.id || !current.filling) return
-    let digest = 0n
+    if (table?.id !== cached.id || !table.filling) return
     try {
-      const fill = new Fill(this.#deps, table, signal)
-      const moment = await withKeyring(await this.#moment(filling, signal), this.#deps.encryption)
-      for await (const json of itemsAt(moment)) {
-        if (signal.aborted) return
-        await fill.put(parseJson<Item>(json), true)
-        digest += itemDigest(json)
-        count(1)
-      }
-      await fill.done()
+      const moment = await momentOf(filling, this.#deps, signal)
+      const shared = await sharingForLoad(table, jobId(table), storedBytesOf(moment), this.#deps)
+      await this.#activate(
+        await (shared ? this.#load(table, moment, shared, signal, count) : this.#write(table, moment, signal, count)),
+      )
     } catch (error) {
       if (!(error instanceof Damaged)) throw error
       logger.error(
         { err: error, table: qualifiedName(table) },
         'deleting a table that cannot be restored because its source is damaged',
       )
-      await tables.delete(qualifiedName(table), current => same(current, table))
-      return
+      await tables.delete(qualifiedName(table), current => {
+        same(current, table)
+        if (!current.filling) throw new Error(`the table ${table.name} was filled meanwhile`)
+      })
     }
-    await untilIndexed(this.#deps, table, signal)
-    await this.#activate(table, digest === (await tableDigest(this.#deps, table, signal)))
+    await sharing?.jobs.end(jobId(table))
   }
 
-  async #activate(table: TableRecord, matchedSource: boolean): Promise<void> {
+  async #load(table: TableRecord, moment: Moment, sharing: Sharing, signal: Signal, count: Count): Promise<Restored> {
+    const loaded = await loadTable(
+      {
+        ...{ id: jobId(table), kind: 'restore', table, signal },
+        isLocal: sharing.hasOwnStore,
+        source: () => restoreSource(moment, table, sharing, signal),
+        onProgress: countingParts(count),
+        outcomeOf: (states: RestoreState[]) => String(states.reduce((sum, { digest }) => sum + BigInt(digest), 0n)),
+      },
+      { ...this.#deps, sharing },
+    )
+    return { table: loaded.table, matchedSource: loaded.outcome === loaded.digest }
+  }
+
+  /** Writes the items through the leaders. After a crash, it writes all of them again. */
+  async #write(table: TableRecord, moment: Moment, signal: Signal, count: Count): Promise<Restored> {
+    const fill = new Fill(this.#deps, table, signal)
+    let digest = 0n
+    for await (const { item, json } of itemsAt(moment)) {
+      signal.throwIfAborted()
+      await fill.put(item, true)
+      digest += itemDigest(json)
+      count(1)
+    }
+    await fill.done()
+    await untilIndexed(this.#deps, table, signal)
+    return { table, matchedSource: digest === (await tableDigest(this.#deps, table, signal)) }
+  }
+
+  async #activate({ table, matchedSource }: Restored): Promise<void> {
     const { tables, logger } = this.#deps
     if (!matchedSource)
       logger.error({ table: qualifiedName(table) }, 'a restored table differs from its source; restore it again')
     await tables.change(qualifiedName(table), current => {
       same(current, table)
-      const { filling: _, ...filled } = current
-      return current.filling ? { ...filled, matchedSource } : current
+      const { filling, ...filled } = current
+      if (filling) checkPartitions(current, table)
+      return filling ? { ...filled, matchedSource } : current
     })
   }
+}
 
-  async #moment(filling: Restoring, signal: Signal): Promise<Moment> {
-    const { metadata } = this.#deps
-    const objects = cancellableStore(filling.store ? this.#deps.storeAt!(filling.store) : this.#deps.objects, signal)
-    if (filling.kind === 'archive') return momentOfArchive({ metadata, objects }, filling, filling.time)
-    const entry = await metadata.get(filling.key)
-    const record = entry && (JSON.parse(entry.value) as BackupRecord)
-    if (!record?.manifest) throw new Damaged(`the backup ${filling.key} is gone`)
-    const manifest = await readManifest(objects, record.manifest)
-    return { objects, manifest, time: manifest.time }
-  }
+function jobId({ id }: TableRecord): string {
+  return `restore/${id}`
 }
 
 /** Throws if the name now belongs to a different table. */

@@ -4,7 +4,7 @@ import { rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
-import type { SnapshotPart } from './snapshot.ts'
+import type { SnapshotPart } from './manifest.ts'
 import { effectsOf, type Moment, rowsOf } from './state.ts'
 import { TempRows } from './temp-rows.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { poll } from '../../../base/retry.ts'
-import type { Leaders, PartitionHistory } from '../../../cluster/state/leaders.ts'
+import type { Leaders, PartitionHistory, PartitionLeader } from '../../../cluster/state/leaders.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 
 export type Partitions = { leaders: Leaders; clock: Clock }
@@ -12,10 +12,15 @@ const TIMEOUT_MS = 10_000
 const CHECK_MS = 20
 
 /** Errors: NotLeading. */
-export async function leadingHistory({ leaders, clock }: Partitions, partition: string): Promise<PartitionHistory> {
+export async function leadingHistory(deps: Partitions, partition: string): Promise<PartitionHistory> {
+  return (await leadingPartition(deps, partition)).history
+}
+
+/** Errors: NotLeading. */
+export async function leadingPartition({ leaders, clock }: Partitions, partition: string): Promise<PartitionLeader> {
   const leader = await poll(clock, { pauseMs: CHECK_MS, attempts: TIMEOUT_MS / CHECK_MS }, () =>
     leaders.find(partition),
   )
-  if (leader) return leader.history
+  if (leader) return leader
   throw new NotLeading(`partition ${partition} has no leader`)
 }

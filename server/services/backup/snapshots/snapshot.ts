@@ -1,159 +1,155 @@
-/**
- * Takes a snapshot of a table without blocking writes. The scanned rows and the log entries written during the scan
- * together give the table at one time. A snapshot exists only once its manifest is written.
- *
- * INV-B1  Every object that a manifest names was written before it and is identified by its hash.
- * INV-B2  A snapshot contains all writes up to its time and none after it, and each transaction fully or not at all.
- */
+/** Takes a snapshot of a table. That of a large table is a shared job, which reads frozen copies. */
 
-import type { Clock } from '../../../base/clock.ts'
-import { invariant } from '../../../base/invariant.ts'
+import { forEachAtOnce } from '../../../base/concurrency.ts'
+import { poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
+import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import type { Tables } from '../../../cluster/state/database.ts'
-import type { PartitionHistory } from '../../../cluster/state/leaders.ts'
+import type { SharedJob } from '../../../cluster/jobs/shared/shared-job.ts'
+import { type LeaderRecord, leaderKey, parsePartition, partitionKey } from '../../../cluster/state/records.ts'
+import type { JobAbout } from '../../../cluster/state/shared-jobs.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { Position } from '../../../ports/log/log.ts'
-import type { ObjectStore } from '../../../ports/objects/objects.ts'
-import { LogRetention } from './log-retention.ts'
-import { leadingHistory, type Partitions } from './partitions.ts'
-import { packEntries, type Segment } from './segment.ts'
-import { getVerified, type ObjectRef, putVerified } from './verified-objects.ts'
+import { deleteAll } from '../../../ports/objects/objects.ts'
+import type { DepsWith } from '../deps.ts'
+import { countingParts, type Sharing, SMALL_BYTES, sharingFor } from '../sharing/sharing.ts'
+import { type CutDeps, cutTable, otherPartitions } from './cut.ts'
+import { FROZEN_ROWS, type FrozenPart, type FrozenPlan, type FrozenState } from './frozen-rows.ts'
+import { type Manifest, type Snapshot, writeManifest } from './manifest.ts'
+import { leadingPartition } from './partitions.ts'
+import { getJson, type ObjectRef, putJson } from './verified-objects.ts'
 
-export type SnapshotPart = {
-  partition: string
-  /** The rows reflect all entries up to `start`, and none after `scanned`. */
-  start: Position
-  scanned: Position
-  /** The last entry in `log`, which begins after `start`. */
-  end: Position
-  rows: ObjectRef[]
-  log: Segment[]
-}
+export type SnapshotDeps = CutDeps & DepsWith<'sharing' | 'logger'>
 
-export type Manifest = {
-  format: 1
-  /** The source table at the time of the snapshot. */
+export type SnapshotRequest = Pick<JobAbout, 'id' | 'kind'> & {
   table: TableRecord
-  /** Epoch milliseconds. */
-  time: number
-  parts: SnapshotPart[]
-}
-
-/** Bytes of rows or entries in an object, before compression. */
-const OBJECT_BYTES = 4 * 1024 * 1024
-const READ_BYTES = 1024 * 1024
-const MANIFEST = 'manifest.zst'
-
-export type SnapshotDeps = Partitions & { objects: ObjectStore; tables: Pick<Tables, 'latest'> }
-
-/** Writes a snapshot of `table` under `prefix`. Errors: NotLeading, Aborted, and those of the store. */
-export async function takeSnapshot(
-  table: TableRecord,
-  deps: SnapshotDeps,
-  prefix: string,
-  signal: Signal,
-  count: Count = () => {},
-): Promise<{ manifest: Manifest; ref: ObjectRef }> {
-  const source = { ...table, ...(await otherPartitions(table, deps)) }
-  const retention = new LogRetention(prefix, deps.clock)
-  try {
-    const copies: Copy[] = []
-    for (const { id } of source.partitions) copies.push(await copyOf(id, deps, retention, prefix, signal))
-    // Transactions prepared before the copied entries must be resolved before the snapshot's time.
-    for (const { history } of copies) await history.settled(deps.clock.now())
-    for (const copy of copies) await copyRows(copy, count)
-    const time = deps.clock.now()
-    for (const copy of copies) await copyLog(copy, await copy.history.settled(time))
-    if (await otherPartitions(source, deps)) return await takeSnapshot(table, deps, prefix, signal, count)
-    const manifest: Manifest = { format: 1, table: source, time, parts: copies.map(({ part }) => part) }
-    const ref = await putVerified(deps.objects, prefix + MANIFEST, Buffer.from(JSON.stringify(manifest)))
-    return { manifest, ref }
-  } finally {
-    await retention.release()
-  }
-}
-
-/** Returns the current partitions if the table was split or merged since `table` was read. */
-export async function otherPartitions(table: TableRecord, { tables }: Pick<SnapshotDeps, 'tables'>) {
-  const { id, partitions, retired } = (await tables.latest(qualifiedName(table))) ?? table
-  const isSame = partitions.map(({ id }) => id).join() === table.partitions.map(({ id }) => id).join()
-  return id !== table.id || isSame ? undefined : { partitions, retired }
-}
-
-/** The state of one partition's copy. */
-type Copy = {
-  part: SnapshotPart
-  history: PartitionHistory
-  objects: ObjectStore
-  clock: Clock
-  folder: string
+  /** A new attempt writes its objects under this prefix. A former controller may still be writing under an earlier one. */
+  prefix: string
   signal: Signal
+  count?: Count
 }
 
-/** Starts a copy and retains the partition's log from its current position. */
-async function copyOf(
-  partition: string,
-  deps: Partitions & { objects: ObjectStore },
-  retention: LogRetention,
-  prefix: string,
-  signal: Signal,
-): Promise<Copy> {
-  const history = await leadingHistory(deps, partition)
-  const start = await retention.take(history)
-  const part = { partition, start, scanned: start, end: start, rows: [], log: [] }
-  return { part, history, objects: deps.objects, clock: deps.clock, folder: `${prefix}${partition}/`, signal }
-}
+/** `cut` holds the manifest without the rows of the frozen parts. */
+type Plan = FrozenPlan & { cut: ObjectRef }
 
-async function copyRows({ part, history, objects, clock, folder, signal }: Copy, count: Count): Promise<void> {
-  let texts: Buffer[] = []
-  let bytes = 0
-  let after: Buffer | undefined
-  do {
-    signal.throwIfAborted()
-    const page = await history.rows(after)
-    part.scanned = page.position
-    count(page.rows.length)
-    after = page.next
-    const text = Buffer.from(page.rows.map(row => `${row.json}\n`).join(''))
-    texts.push(text)
-    bytes += text.length
-    if (bytes >= OBJECT_BYTES || (bytes > 0 && !after)) {
-      const name = `${folder}rows-${numbered(part.rows.length)}.zst`
-      part.rows.push(await putVerified(objects, name, Buffer.concat(texts)))
-      texts = []
-      bytes = 0
-    }
-    // Yield to requests.
-    await new Promise<void>(resolve => clock.soon(resolve))
-  } while (after)
-}
+/** The second copy lets the snapshot continue without a node. Further ones would only keep more files alive. */
+const COPIES = 2
+const FREEZING = { pauseMs: 0, limitMs: 120_000 }
+const PARTITIONS_AT_ONCE = 16
 
-async function copyLog({ part, history, objects, folder, signal }: Copy, upTo: Position): Promise<void> {
-  while (part.end < upTo) {
-    signal.throwIfAborted()
-    const read = await history.entries(part.end, READ_BYTES)
-    const entries = read.filter(({ position }) => position <= upTo)
-    invariant(entries[0]?.position === part.end + 1, `partition ${part.partition} no longer has entry ${part.end + 1}`)
-    const first = part.end + 1
-    const last = entries.at(-1)!.position
-    const name = `${folder}log-${numbered(part.log.length)}.zst`
-    part.log.push({ ...(await putVerified(objects, name, packEntries(entries))), first, last })
-    part.end = last
+/**
+ * Continues or begins the snapshot with this ID. Call `sharing.jobs.end` when its manifest is recorded.
+ * Errors: WorkLost, after which it begins again; NotLeading, Aborted, and those of the store.
+ */
+export async function takeSnapshot(request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
+  const { id, kind, table, prefix, signal } = request
+  const sharing = await snapshotSharing(table, id, deps)
+  if (sharing) {
+    const about = { id, kind, table: qualifiedName(table), tableId: table.id }
+    return sharing.jobs.run(about, sharing.hasOwnStore, job => takeShared(job, request, deps))
   }
+  return orRemoved(prefix, deps, signal, async () =>
+    writeManifest(deps.objects, prefix, await cutTable(table, deps, request)),
+  )
 }
 
-/** Errors: Damaged. */
-export async function readManifest(objects: ObjectStore, ref: ObjectRef): Promise<Manifest> {
-  return JSON.parse((await getVerified(objects, ref)).toString()) as Manifest
+/** Returns undefined if the controller takes the snapshot itself. Errors: NotLeading; MetadataUnavailable. */
+export function snapshotSharing(table: TableRecord, id: string, deps: SnapshotDeps): Promise<Sharing | undefined> {
+  return sharingFor(deps, id, async () => !deps.leaders.detachedOn || isSmall(table, deps))
 }
 
-/** All objects of a snapshot but its manifest. */
-export function objectsOf({ parts }: Manifest): ObjectRef[] {
-  return parts.flatMap(({ rows, log }) => [...rows, ...log])
+async function takeShared(job: SharedJob, request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
+  const { signal, count = () => {} } = request
+  if (!job.step) await job.advance(await orRemoved(request.prefix, deps, signal, () => freezeTable(job, request, deps)))
+  const { prefix, cut, parts } = job.step!.plan as Plan
+  const states = await job.runParts<FrozenState>(signal, countingParts(count)).catch(async error => {
+    if (error instanceof WorkLost) await job.end().then(() => remove(prefix, deps, signal))
+    throw error
+  })
+  const manifest = await getJson<Manifest>(deps.objects, cut)
+  const indexes = new Map(parts.map(({ partition }, number) => [partition, states[number]!.index]))
+  for (const part of manifest.parts) part.rows = indexes.get(part.partition) ?? part.rows
+  return writeManifest(deps.objects, prefix, { ...manifest, format: 2 })
 }
 
-function numbered(count: number): string {
-  return String(count).padStart(8, '0')
+async function freezeTable({ attempt }: SharedJob, request: SnapshotRequest, deps: SnapshotDeps) {
+  const { table, prefix, signal } = request
+  const frozen = new Map<string, { nodes: string[]; bytes: number }>()
+  async function freeze(partition: string, start: Position): Promise<Position | undefined> {
+    const bytes = await itemBytesOf(partition, deps)
+    const copies = await freezeReplicas({ attempt, partition, tableId: table.id, start }, deps, signal)
+    frozen.delete(partition)
+    if (copies.size === 0) return undefined
+    frozen.set(partition, { nodes: [...copies.keys()], bytes })
+    return Math.max(...copies.values())
+  }
+  const manifest = await cutTable(table, deps, { ...request, freeze })
+  const parts = manifest.parts.flatMap(({ partition, start, scanned }, number): FrozenPart[] => {
+    const { from, to } = manifest.table.partitions[number]!
+    return frozen.has(partition) ? [{ partition, start, scanned, from, to, nodes: frozen.get(partition)!.nodes }] : []
+  })
+  const plan: Plan = {
+    tableId: table.id,
+    prefix,
+    parts,
+    cut: await putJson(deps.objects, `${prefix}cut.zst`, manifest),
+  }
+  const weights = parts.map(({ partition }) => frozen.get(partition)!.bytes)
+  return { name: FROZEN_ROWS, plan, weights, span: [0, 1] as [number, number] }
+}
+
+/** Prefers followers, which serve fewer requests. Returns the last entry that each node's copy may have. */
+async function freezeReplicas(
+  request: { attempt: string; partition: string; tableId: string; start: Position },
+  { metadata, leaders, clock, logger }: SnapshotDeps,
+  signal: Signal,
+): Promise<Map<string, Position>> {
+  const { partition } = request
+  const [record, leader] = await Promise.all([
+    metadata.get(partitionKey(partition)),
+    metadata.get(leaderKey(partition)),
+  ])
+  const isLeader = (node: string) => Number(node === (leader && (JSON.parse(leader.value) as LeaderRecord).node))
+  const left = (record ? parsePartition(record.value).replicas : []).sort((a, b) => isLeader(a) - isLeader(b))
+  async function freezeNext(): Promise<[string, Position][]> {
+    const node = left.shift()
+    if (node === undefined) return []
+    const stores = leaders.detachedOn!(node)
+    const scanned = await poll(
+      clock,
+      { ...FREEZING, signal },
+      async () => (await stores.freeze(request)).scanned,
+    ).catch(err => {
+      signal.throwIfAborted()
+      logger.info({ err, partition, node }, 'a replica could not be frozen for a snapshot')
+    })
+    return scanned ? [[node, scanned]] : freezeNext()
+  }
+  return new Map((await Promise.all(Array.from({ length: COPIES }, freezeNext))).flat())
+}
+
+function orRemoved<T>(prefix: string, deps: SnapshotDeps, signal: Signal, work: () => Promise<T>): Promise<T> {
+  return work().catch(error => remove(prefix, deps, signal).then(() => Promise.reject(error)))
+}
+
+/** Removes the objects of an attempt that has failed. What is left is removed with its backup or archive. */
+function remove(prefix: string, { objects, logger }: SnapshotDeps, signal: Signal): Promise<void> {
+  const failed = (err: Error) => logger.debug({ err, prefix }, 'the objects of a failed snapshot stay for now')
+  return deleteAll(cancellableStore(objects, signal), prefix).catch(failed)
+}
+
+async function isSmall(table: TableRecord, deps: SnapshotDeps): Promise<boolean> {
+  const { partitions } = { ...table, ...(await otherPartitions(table, deps)) }
+  let total = 0
+  await forEachAtOnce(partitions, PARTITIONS_AT_ONCE, async ({ id }) => {
+    const bytes = total > SMALL_BYTES ? 0 : await itemBytesOf(id, deps)
+    total += bytes
+  })
+  return total <= SMALL_BYTES
+}
+
+async function itemBytesOf(partition: string, deps: SnapshotDeps): Promise<number> {
+  return (await (await leadingPartition(deps, partition)).statistics()).bytes
 }

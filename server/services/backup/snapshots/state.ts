@@ -5,7 +5,6 @@ import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { hashOfRow, rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import type { KeySchema } from '../../../data/model/schema.ts'
 import { type PartitionSlice, schemaOf } from '../../../data/model/table.ts'
 import { EffectReader, type TimedEffect } from '../../../engine/partition/item-effects.ts'
 import { type Cipher, scoped } from '../../../ports/encryption/data-key.ts'
@@ -13,10 +12,10 @@ import type { Keyring } from '../../../ports/encryption/keyring.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import { bytesOf, type Manifest, rowObjectsOf, type SnapshotPart } from './manifest.ts'
 import { readEntries, type Segment } from './segment.ts'
-import type { Manifest, SnapshotPart } from './snapshot.ts'
 import { TempRows } from './temp-rows.ts'
-import { Damaged, getVerified } from './verified-objects.ts'
+import { Damaged, getVerified, type ObjectRef } from './verified-objects.ts'
 
 /** A snapshot, and for each of its parts the entries that reach from it to `time` at least. */
 export type Moment = {
@@ -30,6 +29,10 @@ export type Moment = {
   heirs?: (partition: string) => string[]
   /** The partitions to which the ciphertexts of successors are bound, unless those are the successors themselves. */
   scopes?: Record<string, string>
+  /** The stored size of all later entries is at most this. */
+  laterBytes?: number
+  /** The folder of an archive's snapshot. */
+  folder?: string
 }
 
 /** The archived log of a partition after a snapshot. */
@@ -44,38 +47,85 @@ export async function withKeyring(moment: Moment, keys: TableKeys | undefined): 
   return { ...moment, keyring: await keys?.keyring(moment.manifest.table.id) }
 }
 
-/** The JSON texts of all items, partition by partition. Errors: Damaged. */
-export async function* itemsAt(moment: Moment): AsyncGenerator<string> {
-  const { key } = schemaOf(moment.manifest.table)
-  for (const part of moment.manifest.parts) yield* itemsOfPart(moment, part, key)
+/** Returns the most that reading the moment takes from the store. */
+export function storedBytesOf({ manifest, laterBytes = 0 }: Moment): number {
+  return bytesOf(manifest) + laterBytes
 }
 
-/** Yields the items of one part. Items changed by log entries come last. */
-export async function* itemsOfPart(moment: Moment, part: SnapshotPart, key: KeySchema): AsyncGenerator<string> {
+export type ItemRow = { key: Buffer; item: Item; json: string }
+
+/** With `next`, the page ends a row object, and that is the number of the following one. */
+export type ItemPage = { rows: ItemRow[]; next?: number }
+
+/** The numbers of a part's row objects. The items that entries have changed belong to the range with the last one. */
+export type ObjectRange = { from?: number; to?: number }
+
+/** The reader yields to the event loop after a page. */
+const PAGE_ROWS = 500
+const PAGE_BYTES = 512 * 1024
+const LINE_END = 0x0a
+
+/** Yields all items, partition by partition. Errors: Damaged. */
+export async function* itemsAt(moment: Moment): AsyncGenerator<ItemRow> {
+  for (const part of moment.manifest.parts) for await (const { rows } of pagesOfPart(moment, part)) yield* rows
+}
+
+/** Yields the items of one part. Items changed by log entries come last. Errors: Damaged. */
+export async function* pagesOfPart(
+  moment: Moment,
+  part: SnapshotPart,
+  range: ObjectRange = {},
+): AsyncGenerator<ItemPage> {
+  const schema = schemaOf(moment.manifest.table).key
+  const rowOf = (json: string): ItemRow => {
+    const item = parseJson<Item>(json)
+    return { key: rowKey(schema, item), item, json }
+  }
+  const refs = await rowObjectsOf(moment.objects, part)
+  const { from = 0, to = refs.length } = range
   const changed = new TempRows(moment.keyring?.wrapped !== undefined)
   try {
     await collectChanges(moment, part, changed)
-    yield* changed.filter(rowsOf(moment.objects, part), json => rowKey(key, parseJson<Item>(json)), 'absent')
-    for await (const { json } of changed.rows()) if (json !== null) yield json
+    for await (const { lines, objects } of linesOf(moment.objects, refs.slice(from, to))) {
+      const rows = lines.map(rowOf)
+      const isChanged = await changed.has(() => rows.map(({ key }) => key))
+      yield { rows: rows.filter((_, at) => !isChanged[at]), next: objects && from + objects }
+    }
+    if (to === refs.length)
+      for await (const { json } of changed.rows()) if (json !== null) yield { rows: [rowOf(json)] }
   } finally {
     await changed.close()
   }
 }
 
-/** The reader yields to the event loop after this many rows. */
-const YIELD_EVERY = 200
-
 /** Yields the scanned rows, which are not consistent without the log entries. */
-export async function* rowsOf(objects: ObjectStore, { rows }: SnapshotPart): AsyncGenerator<string> {
-  let count = 0
-  for (const ref of rows) {
-    const text = (await getVerified(objects, ref)).toString()
-    for (let start = 0; start < text.length; ) {
-      const end = text.indexOf('\n', start)
-      if (++count % YIELD_EVERY === 0) await setImmediate()
-      yield text.slice(start, end)
-      start = end + 1
+export async function* rowsOf(objects: ObjectStore, part: SnapshotPart): AsyncGenerator<string> {
+  for await (const { lines } of linesOf(objects, await rowObjectsOf(objects, part))) yield* lines
+}
+
+/** Yields pages of lines, while it fetches the next object. The last page of an object counts the objects so far. */
+async function* linesOf(store: ObjectStore, refs: ObjectRef[]): AsyncGenerator<{ lines: string[]; objects?: number }> {
+  const fetch = (ref: ObjectRef | undefined) => ref && Promise.allSettled([getVerified(store, ref)])
+  let fetching = fetch(refs[0])
+  try {
+    for (let objects = 1; fetching; objects++) {
+      const [fetched] = await fetching
+      if (fetched.status === 'rejected') throw fetched.reason
+      fetching = fetch(refs[objects])
+      const bytes = fetched.value
+      for (let start = 0; start < bytes.length; await setImmediate()) {
+        const lines: string[] = []
+        for (const limit = Math.min(bytes.length, start + PAGE_BYTES); start < limit && lines.length < PAGE_ROWS; ) {
+          const end = bytes.indexOf(LINE_END, start)
+          if (end < 0) throw new Damaged(`${refs[objects - 1]!.name} ends within a row`)
+          lines.push(bytes.toString('utf8', start, end))
+          start = end + 1
+        }
+        yield { lines, objects: start < bytes.length ? undefined : objects }
+      }
     }
+  } finally {
+    await fetching
   }
 }
 

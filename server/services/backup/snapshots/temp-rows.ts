@@ -49,12 +49,24 @@ export class TempRows {
     keyOf: (json: string) => Uint8Array,
     wanted: 'present' | 'absent',
   ): AsyncGenerator<string> {
-    await this.#flush()
     for await (const batch of batchesOf(items)) {
-      const keys = () => batch.map(json => new Uint8Array(keyOf(json)))
-      const found = this.#isOpen ? await thread.call('has', this.#id, keys()) : []
+      const found = await this.has(() => batch.map(keyOf))
       yield* batch.filter((_, at) => (found[at] ? 'present' : 'absent') === wanted)
     }
+  }
+
+  /** Tells which of the keys have a row. The result is empty if there are no rows at all. */
+  async has(keys: () => Uint8Array[]): Promise<boolean[]> {
+    await this.#flush()
+    if (!this.#isOpen) return []
+    // One buffer reaches the thread much faster than many.
+    const all = keys()
+    return thread.call(
+      'has',
+      this.#id,
+      Buffer.concat(all),
+      all.map(({ length }) => length),
+    )
   }
 
   /** Yields all rows in key order. */
@@ -133,9 +145,10 @@ function tempMethods() {
         else put.run(key, value, time)
       }
     },
-    has(id: number, keys: Uint8Array[]): boolean[] {
+    has(id: number, keys: Uint8Array, lengths: number[]): boolean[] {
       const find = prepare(id, 'SELECT 1 FROM row WHERE key = ?')
-      return keys.map(key => find.get(key) !== undefined)
+      let at = 0
+      return lengths.map(length => find.get(keys.subarray(at, (at += length))) !== undefined)
     },
     read(id: number, after: Uint8Array, maxRows: number, maxBytes: number): StoredRow[] {
       // An empty array may be bound as NULL.

@@ -30,9 +30,23 @@ export async function putVerified(
   return { name, size: stored.length, sha256 }
 }
 
+export function putJson(
+  objects: ObjectStore,
+  nameOf: Parameters<typeof putVerified>[1],
+  value: unknown,
+): Promise<ObjectRef> {
+  return putVerified(objects, nameOf, Buffer.from(JSON.stringify(value)))
+}
+
+/** Errors: Damaged. */
+export async function getJson<T>(objects: ObjectStore, ref: ObjectRef): Promise<T> {
+  return JSON.parse((await getVerified(objects, ref)).toString()) as T
+}
+
 /** Errors: Damaged. */
 export async function getVerified(objects: ObjectStore, ref: ObjectRef): Promise<Buffer> {
-  return decompress(await getIntact(objects, ref))
+  // Each chunk is a trip to the thread pool.
+  return decompress(await getIntact(objects, ref), { chunkSize: 256 * 1024 })
 }
 
 /** Returns the verified bytes without decompressing them. Errors: Damaged. */

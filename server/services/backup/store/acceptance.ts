@@ -13,7 +13,7 @@ import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
 import { type ArchiveRecord, type BackupRecord, storedRecordName } from '../records.ts'
 
-type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'random' | 'logger'>
+type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'sharing' | 'random' | 'logger'>
 
 /** A code is valid for one loss, so an option that stays set accepts no later one. */
 export function acceptanceJob(deps: AcceptanceDeps, code: string): JobSource {
@@ -29,6 +29,8 @@ export function acceptanceJob(deps: AcceptanceDeps, code: string): JobSource {
 /** Errors: those of the metadata and the store; KeyUnavailable. */
 async function acceptStore(deps: AcceptanceDeps, guard: StoreGuard, code: string): Promise<void> {
   const { metadata, clock, logger } = deps
+  // Their checkpoints name objects that the store may lack.
+  await deps.sharing?.jobs.end()
   await beginNewArchives(deps)
   for (const { key } of await metadata.list(ARCHIVES)) while (!(await cutArchive(deps, guard.unguarded, key)));
   const lost = await forgetMissingBackups(deps, guard.unguarded)
@@ -60,7 +62,7 @@ async function cutArchive(deps: AcceptanceDeps, store: ObjectStore, key: string)
   const stored = (await has(store, name))
     ? (JSON.parse(String(await getWhole(objects, name))) as ArchiveRecord)
     : undefined
-  const record: ArchiveRecord = { ...(stored ?? entry.record), bases: [], isCut: true }
+  const record: ArchiveRecord = { ...(stored ?? entry.record), bases: [], nextBase: undefined, isCut: true }
   for (const base of (stored ?? entry.record).bases) if (await has(store, base.manifest.name)) record.bases.push(base)
   // Version 0.3 stored no record. Only the time before the last snapshot is then known to be complete.
   if (!stored) record.latest = Math.min(record.latest, (record.bases.at(-1)?.time ?? 1) - 1)

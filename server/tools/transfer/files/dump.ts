@@ -8,7 +8,7 @@ import { stampedId } from '../../../cluster/state/records.ts'
 import { schemaOfDescription } from '../../../data/item-files/entry-check.ts'
 import { indexKeyProblem } from '../../../data/model/key.ts'
 import { itemSize } from '../../../data/model/size.ts'
-import { type ExportAbout, ExportFiles } from '../../../services/backup/exports/export-files.ts'
+import { DataFiles, type ExportAbout, ExportFiles } from '../../../services/backup/exports/export-files.ts'
 import type { Endpoint } from '../endpoint.ts'
 import { type ScanOptions, scanTable } from '../parallel-scan.ts'
 import { formatCount, Meter, type Progress } from '../progress.ts'
@@ -38,11 +38,12 @@ export async function dumpTable(
   const about = aboutDump(table, Date.now())
   const path = join(folder, EXPORTS_FOLDER, about.id)
   const put = (key: string, bytes: Uint8Array) => inFile(join(folder, key), () => store(join(folder, key), bytes))
-  const files = new ExportFiles({ put }, about, (key, bytes) => put(key, bytes).then(() => bytes))
+  const manifests = new ExportFiles({ put }, about)
+  const files = new DataFiles(about, (key, bytes) => put(key, bytes).then(() => bytes))
   const meter = new Meter('item')
   const hide = progress?.show(() => `${table.TableName}: ${meter.text(table.ItemCount)}`)
   try {
-    await files.begin()
+    await manifests.begin()
     const { indexes } = schemaOfDescription(table)
     const late = new Set<string>()
     let size = 0
@@ -62,8 +63,7 @@ export async function dumpTable(
     })
     if (late.size > 0) definition.lateIndexes = [...late].sort()
     await put(join(EXPORTS_FOLDER, about.id, DEFINITION), Buffer.from(`${JSON.stringify(definition, undefined, 2)}\n`))
-    await files.endPartition(0)
-    await files.finish(size, Date.now())
+    await manifests.finish(await files.end(), size, Date.now())
   } catch (error) {
     // The user needs the first error. What may remain has no manifest.
     await rm(path, { recursive: true, force: true }).catch(() => {})

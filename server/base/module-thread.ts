@@ -1,0 +1,78 @@
+/** A worker thread that runs one of the server's own modules. It starts with the first call, and ends when it is idle. */
+
+import { parentPort, Worker } from 'node:worker_threads'
+import { Channel, type ChannelOptions, type Functions, type Request } from './channel.ts'
+import { lowerThreadPriority } from './thread-priority.ts'
+
+/** Starting a thread takes a few tenths of a second, and keeping it takes about 40 MB. */
+const IDLE_MS = 10_000
+/** A thread's buffers are freed only by its own collector, which a small young generation makes run often. */
+const LIMITS = { maxYoungGenerationSizeMb: 12 }
+/** When cores are short, a request thread gets about 30 times the share of this one. */
+const NICENESS = 15
+
+type Options<Local> = ChannelOptions & {
+  /** The functions that the thread may call. */
+  offered?: Local
+  /** Whether the thread holds something that it must not lose, although no call is running. */
+  isInUse?(): boolean
+  /** Is called when the thread has failed. The next call starts another one. */
+  onFailure?(): void
+}
+
+export class ModuleThread<Remote extends Functions, Local extends Functions = Functions> {
+  readonly #module: URL
+  readonly #options: Options<Local>
+  #running: { worker: Worker; channel: Channel<Remote, Local>; idle: NodeJS.Timeout } | undefined
+
+  /** The module must call `serveParent`. */
+  constructor(module: URL, options: Options<Local> = {}) {
+    this.#module = module
+    this.#options = options
+  }
+
+  /** The number of calls that have not returned yet. They run concurrently. */
+  get backlog(): number {
+    return this.#running?.channel.backlog ?? 0
+  }
+
+  call<N extends keyof Remote & string>(name: N, ...args: Parameters<Remote[N]>) {
+    const { worker, channel, idle } = (this.#running ??= this.#start())
+    worker.ref()
+    return channel.call(name, ...args).finally(() => {
+      if (channel.backlog === 0) worker.unref()
+      idle.refresh()
+    })
+  }
+
+  /** Ends the thread after all calls have returned. */
+  async close(): Promise<void> {
+    while (this.backlog > 0) await this.#running!.channel.settled()
+    const running = this.#running
+    this.#running = undefined
+    clearTimeout(running?.idle)
+    await running?.worker.terminate()
+  }
+
+  #start() {
+    const { offered = {}, isInUse, onFailure } = this.#options
+    const worker = new Worker(this.#module, { execArgv: [], resourceLimits: LIMITS })
+    const endpoint = { send: (message: Request) => worker.postMessage(message), on: worker.on.bind(worker) }
+    const channel = new Channel<Remote, Local>(endpoint, this.#options)
+    channel.offer(offered)
+    const endIfIdle = () => this.#running?.worker === worker && channel.backlog === 0 && !isInUse?.() && this.close()
+    worker.on('error', error => {
+      if (this.#running?.worker === worker) this.#running = undefined
+      onFailure?.()
+      channel.close(error)
+    })
+    return { worker, channel, idle: setTimeout(endIfIdle, IDLE_MS).unref() }
+  }
+}
+
+/** Returns the thread's end of the channel. The thread yields to requests from then on. */
+export function serveParent<Remote extends Functions, Local extends Functions>(options: ChannelOptions) {
+  lowerThreadPriority(NICENESS)
+  const port = parentPort!
+  return new Channel<Remote, Local>({ send: message => port.postMessage(message), on: port.on.bind(port) }, options)
+}

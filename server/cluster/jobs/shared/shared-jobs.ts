@@ -1,0 +1,91 @@
+/** Finds, begins and ends the shared jobs on the controller. As a source of tasks, it ends those that nobody wants. */
+import type { Random } from '../../../base/random.ts'
+import { SHARED_JOBS } from '../../../ports/metadata/keys.ts'
+import { type JobAbout, type JobSummary, listSharedJobs } from '../../state/shared-jobs.ts'
+import type { JobSource, Task } from '../job-runner.ts'
+import { endAttempt, SharedJob, type SharedJobDeps } from './shared-job.ts'
+
+/** A task that fails is run again within seconds, so a job that none has run for this long has lost its owner. */
+const UNWANTED_MS = 2 * 60_000
+
+/** `runs` counts the tasks that are working on the job. `at` is the monotonic time at which the last one ended. */
+type Use = { job?: SharedJob; runs: number; at: number }
+
+export class SharedJobs implements JobSource {
+  readonly watched = [SHARED_JOBS]
+  readonly #deps: SharedJobDeps & { random: Random }
+  readonly #uses = new Map<string, Use>()
+
+  constructor(deps: SharedJobDeps & { random: Random }) {
+    this.#deps = deps
+  }
+
+  get isAwake(): boolean {
+    return this.#uses.size > 0
+  }
+
+  async tasks(): Promise<Task[]> {
+    const { metadata, clock } = this.#deps
+    const attempts = new Set((await listSharedJobs(metadata)).map(({ attempt }) => attempt))
+    for (const [attempt, { runs }] of this.#uses) if (runs === 0 && !attempts.has(attempt)) this.#uses.delete(attempt)
+    return [...attempts].flatMap(attempt => {
+      const { runs, at } = this.#useOf(attempt)
+      const isUnwanted = runs === 0 && clock.monotonic() - at > UNWANTED_MS
+      return isUnwanted ? { key: SHARED_JOBS + attempt, run: () => endAttempt(metadata, attempt) } : []
+    })
+  }
+
+  /** Returns the summary of the job's current attempt. Errors: MetadataUnavailable. */
+  async find(id: string): Promise<JobSummary | undefined> {
+    return (await listSharedJobs(this.#deps.metadata)).find(summary => summary.id === id)
+  }
+
+  /**
+   * Calls `work` with the job's current attempt. One that has not reached its first step is replaced, because nothing
+   * records what it has left. Errors: those of `work`; MetadataUnavailable.
+   */
+  async run<T>(about: JobAbout, isLocal: boolean, work: (job: SharedJob) => Promise<T>): Promise<T> {
+    const found = await this.find(about.id)
+    let job = found && this.#jobOf(found, isLocal)
+    await job?.refresh()
+    if (!job?.step) {
+      await job?.end()
+      job = this.#jobOf(await this.#begin(about), isLocal)
+    }
+    const use = this.#useOf(job.attempt)
+    use.runs += 1
+    try {
+      return await work(job)
+    } finally {
+      use.runs -= 1
+      use.at = this.#deps.clock.monotonic()
+    }
+  }
+
+  /** Ends the attempts at a job, or at all jobs. Errors: MetadataUnavailable. */
+  async end(id?: string): Promise<void> {
+    const { metadata } = this.#deps
+    for (const summary of await listSharedJobs(metadata))
+      if (id === undefined || summary.id === id) await endAttempt(metadata, summary.attempt)
+  }
+
+  async #begin(about: JobAbout): Promise<JobSummary> {
+    const { metadata, random, clock } = this.#deps
+    const summary = { ...about, attempt: random.uuid(), since: clock.now(), progress: 0 }
+    await metadata.commit({
+      guards: [],
+      puts: [{ key: SHARED_JOBS + summary.attempt, value: JSON.stringify(summary) }],
+    })
+    return summary
+  }
+
+  /** The object is kept between runs, because it knows the job's pace. */
+  #jobOf(summary: JobSummary, isLocal: boolean): SharedJob {
+    return (this.#useOf(summary.attempt).job ??= new SharedJob(this.#deps, summary, isLocal))
+  }
+
+  #useOf(attempt: string): Use {
+    if (!this.#uses.has(attempt)) this.#uses.set(attempt, { runs: 0, at: this.#deps.clock.monotonic() })
+    return this.#uses.get(attempt)!
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * Builds the first store of a partition outside its log. Every step may be repeated, so nothing is counted while the rows
+ * arrive. They are read back instead, which also yields the rows of the indexes from the items that have remained.
+ *
+ *     loading -> reading -> complete
+ *
+ * INV-B6  A store takes no rows once its reading has begun, so its totals, digest and indexes describe exactly its items.
+ */
+import type { Item } from '../../data/model/item.ts'
+import { parseJson } from '../../data/model/json.ts'
+import type { TableSchema } from '../../data/model/schema.ts'
+import { chainHash } from '../../ports/log/chain.ts'
+import { indexRow } from '../partition/indexes.ts'
+import { globalIndexes } from '../partition/schema.ts'
+import { itemCell } from '../store/encryption.ts'
+import type { Totals } from '../store/foreign-rows.ts'
+import type { Store } from '../store/store.ts'
+import { WorkLost } from './errors.ts'
+import { type Cursor, type ReadItem, readPage } from './pages.ts'
+import { BatchWriter, itemDigest, rowsIn } from './row-batch.ts'
+
+/** With `mayRepeat`, a key may arrive again with another image, which replaces the earlier one. */
+export type LoadRequest = { bytes: Uint8Array; mayRepeat?: boolean }
+
+/** The partition of a global index has no `table`. */
+export type ReadRequest = { after?: string; table?: TableSchema }
+
+/** `bytes` has one batch for each global index, with these `lengths`. The digest is a decimal number. */
+export type ReadBack = Cursor & { totals: Totals; digest: string; bytes: Uint8Array; lengths: number[] }
+
+type Stage = 'loading' | 'reading' | 'complete'
+
+const STAGE = 'build'
+/** The items of a page and the rows of their global indexes have about this size together. */
+const PAGE_BYTES = 2 * 1024 * 1024
+
+/** Like the child of a fork, the store has a hash before its first entry, so its log continues no empty store (INV-G4). */
+export async function begin(store: Store, partition: string): Promise<void> {
+  const { writer, reader, tables } = store
+  if (tables.settings.get(STAGE)) return store.checkpoint()
+  writer.transaction(() => {
+    writer.saveState({ ...reader.state(), chain: chainHash(Buffer.from(`built/${partition}`)) })
+    tables.settings.set(STAGE, 'loading')
+  })
+  await store.checkpoint()
+}
+
+/** The rows are durable after the next checkpoint. Errors: WorkLost; those of the disk. */
+export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Promise<void> {
+  if (stageOf(store) !== 'loading') throw new WorkLost('rows have arrived after their store was read back')
+  const { writer, encryption, tables } = store
+  const items = tables.items()
+  writer.transaction(() => {
+    for (const { key, json, size } of rowsIn(bytes)) {
+      const stored = encryption.encrypt(json, itemCell(undefined, key, size))
+      items.put(key, stored, size, mayRepeat ? items.sizeOf(key) : undefined)
+    }
+  })
+  await store.commit()
+}
+
+/** Reads a page back, and writes the rows of its local indexes. Errors: WorkLost; those of the disk. */
+export async function readBack(store: Store, { after, table }: ReadRequest): Promise<ReadBack> {
+  if (stageOf(store) === 'loading') {
+    store.writer.transaction(() => store.tables.settings.set(STAGE, 'reading'))
+    await store.checkpoint()
+  }
+  const batches = table ? globalIndexes(table).map(() => new BatchWriter()) : []
+  const { items, ...cursor } = await readPage(store, after, PAGE_BYTES / (1 + batches.length))
+  const totals = [{ items: items.length, bytes: items.reduce((sum, { size }) => sum + size, 0) }]
+  const digest = table ? items.reduce((sum, { json }) => sum + itemDigest(json), 0n) : 0n
+  if (table?.indexes.length) {
+    totals.push(...store.writer.transaction(() => deriveIndexes(store, table, items, batches)))
+    await store.commit()
+  }
+  const taken = batches.map(batch => batch.take())
+  return { ...cursor, totals, digest: String(digest), bytes: Buffer.concat(taken), lengths: taken.map(b => b.length) }
+}
+
+/** Returns the totals of the local indexes. */
+function deriveIndexes({ writer }: Store, table: TableSchema, items: ReadItem[], batches: BatchWriter[]): Totals {
+  const locals = table.indexes.filter(({ kind }) => kind === 'LOCAL')
+  const globals = globalIndexes(table)
+  const totals = locals.map(() => ({ items: 0, bytes: 0 }))
+  for (const { json: text, size } of items) {
+    const json = text.toString()
+    const stored = { json, size, item: parseJson<Item>(json) }
+    for (const [number, index] of locals.entries()) {
+      const row = indexRow(table, index, stored)
+      if (!row) continue
+      writer.putLocal(number, row.key, row.image, undefined)
+      totals[number]!.items += 1
+      totals[number]!.bytes += row.image.size
+    }
+    for (const [number, index] of globals.entries()) {
+      const row = indexRow(table, index, stored)
+      if (row) batches[number]!.add(row.key, row.image)
+    }
+  }
+  return totals
+}
+
+/** `totals` are the sums of all pages. Errors: WorkLost; those of the disk. */
+export async function complete(store: Store, totals: Totals): Promise<void> {
+  const { writer, reader, tables } = store
+  if (stageOf(store) !== 'complete')
+    writer.transaction(() => {
+      const state = reader.state()
+      writer.addToTotals(state, totals)
+      writer.saveState(state)
+      tables.settings.set(STAGE, 'complete')
+    })
+  await store.checkpoint()
+}
+
+function stageOf({ tables, path }: Store): Stage {
+  const stage = tables.settings.get<Stage>(STAGE)
+  if (!stage) throw new WorkLost(`${path} is not the store that was begun`)
+  return stage
+}

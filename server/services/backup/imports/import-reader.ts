@@ -1,0 +1,81 @@
+/** Lists the files of an import, and passes their bytes to the parser. */
+import type { Signal } from '../../../base/signal.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
+import { decryptedFile } from '../encryption.ts'
+import type { RunWork } from '../sharing/job-threads.ts'
+import { type ImportPage, importFile } from './import-file.ts'
+import type { ImportRequest } from './imports.ts'
+
+export type ImportReading = {
+  request: ImportRequest
+  table: TableRecord
+  bucket: ObjectStore
+  encryption?: Pick<TableKeys, 'settings'>
+  run: RunWork
+  signal: Signal
+}
+
+/** `maxBytes` ends the file early, for a sample. */
+export type FileRange = { name: string; skip?: number; maxBytes?: number }
+
+/** `readBytes` is how much of the stored file has been read so far. */
+export type TakePage = (page: ImportPage, readBytes: number) => Promise<void>
+
+/** The pieces of a bucket may be tiny, and each one is a message to a thread. */
+const PIECE_BYTES = 256 * 1024
+
+/** S3's console stores a folder as an empty object, and Spark marks a finished job with one. */
+export async function* filesOf({
+  bucket,
+  request,
+}: Pick<ImportReading, 'bucket' | 'request'>): AsyncGenerator<ObjectEntry> {
+  for await (const entry of bucket.list(request.keyPrefix ?? '')) if (entry.size > 0) yield entry
+}
+
+/**
+ * Returns the bytes that were read, and the cause if the rest of the file cannot be. Errors: Aborted; those of the bucket
+ * and of `take`.
+ */
+export async function readFile(
+  { request, table, bucket, encryption, run, signal }: ImportReading,
+  { name, skip = 0, maxBytes = Number.POSITIVE_INFINITY }: FileRange,
+  take: TakePage,
+): Promise<{ readBytes: number; refusal: string | undefined }> {
+  const pieces = joined(decryptedFile(bucket.get(name), encryption?.settings.outputKeys))
+  let readBytes = 0
+  async function read(): Promise<Uint8Array | undefined> {
+    signal.throwIfAborted()
+    const piece = readBytes < maxBytes ? (await pieces.next()).value : undefined
+    readBytes += piece?.length ?? 0
+    return piece
+  }
+  try {
+    const refusal = await run(importFile, { request, table, skip }, { read, take: page => take(page, readBytes) })
+    return { readBytes, refusal }
+  } finally {
+    // This releases the connection of a file that was not read to its end.
+    await pieces.return(undefined)
+  }
+}
+
+/** What has arrived before an error is still passed on. */
+async function* joined(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, undefined> {
+  const held: Uint8Array[] = []
+  let bytes = 0
+  let failure: { error: unknown } | undefined
+  try {
+    for await (const piece of pieces) {
+      held.push(piece)
+      bytes += piece.length
+      if (bytes < PIECE_BYTES) continue
+      bytes = 0
+      yield Buffer.concat(held.splice(0))
+    }
+  } catch (error) {
+    failure = { error }
+  }
+  if (held.length > 0) yield Buffer.concat(held)
+  if (failure) throw failure.error
+}

@@ -1,0 +1,108 @@
+/** Chooses the partitions and the nodes of a table whose stores are built, and checks their space. */
+import { forEachAtOnce } from '../../../base/concurrency.ts'
+import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
+import { isAllowedNode } from '../../../cluster/state/placement.ts'
+import { listNodes } from '../../../cluster/state/records.ts'
+import { listSharedJobs } from '../../../cluster/state/shared-jobs.ts'
+import { partitionIds, roomForIndexes, splitBytesOn } from '../../../cluster/state/table-partitions.ts'
+import { qualifiedName } from '../../../data/model/account.ts'
+import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
+import { NotLeading } from '../../../engine/replica/errors.ts'
+import type { DepsWith } from '../deps.ts'
+import type { Sharing } from '../sharing/sharing.ts'
+import type { Sizes } from './sizes.ts'
+
+/** Where the items come from. `step` selects the work of its parts, which get `input` with the plan. */
+export type Source<Input> = { step: string; input: Input; weights: number[]; sizes: Sizes }
+
+export type LoadPlan<Input = unknown> = {
+  /** The table with the partitions that it will have. */
+  table: TableRecord
+  /** The nodes of each partition. The first one builds its store. */
+  replicas: Record<string, string[]>
+  input: Input
+}
+
+export type PlanDeps = DepsWith<'leaders' | 'random'> & { sharing: Sharing }
+
+/** `needs` are the bytes that each node gets. `lacksSpace` names a node that has too little. */
+export type Layout = Omit<LoadPlan, 'input'> & { needs: Record<string, number>; lacksSpace?: string }
+
+/** A table is spread over the nodes once each of them gets this much. */
+const SPREAD_BYTES = 256 * 1024 ** 2
+/** One commit creates all partitions. A larger table begins with larger ones, which then split. */
+const MAX_PARTITIONS = 2048
+/** A node must have this much more room than the estimate, which comes from a sample. */
+const MARGIN = 1.1
+const NODES_AT_ONCE = 16
+
+/** Returns undefined if a node of the table's pool keeps no files. Errors: NotLeading; MetadataUnavailable. */
+export async function spacesFor(table: TableRecord, deps: PlanDeps): Promise<Map<string, NodeSpace> | undefined> {
+  const { metadata, leaders, sharing } = deps
+  if (!leaders.detachedOn) return undefined
+  const desired = await sharing.placement.desired(qualifiedName(table))
+  const nodes = (await listNodes(metadata)).filter(node => isAllowedNode(node, desired))
+  if (nodes.length === 0) throw new NotLeading(`no storage node of the pool ${desired.pool} is running`)
+  const spaces = new Map<string, NodeSpace>()
+  await forEachAtOnce(nodes, NODES_AT_ONCE, async ({ node }) => {
+    const { space } = await leaders.detachedOn!(node).measure({})
+    if (space) spaces.set(node, space)
+  })
+  return spaces.size === nodes.length ? spaces : undefined
+}
+
+/** Each partition begins at half the size at which it would split. Errors: MetadataUnavailable. */
+export async function layOut(
+  current: TableRecord,
+  sizes: Sizes,
+  spaces: Map<string, NodeSpace>,
+  { metadata, random, sharing: { placement, splitBytes } }: PlanDeps,
+): Promise<Layout> {
+  const desired = await placement.desired(qualifiedName(current))
+  const nodes = (await placement.countNodes?.(desired)) ?? 1
+  const smallest = Math.min(...Array.from(spaces.values(), ({ volumeBytes }) => volumeBytes))
+  const partitionBytes = Math.min(splitBytes, splitBytesOn(smallest)) / 2
+  const bytesOf = new Map<string, number>()
+  const divided = ({ id, partitions }: Pick<TableRecord, 'id' | 'partitions'>, most: number) => {
+    const bytes = sizes[id] ?? 0
+    const wanted = Math.max(Math.ceil(bytes / partitionBytes), Math.min(nodes, Math.floor(bytes / SPREAD_BYTES)))
+    const slices = subdivide(partitions, Math.min(wanted, most), () => random.uuid())
+    for (const slice of slices) bytesOf.set(slice.id, (bytes * (slice.to - slice.from)) / 2 ** 32)
+    return slices
+  }
+  const partitions = divided(current, MAX_PARTITIONS)
+  // The indexes get at most half of the routes that the table has room for, so that both can still split.
+  const routes = roomForIndexes({ ...current, partitions, globalIndexes: [] }) / 2
+  const perIndex = Math.floor(Math.min(routes, MAX_PARTITIONS) / current.globalIndexes.length)
+  const globalIndexes = current.globalIndexes.map(index => ({ ...index, partitions: divided(index, perIndex) }))
+  const table = { ...current, partitions, globalIndexes }
+
+  const ids = partitionIds(table)
+  const places = await placement.place(ids.length, desired)
+  const needs: Record<string, number> = {}
+  for (const [at, id] of ids.entries())
+    for (const node of places[at]!) needs[node] = (needs[node] ?? 0) + Math.ceil(bytesOf.get(id)!)
+  const others = await listSharedJobs(metadata)
+  const [lacksSpace] = Object.entries(needs).flatMap(([node, bytes]) => {
+    const promised = others.reduce((sum, { needs, progress }) => sum + (needs?.[node] ?? 0) * (1 - progress), 0)
+    const room = Math.max(0, (spaces.get(node)?.room ?? 0) - promised)
+    return MARGIN * bytes > room
+      ? `${node} has ${gigabytes(room)} of disk left, and needs ${gigabytes(MARGIN * bytes)}`
+      : []
+  })
+  return { table, replicas: Object.fromEntries(ids.map((id, at) => [id, places[at]!])), needs, lacksSpace }
+}
+
+/** Keeps the bounds of the slices, and divides them evenly into new ones of at most the `count`th part of all hashes. */
+export function subdivide(slices: PartitionSlice[], count: number, uuid: () => string): PartitionSlice[] {
+  return slices.flatMap(({ from, to }) => {
+    // Slices of equal width differ by one hash.
+    const parts = Math.max(1, Math.ceil((count * (to - from - 1)) / 2 ** 32))
+    const bound = (at: number) => from + Math.floor(((to - from) * at) / parts)
+    return Array.from({ length: parts }, (_, at) => ({ id: uuid(), from: bound(at), to: bound(at + 1) }))
+  })
+}
+
+function gigabytes(bytes: number): string {
+  return `${(bytes / 1e9).toFixed(1)} GB`
+}

@@ -1,0 +1,105 @@
+/** Reads a backup or an archive in pieces, as the source of a table's stores. */
+import type { Signal } from '../../../base/signal.ts'
+import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
+import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Restoring, TableRecord } from '../../../data/model/table.ts'
+import { momentOfArchive } from '../archives/archives.ts'
+import type { DepsWith } from '../deps.ts'
+import type { LoadPlan, Source } from '../loading/plan.ts'
+import { RowSender } from '../loading/row-sender.ts'
+import { Sample } from '../loading/sizes.ts'
+import type { BackupRecord } from '../records.ts'
+import type { Sharing } from '../sharing/sharing.ts'
+import { readManifest, rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
+import { copyOfMoment } from '../snapshots/moment-copy.ts'
+import { type Moment, withKeyring } from '../snapshots/state.ts'
+import { Damaged } from '../snapshots/verified-objects.ts'
+import { type RestoredBatch, restoredRows } from './restored-rows.ts'
+
+export const RESTORED_ROWS = 'restored-rows'
+
+/** A range of the row objects of one part of the snapshot. */
+type Piece = { part: number; from: number; to: number }
+
+/** `base` is the time of the snapshot. An archive may get a nearer one while the restore runs. */
+type RestoreInput = { base: number; pieces: Piece[] }
+
+/** The items of the objects before `next` are durable in their stores. The digest is a decimal number. */
+export type RestoreState = { next: number; items: number; digest: string }
+
+export type MomentDeps = DepsWith<'objects' | 'storeAt' | 'encryption'>
+
+/** A larger part of a backup is divided, so that several nodes build at once. This is 1 GiB of rows. */
+const PIECE_OBJECTS = 256
+const SAMPLED_PARTS = 3
+
+/** Errors: Damaged; KeyUnavailable; those of the store. */
+export async function momentOf(filling: Restoring, deps: MomentDeps, signal: Signal, base?: number): Promise<Moment> {
+  const { metadata, encryption } = deps
+  const objects = cancellableStore(filling.store ? deps.storeAt!(filling.store) : deps.objects, signal)
+  if (filling.kind === 'archive')
+    return withKeyring(await momentOfArchive({ metadata, objects }, filling, filling.time, base), encryption)
+  const entry = await metadata.get(filling.key)
+  const record = entry && (JSON.parse(entry.value) as BackupRecord)
+  if (!record?.manifest) throw new Damaged(`the backup ${filling.key} is gone`)
+  const manifest = await readManifest(objects, record.manifest)
+  return withKeyring({ objects, manifest, time: manifest.time }, encryption)
+}
+
+/** Divides the moment into pieces, and estimates the size of its stores. Errors: Damaged; those of the store. */
+export async function restoreSource(
+  moment: Moment,
+  table: TableRecord,
+  { onThread }: Sharing,
+  signal: Signal,
+): Promise<Source<RestoreInput>> {
+  const { parts, time } = moment.manifest
+  const pieces = parts.flatMap((part, number) => {
+    const { objects, bytes } = rowTotalsOf(part)
+    // Each piece reads all entries of its part, and those of an archive can be as large as the rows.
+    const most = moment.later ? 1 : Math.floor(bytes / (1 + sizeOf(part.log)))
+    const count = Math.max(1, Math.min(most, Math.ceil(objects / PIECE_OBJECTS)))
+    const bound = (at: number) => Math.floor((objects * at) / count)
+    return Array.from({ length: count }, (_, at) => ({
+      part: number,
+      from: bound(at),
+      to: bound(at + 1),
+      bytes: bytes / count,
+    }))
+  })
+  const sample = new Sample(table, onThread)
+  for (const part of parts.filter(part => rowTotalsOf(part).objects > 0).slice(0, SAMPLED_PARTS)) {
+    const rows = (await rowObjectsOf(moment.objects, part)).slice(0, 1)
+    const scan = { ...part, rows, log: [], end: part.start }
+    const [copy, host] = copyOfMoment({ ...moment, later: undefined, heirs: undefined }, scan, signal)
+    await onThread(restoredRows, { moment: copy, range: {} }, { ...host, take: ({ bytes }) => sample.add(bytes) })
+    sample.sourceBytes += sizeOf(rows)
+  }
+  const weights = pieces.map(({ bytes }) => Math.ceil(bytes))
+  const input = { base: time, pieces: pieces.map(({ bytes: _, ...piece }) => piece) }
+  return { step: RESTORED_ROWS, input, weights, sizes: sample.scaledTo(weights) }
+}
+
+/** The part of a shared restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
+export async function sendRestoredRows(
+  part: Part<LoadPlan<RestoreInput>, RestoreState>,
+  deps: MomentDeps & DepsWith<'leaders'> & { sharing: Sharing },
+): Promise<RestoreState> {
+  const { table, input } = part.plan
+  const { part: number, from, to } = input.pieces[part.number]!
+  const moment = await momentOf(table.filling as Restoring, deps, part.signal, input.base)
+  const [copy, host] = copyOfMoment(moment, moment.manifest.parts[number]!, part.signal)
+  const sender = new RowSender(part, deps)
+  const state = part.state ?? { next: from, items: 0, digest: '0' }
+  async function take({ bytes, items, digest, next }: RestoredBatch): Promise<void> {
+    await sender.add(table.partitions, bytes)
+    state.items += items
+    state.digest = String(BigInt(state.digest) + digest)
+    if (next === undefined || !part.isSaveDue()) return
+    await sender.sync()
+    await part.save({ ...state, next }, (next - from) / (to - from))
+  }
+  await deps.sharing.onThread(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
+  await sender.sync()
+  return state
+}

@@ -1,0 +1,30 @@
+/** Turns a range of a snapshot's objects into batches for the stores of a restored table. It runs on a job thread. */
+import { itemSize } from '../../../data/model/size.ts'
+import { BatchWriter, itemDigest } from '../../../engine/detached/row-batch.ts'
+import { type MomentCopy, type MomentHost, momentOfCopy } from '../snapshots/moment-copy.ts'
+import { type ObjectRange, pagesOfPart } from '../snapshots/state.ts'
+
+/** With `next`, the items so far are exactly those of the objects before that number. */
+export type RestoredBatch = { bytes: Uint8Array; items: number; digest: bigint; next?: number }
+
+type Host = MomentHost & { take(batch: RestoredBatch): Promise<void> }
+
+/** Errors: Damaged; those of the host. */
+export async function restoredRows(input: { moment: MomentCopy; range: ObjectRange }, host: Host): Promise<void> {
+  const moment = momentOfCopy(input.moment, host)
+  const batch = new BatchWriter()
+  let digest = 0n
+  const send = async (next?: number) => {
+    const items = batch.rows
+    await host.take({ bytes: batch.take(), items, digest, next })
+    digest = 0n
+  }
+  for await (const { rows, next } of pagesOfPart(moment, moment.manifest.parts[0]!, input.range)) {
+    for (const { key, item, json } of rows) {
+      digest += itemDigest(batch.add(key, { json, size: itemSize(item) }))
+      if (batch.isFull) await send()
+    }
+    if (next !== undefined) await send(next)
+  }
+  await send()
+}

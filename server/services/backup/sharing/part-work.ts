@@ -1,0 +1,20 @@
+/** The work of the parts of shared jobs, by the name of their step. The names are stored, and must not change. */
+import type { PartWork } from '../../../cluster/jobs/shared/records.ts'
+import type { BackupDeps } from '../deps.ts'
+import { EXPORTED_FILES, writeExportedFiles } from '../exports/export-run.ts'
+import { IMPORTED_ROWS, sendImportedRows } from '../imports/import-source.ts'
+import { READ_INDEXES, READ_TABLE, readIndexStore, readTableStore } from '../loading/read-back.ts'
+import { RESTORED_ROWS, sendRestoredRows } from '../restores/restore-source.ts'
+import { FROZEN_ROWS, relayFrozenRows } from '../snapshots/frozen-rows.ts'
+import type { Sharing } from './sharing.ts'
+
+export function partWork(deps: BackupDeps & { sharing: Sharing }): Map<string, PartWork> {
+  return new Map<string, PartWork>([
+    [FROZEN_ROWS, part => relayFrozenRows(part, deps)],
+    [RESTORED_ROWS, part => sendRestoredRows(part, deps)],
+    [IMPORTED_ROWS, part => sendImportedRows(part, deps)],
+    [READ_TABLE, part => readTableStore(part, deps)],
+    [READ_INDEXES, part => readIndexStore(part, deps)],
+    [EXPORTED_FILES, part => writeExportedFiles(part, deps)],
+  ])
+}

@@ -1,0 +1,65 @@
+/** What a job needs to share its work, and the rule for when it does. */
+import type { Clock } from '../../../base/clock.ts'
+import { retry } from '../../../base/retry.ts'
+import type { Signal } from '../../../base/signal.ts'
+import type { Count } from '../../../cluster/jobs/job-runner.ts'
+import type { SharedJobs } from '../../../cluster/jobs/shared/shared-jobs.ts'
+import type { Placement } from '../../../cluster/state/placement.ts'
+import { isKnownEverywhere } from '../../../cluster/state/protocol.ts'
+import type { Reporters } from '../../../cluster/state/replica-reports.ts'
+import { WorkLost } from '../../../engine/detached/errors.ts'
+import { LeaderError } from '../../../engine/replica/errors.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import type { RunWork } from './job-threads.ts'
+
+export type Sharing = {
+  jobs: Pick<SharedJobs, 'run' | 'find' | 'end'>
+  onThread: RunWork
+  placement: Placement
+  reporters: Reporters
+  /** The size at which a partition is split. */
+  splitBytes: number
+  /** Whether the backup store or the buckets are in the server's own data folder, which no other server may have. */
+  hasOwnStore: boolean
+  hasOwnBuckets: boolean
+}
+
+/** Up to this size, the controller does a job itself and through the leaders, which is faster than starting threads. */
+export const SMALL_BYTES = 1024 * 1024
+
+/** A node that does not answer for this long counts as lost with its detached stores. */
+export const LOST_MS = 10 * 60_000
+const RETRY_MS = 500
+
+/**
+ * Returns undefined if the controller must do the job itself: it is small, an upgrade is in progress, or the nodes
+ * cannot take part. A job that is shared already stays so. Errors: MetadataUnavailable; those of the two questions.
+ */
+export async function sharingFor(
+  { sharing, metadata }: { sharing?: Sharing; metadata: Metadata },
+  id: string,
+  isSmall: () => boolean | Promise<boolean>,
+  isPossible = async () => true,
+): Promise<Sharing | undefined> {
+  if (!sharing || (await sharing.jobs.find(id))) return sharing
+  if ((await isSmall()) || !(await isKnownEverywhere(metadata, 'shared jobs'))) return undefined
+  return (await isPossible()) ? sharing : undefined
+}
+
+/** Repeats a call while its node is unreachable. Errors: WorkLost after LOST_MS; Aborted; those of the call. */
+export function whileUnreachable<T>(clock: Clock, signal: Signal, call: () => Promise<T>): Promise<T> {
+  const retryIf = (error: Error) => error instanceof LeaderError
+  return retry(clock, { pauseMs: RETRY_MS, limitMs: LOST_MS, signal, retryIf }, call).catch(error => {
+    throw retryIf(error) ? new WorkLost(`a storage node has not answered for ten minutes: ${error.message}`) : error
+  })
+}
+
+/** Returns a function that counts the growth of the items in the states of a step's parts. */
+export function countingParts(count: Count): (states: ({ items: number } | undefined)[]) => void {
+  let counted = 0
+  return states => {
+    const items = states.reduce((sum, state) => sum + (state?.items ?? 0), 0)
+    count(items - counted)
+    counted = items
+  }
+}

@@ -1,0 +1,96 @@
+/** The part of a shared snapshot that relays one partition's rows from a frozen copy to the backup store. */
+import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import { WorkLost } from '../../../engine/detached/errors.ts'
+import type { RowObject } from '../../../engine/detached/frozen.ts'
+import type { Position } from '../../../ports/log/log.ts'
+import type { DepsWith } from '../deps.ts'
+import { whileUnreachable } from '../sharing/sharing.ts'
+import { numbered, type RowIndex, rowObjectsOf, sizeOf } from './manifest.ts'
+import { putJson } from './verified-objects.ts'
+
+export const FROZEN_ROWS = 'frozen-rows'
+
+/** `from` and `to` are the partition's hashes. Any mixture of the nodes' copies lies between `start` and `scanned`. */
+export type FrozenPart = {
+  partition: string
+  start: Position
+  scanned: Position
+  from: number
+  to: number
+  nodes: string[]
+}
+
+export type FrozenPlan = { tableId: string; prefix: string; parts: FrozenPart[] }
+
+/** The index lists the objects with the rows before `next`, which is absent when all are stored. */
+export type FrozenState = { index: RowIndex; next?: string; items: number }
+
+type FrozenDeps = DepsWith<'leaders' | 'objects' | 'logger'>
+
+/** The node reads the next object while these are on their way. */
+const PUTS_AT_ONCE = 3
+
+/** Errors: WorkLost if no node has its copy any more; Aborted; those of the store. */
+export async function relayFrozenRows(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Promise<FrozenState> {
+  const { partition, nodes } = part.plan.parts[part.number]!
+  const state = part.state && part.state.next === undefined ? part.state : await relay(part, deps)
+  for (const node of nodes)
+    await deps.leaders.detachedOn!(node)
+      .discard({ attempt: part.attempt, partition, tableId: part.plan.tableId })
+      .catch(err => deps.logger.debug({ err, partition, node }, 'a frozen copy stays until its job has ended'))
+  return state
+}
+
+async function relay(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Promise<FrozenState> {
+  const { objects } = deps
+  const { partition, from, to } = part.plan.parts[part.number]!
+  const folder = `${part.plan.prefix}${partition}/`
+  const read = readerOf(part, deps)
+  let saved = part.state
+  let { next, items = 0 } = saved ?? ({} as Partial<FrozenState>)
+  const refs = saved ? await rowObjectsOf(objects, { rows: saved.index }) : []
+  const puts: Promise<void>[] = []
+  do {
+    const { bytes, sha256, hash = to, ...page } = await read(next)
+    next = page.next
+    items += page.items
+    if (page.items > 0) {
+      // A name has its object's hash, so that the late put of a former server cannot replace it with other rows.
+      const name = `${folder}rows-${numbered(refs.length)}-${sha256.slice(0, 16)}.zst`
+      refs.push({ name, size: bytes.length, sha256 })
+      puts.push(objects.put(name, bytes))
+      // The error is thrown when the put is awaited.
+      puts.at(-1)!.catch(() => {})
+    }
+    if (puts.length >= PUTS_AT_ONCE) await puts.shift()
+    if (next !== undefined && !part.isSaveDue()) continue
+    await Promise.all(puts.splice(0))
+    const ref = await putJson(objects, sha256 => `${folder}index-${sha256.slice(0, 16)}.zst`, refs)
+    const earlier = saved?.index.name
+    saved = { index: { ...ref, objects: refs.length, bytes: sizeOf(refs) }, next, items }
+    await part.save(saved, (hash - from) / (to - from))
+    if (earlier !== undefined && earlier !== ref.name) await objects.delete(earlier)
+  } while (next !== undefined)
+  return saved!
+}
+
+/** Returns a function that reads an object from the first node that answers. That node is then asked first. */
+function readerOf({ attempt, plan, number, signal }: Part<FrozenPlan, FrozenState>, { leaders, clock }: FrozenDeps) {
+  const { partition, start, scanned } = plan.parts[number]!
+  let { nodes } = plan.parts[number]!
+  async function fromAny(after: string | undefined): Promise<RowObject> {
+    const failures: Error[] = []
+    for (const node of nodes) {
+      try {
+        const request = { attempt, partition, tableId: plan.tableId, start, scanned, after }
+        const object = await leaders.detachedOn!(node).readObject(request)
+        nodes = [node, ...nodes.filter(other => other !== node)]
+        return object
+      } catch (error) {
+        failures.push(error as Error)
+      }
+    }
+    throw failures.find(error => !(error instanceof WorkLost)) ?? failures[0]
+  }
+  return (after: string | undefined) => whileUnreachable(clock, signal, () => fromAny(after))
+}

@@ -1,0 +1,89 @@
+/** The manifest of a snapshot, which names all of its objects. A snapshot exists only once its manifest is written. */
+
+import type { TableRecord } from '../../../data/model/table.ts'
+import type { Position } from '../../../ports/log/log.ts'
+import type { ObjectStore } from '../../../ports/objects/objects.ts'
+import type { Segment } from './segment.ts'
+import { Damaged, getJson, type ObjectRef, putJson } from './verified-objects.ts'
+
+/** An object that lists the row objects of a part, with their number and their total size. */
+export type RowIndex = ObjectRef & { objects: number; bytes: number }
+
+export type SnapshotPart = {
+  partition: string
+  /** The rows reflect all entries up to `start`, and none after `scanned`. */
+  start: Position
+  scanned: Position
+  /** The last entry in `log`, which begins after `start`. */
+  end: Position
+  /** The objects are in the order of the rows' keys. Versions up to 0.4 fail on an index, and so restore nothing wrong. */
+  rows: ObjectRef[] | RowIndex
+  log: Segment[]
+}
+
+export type Manifest = {
+  /** Format 2 has row indexes, so that the manifest does not grow with the bytes of the table. */
+  format: 1 | 2
+  /** The source table at the time of the snapshot. */
+  table: TableRecord
+  /** Epoch milliseconds. */
+  time: number
+  parts: SnapshotPart[]
+}
+
+export type Snapshot = { manifest: Manifest; ref: ObjectRef }
+
+export async function writeManifest(objects: ObjectStore, prefix: string, manifest: Manifest): Promise<Snapshot> {
+  return { manifest, ref: await putJson(objects, `${prefix}manifest.zst`, manifest) }
+}
+
+/** Errors: Damaged. */
+export async function readManifest(objects: ObjectStore, ref: ObjectRef): Promise<Manifest> {
+  const manifest = await getJson<Manifest>(objects, ref)
+  if (manifest.format > 2) throw new Damaged(`${ref.name} was written by a newer version of Tavola`)
+  return manifest
+}
+
+/** Returns the prefix of all objects of the snapshot that has this manifest. */
+export function folderOf({ name }: ObjectRef): string {
+  return name.slice(0, name.lastIndexOf('/') + 1)
+}
+
+/** Errors: Damaged. */
+export async function rowObjectsOf(objects: ObjectStore, { rows }: Pick<SnapshotPart, 'rows'>): Promise<ObjectRef[]> {
+  return Array.isArray(rows) ? rows : getJson(objects, rows)
+}
+
+/** Returns the number and the stored size of a part's row objects. */
+export function rowTotalsOf({ rows }: SnapshotPart): { objects: number; bytes: number } {
+  return Array.isArray(rows) ? { objects: rows.length, bytes: sizeOf(rows) } : rows
+}
+
+export function sizeOf(refs: ObjectRef[]): number {
+  return refs.reduce((sum, { size }) => sum + size, 0)
+}
+
+/** Returns the stored size of the rows and entries. */
+export function bytesOf({ parts }: Manifest): number {
+  return parts.reduce((sum, part) => sum + rowTotalsOf(part).bytes + sizeOf(part.log), 0)
+}
+
+/** Returns the objects with the rows and entries of a part. Errors: Damaged. */
+export async function objectsOf(objects: ObjectStore, part: SnapshotPart): Promise<ObjectRef[]> {
+  return [...(await rowObjectsOf(objects, part)), ...part.log]
+}
+
+/** Checks that the store lists all objects of a snapshot in full size. Errors: Damaged. */
+export async function checkPresent(objects: ObjectStore, { manifest, ref }: Snapshot): Promise<void> {
+  for (const part of manifest.parts) {
+    const sizes = new Map<string, number>()
+    for await (const { name, size } of objects.list(`${folderOf(ref)}${part.partition}/`)) sizes.set(name, size)
+    for (const { name, size } of await objectsOf(objects, part))
+      if ((sizes.get(name) ?? -1) < size) throw new Damaged(`the object ${name} is missing or truncated`)
+  }
+}
+
+/** Makes the names of objects sort by their number. */
+export function numbered(count: number): string {
+  return String(count).padStart(8, '0')
+}
