@@ -5,7 +5,8 @@ import { beginResharding } from '../../server/cluster/controller/resharding/resh
 import { overNodes } from '../../server/cluster/state/placement.ts'
 import { isKnownEverywhere } from '../../server/cluster/state/protocol.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
-import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
+import type { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
+import { clusterMetadata } from '../../test/helpers/cluster-metadata.ts'
 import { WatchingCatalog } from '../../test/helpers/watching-catalog.ts'
 import { TABLE } from '../disk/dataset.ts'
 
@@ -18,7 +19,7 @@ export class Splitter {
   readonly #catalog: WatchingCatalog
 
   static async open(endpoints: string[]): Promise<Splitter> {
-    const metadata = new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock })
+    const metadata = clusterMetadata(endpoints)
     const ports = { metadata, leaders: { find: () => undefined }, clock: systemClock, random: systemRandom }
     const catalog = new WatchingCatalog(ports, REALM, overNodes(metadata, REPLICAS, 1))
     await catalog.start()

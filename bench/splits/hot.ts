@@ -13,7 +13,7 @@ const GOAL_SECONDS = 180
 const DATASET: Dataset = { items: 50_000, bytes: 200, perKey: 50, order: 'collections' }
 
 export function hotTable(): Promise<string> {
-  return withSite(NODES, async site => {
+  return withSite({ storageNodes: NODES, servers: 1 }, async site => {
     const { port } = site
     await fill(port, DATASET)
     const traffic = new Traffic(port, () => (below(2) === 0 ? filteredQuery() : mixed(DATASET)))

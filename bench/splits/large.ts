@@ -21,7 +21,7 @@ const RETURNED = 1.1
 
 export function largePartition(megabytes: number, minutes: number): Promise<string> {
   const dataset: Dataset = { items: megabytes * 1000, bytes: 1000, perKey: QUERY_ITEMS, order: 'collections' }
-  return withSite(3, async site => {
+  return withSite({ storageNodes: 3, servers: 1 }, async site => {
     const { port } = site
     await ask(port, 'CreateTable', createTable({ name: TABLE, ...dataset }))
     await areActive(port, [TABLE])

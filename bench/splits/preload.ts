@@ -43,7 +43,9 @@ export async function preload(site: Site, dataset: Dataset): Promise<void> {
     // The files of a real replica are on its disk.
     for (const name of await readdir(other, { recursive: true })) await syncFolder(join(other, name))
   }
-  for (const processes of [cluster.storage, cluster.servers]) await Promise.all(processes.map(each => each.start()))
+  await Promise.all(cluster.storage.map(node => node.start()))
+  // The first server becomes the controller.
+  for (const server of cluster.servers) await server.start()
 }
 
 /** The items are written in the order of their keys, so RocksDB need not sort them. */

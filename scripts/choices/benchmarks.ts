@@ -12,6 +12,10 @@ export const BENCHMARKS: Choices = {
   space: ['node bench/space.ts', "The size of a table's files against its keys and JSON."],
   deletes: ['sh scripts/packages && node bench/deletes.ts', 'Queues, indexes, TTL and Scan after a million deletes.'],
   splits: ['node bench/splits.ts', 'The split of a partition of 10 GB, and the spread of a saturated table.'],
+  backups: [
+    'node bench/backups.ts',
+    'The rates of backups, restores, exports and imports, and their cost to requests.',
+  ],
   engine: ['node bench/engine.ts', 'CPU per request in the engine and in a request process.'],
   profile: ['node bench/profile.ts', 'Where the request thread spends its time.'],
   storage: ['node bench/storage.ts', 'Reads of a storage node with one process, two and auto.'],

@@ -10,6 +10,10 @@ export const CAMPAIGNS: Choices = {
   streams: [run('streams.ts'), 'Streams contain every change once across kills.'],
   triggers: [onCluster('triggers.ts'), 'NATS and triggers miss no change.'],
   copies: [run('copies.ts'), 'Backups, restores, exports and imports survive kills.'],
+  backups: [
+    `sh scripts/fetch cluster s3 && ${run('backups.ts')}`,
+    'A large import, backup and restore continue after kills and splits.',
+  ],
   bulk: [run('bulk.ts'), 'A bulk put repeats no record across kills and splits.'],
   moving: [run('moving.ts'), 'tavola copy moves a table and moves it back under faults.'],
   markers: [onCluster('markers.ts'), 'With encryption, no item value is readable in any file.'],

@@ -8,12 +8,11 @@ import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
-import { systemClock } from '../../server/base/clock.ts'
 import { fenceKey, readInstallation, readStrangers } from '../../server/cluster/state/installation.ts'
 import { readServiceProblems } from '../../server/cluster/state/service-problems.ts'
-import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
 import { INSTALLATION } from '../../server/ports/metadata/keys.ts'
 import { connect, makeTable } from '../api/api.ts'
+import { clusterMetadata } from '../helpers/cluster-metadata.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { eventually } from '../helpers/wait.ts'
 
@@ -33,7 +32,7 @@ async function startCluster(t: ExecutionContext) {
   ) as [EtcdCluster, EtcdCluster]
   t.teardown(async () => void (await Promise.all([etcd.stop('SIGKILL'), logs.stop('SIGKILL')])))
   await Promise.all([etcd.start(), logs.start()])
-  const metadata = new EtcdMetadata({ endpoints: etcd.urls, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock })
+  const metadata = clusterMetadata(etcd.urls)
   t.teardown(() => metadata.close())
 
   const define = (role: string, port: number, ...flags: string[]) => {

@@ -7,10 +7,9 @@ import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { systemClock } from '../../server/base/clock.ts'
-import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
 import { LEADERS, NODES } from '../../server/ports/metadata/keys.ts'
 import { connect, makeTable, refusal } from '../api/api.ts'
+import { clusterMetadata } from '../helpers/cluster-metadata.ts'
 import { launchTavola, spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { eventually } from '../helpers/wait.ts'
@@ -21,7 +20,7 @@ async function startEtcd(t: ExecutionContext) {
   const etcd = new EtcdCluster({ binary: binariesHere().etcd, folder, port: await freePorts(2), members: 1 })
   t.teardown(() => etcd.stop('SIGKILL'))
   await etcd.start()
-  const metadata = new EtcdMetadata({ endpoints: etcd.urls, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock })
+  const metadata = clusterMetadata(etcd.urls)
   t.teardown(() => metadata.close())
   const start = async (...command: string[]) => {
     const common = [`--etcd=${etcd.urls}`, '--port=0', `--data-dir=${join(folder, command[0]!)}`]

@@ -2,12 +2,11 @@
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import { systemClock } from '../../server/base/clock.ts'
 import { leaderKey, tableKey, tokensKey } from '../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
-import { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
 import { connect, makeTable } from '../api/api.ts'
+import { clusterMetadata } from '../helpers/cluster-metadata.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { waitFor } from '../helpers/wait.ts'
 
@@ -19,12 +18,7 @@ test('tables and client tokens spread over the nodes, and no transaction fails o
   const cluster = await TavolaCluster.prepare(options)
   t.teardown(() => cluster.spare.stop().then(() => cluster.stop()))
   await cluster.start()
-  const metadata = new EtcdMetadata({
-    endpoints: cluster.etcd.urls,
-    prefix: 'tavola/',
-    leaseSeconds: 5,
-    clock: systemClock,
-  })
+  const metadata = clusterMetadata(cluster.etcd.urls)
   t.teardown(() => metadata.close())
   const { db, docs } = connect(cluster.endpoints[0]!)
   t.teardown(() => db.destroy())

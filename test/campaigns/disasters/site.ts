@@ -8,8 +8,8 @@ import { launch } from '../../../scripts/process.ts'
 import { keepAliveClock } from '../../../server/base/clock.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { parsePartition } from '../../../server/cluster/state/records.ts'
-import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
+import { clusterMetadata } from '../../helpers/cluster-metadata.ts'
 import { waitForSuccess } from '../../helpers/wait.ts'
 import { own } from '../upgrade/builds.ts'
 import type { Load } from './load.ts'
@@ -74,7 +74,7 @@ export class Site {
   async recover(...flags: string[]): Promise<string> {
     const { interrupts, report } = this.#options
     const endpoints = this.cluster.etcd.urls
-    const metadata = new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: keepAliveClock })
+    const metadata = clusterMetadata(endpoints, keepAliveClock)
     const isRecord = (key: string) => key === 'installation' || /^(tables|partitions)\//.test(key)
     const records = async () => (await metadata.list('')).filter(({ key }) => isRecord(key)).map(withoutLeadership)
     let printed = ''

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
-import { systemClock } from '../../../server/base/clock.ts'
 import { type LeaderRecord, tableKey } from '../../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import type { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { LEADERS, PARTITIONS as PARTITION_RECORDS } from '../../../server/ports/metadata/keys.ts'
+import { clusterMetadata } from '../../helpers/cluster-metadata.ts'
 import { waitFor } from '../../helpers/wait.ts'
 import { PARTITIONS } from '../faults/table.ts'
 import { Lines, SITES, ZONE } from './lines.ts'
@@ -42,7 +42,7 @@ export class Installation {
     this.cluster = cluster
     this.lines = lines
     const endpoints = [cluster.etcd.urls[HOME]!]
-    this.#metadata = new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: systemClock })
+    this.#metadata = clusterMetadata(endpoints)
   }
 
   async start(): Promise<void> {

@@ -8,8 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { keepAliveClock } from '../../../server/base/clock.ts'
-import { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
+import type { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { LOG_CLAIMS } from '../../../server/ports/metadata/keys.ts'
+import { clusterMetadata } from '../../helpers/cluster-metadata.ts'
 import { randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { until, waitFor } from '../../helpers/wait.ts'
@@ -243,7 +244,7 @@ class Roll {
 
   #metadata(): EtcdMetadata {
     const endpoints = this.cluster.etcd.urls
-    return new EtcdMetadata({ endpoints, prefix: 'tavola/', leaseSeconds: 5, clock: keepAliveClock })
+    return clusterMetadata(endpoints, keepAliveClock)
   }
 
   /** Starts the earlier version after the format was raised. Its replicas stop or never open, and the others serve. */
