@@ -539,7 +539,7 @@ groups:
           severity: warning
         annotations:
           problem: DiskAlmostFull
-          summary: 'A storage node has too little space to split a partition.'
+          summary: 'A storage node has too little space for a split, a restore or an import.'
           action: >-
             Enlarge its volume, or add nodes to its pool. `tavola status` names the node and the space that it needs.
 

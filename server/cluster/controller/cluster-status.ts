@@ -4,6 +4,7 @@ import { qualifiedName } from '../../data/model/account.ts'
 import { type ControllerRecord, holdersOf, type MoveReason } from '../state/records.ts'
 import { isHealthy, type ReplicaReport, type Reports } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
+import type { JobSummary, SharedJobKind } from '../state/shared-jobs.ts'
 import type { Diagnosis, Tolerance } from './diagnosis.ts'
 import type { Problem } from './problem-reasons.ts'
 import type { QuorumStatus } from './quorum-status.ts'
@@ -95,6 +96,23 @@ export type JobStatus = {
   remainingMs: number | null
 }
 
+/** A large backup, base of point-in-time recovery, restore, import or export. */
+export type TableJobStatus = {
+  job: SharedJobKind
+  /** The ID of a backup, import or export ends with the last part of its ARN. */
+  id: string
+  /** A restore or import names the table that it fills. */
+  table: string
+  tableId: string
+  /** The start of the current attempt, in ISO 8601. */
+  since: string
+  /** The progress from 0 to 1, and the time that the rest takes at the recent pace, which is null if unknown. */
+  progress: number
+  remainingMs: number | null
+  /** Which node lacks the space for the job, while it waits for that. */
+  lacksSpace?: string
+}
+
 export type ClusterStatus = {
   /** The time of the report, in ISO 8601. */
   at: string
@@ -108,6 +126,8 @@ export type ClusterStatus = {
   moves: MoveStatus[]
   /** It is absent in answers of versions up to 0.4, and their nodes report no jobs. */
   jobs?: JobStatus[]
+  /** The oldest job comes first. It is absent if there are none. */
+  tableJobs?: TableJobStatus[]
   /** The problems, with the most severe cause first. Each cause is followed by its consequences. */
   problems: Problem[]
   /** The members of etcd and NATS. This field and the next two are absent in answers of version 0.3. */
@@ -215,6 +235,15 @@ function jobStatuses({ record, name }: PartitionState, reports: Reports, now: nu
       return { job, partition: record.id, name, node, since: timeOf(now - runningMs), progress, remainingMs }
     }),
   )
+}
+
+export function tableJobStatuses(summaries: JobSummary[]): TableJobStatus[] {
+  return summaries
+    .toSorted((a, b) => a.since - b.since)
+    .map(({ kind, id, table, tableId, since, progress, remainingMs = null, lacksSpace }) => ({
+      ...{ job: kind, id, table, tableId, since: timeOf(since), progress, remainingMs },
+      ...(lacksSpace !== undefined && { lacksSpace }),
+    }))
 }
 
 export function timeOf(ms: number): string {

@@ -15,9 +15,10 @@ import { progressKey, type RegionProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
+import { type JobSummary, listSharedJobs } from '../state/shared-jobs.ts'
 import { readShortages } from '../state/shortages.ts'
 import { withCauses } from './causes.ts'
-import { type ClusterStatus, statusOf } from './cluster-status.ts'
+import { type ClusterStatus, statusOf, tableJobStatuses } from './cluster-status.ts'
 import { diagnosisOf, type Tolerance } from './diagnosis.ts'
 import type { Problem } from './problem-reasons.ts'
 import { askForQuorum, type QuorumStatus, quorumProblems, serviceName, toleranceOf } from './quorum-status.ts'
@@ -60,8 +61,12 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     metadata.list(SCALING_PLANS),
     readInstallation(metadata),
     readShortages(metadata),
+    listSharedJobs(metadata),
   ])
-  const [state, serviceProblems, ofProcesses, plans, installation, shortages] = await unlessUnavailable(reading, deps)
+  const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs] = await unlessUnavailable(
+    reading,
+    deps,
+  )
   const nodes = [...state.nodes.values()]
   const [reports, services] = await Promise.all([
     askForReports(reporters, nodes, clock),
@@ -80,6 +85,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...status.problems,
     ...serviceProblems,
     ...spaceProblems(shortages, state),
+    ...jobs.flatMap(jobProblems),
     ...ofPeers,
     ...scalingProblems(scaling),
   ])
@@ -93,9 +99,17 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     services,
     tolerance,
     diagnosis: diagnosisOf(problems, tolerance),
+    ...(jobs.length > 0 && { tableJobs: tableJobStatuses(jobs) }),
     ...(scaling.length > 0 && { scaling }),
     ...(peers.length > 0 && { replication: peers }),
   }
+}
+
+function jobProblems({ kind, table, lacksSpace }: JobSummary): Problem[] {
+  if (lacksSpace === undefined) return []
+  const what = `the ${kind} of ${table} waits for space: ${lacksSpace}`
+  const doing = 'enlarge the disks or add nodes; it then continues by itself'
+  return [{ reason: 'DiskAlmostFull', level: 'risk', table, what, doing }]
 }
 
 /** Ends the wait early if etcd cannot answer, because its client would keep trying for many seconds. */

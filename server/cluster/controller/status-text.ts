@@ -8,6 +8,7 @@ import type {
   NodeStatus,
   PartitionStatus,
   ReplicaStatus,
+  TableJobStatus,
   TableStatus,
 } from './cluster-status.ts'
 import { diagnosisOf, type Finding } from './diagnosis.ts'
@@ -46,6 +47,7 @@ export function statusText(status: ClusterStatus, all: boolean): string {
       [],
       moves.map(move => moveRow(move, now)),
     ),
+    tableJobsText(status.tableJobs ?? [], now, all),
     jobsText(jobs, now, all),
     section(
       'Scaling',
@@ -90,6 +92,17 @@ function peerRow({ table, region, status, lagMs, backlog, clockOffsetMs = 0, err
 function barOf(progress: number): string {
   const filled = Math.round(progress * BAR)
   return `[${'#'.repeat(filled)}${'.'.repeat(BAR - filled)}] ${Math.round(progress * 100)}%`
+}
+
+function tableJobsText(jobs: TableJobStatus[], now: number, all: boolean): string {
+  const listed = jobs.slice(0, all ? undefined : LISTED_JOBS)
+  const rows = listed.map(({ job, table, since, progress, remainingMs, lacksSpace }) => {
+    const remaining = remainingMs === null ? '-' : duration(remainingMs)
+    return [job, table, barOf(progress), duration(now - Date.parse(since)), lacksSpace ? 'waits for space' : remaining]
+  })
+  const rest = listed.length < jobs.length ? ` (--partitions lists all)` : ''
+  const head = ['job', 'table', 'progress', 'running', 'remaining']
+  return section(`Backups, restores, imports and exports: ${jobs.length}${rest}`, head, rows)
 }
 
 /** The jobs that end last come first. Scrubbing is always in progress, and nobody waits for it. */

@@ -14,7 +14,7 @@ import {
   tableKey,
 } from '../../../server/cluster/state/records.ts'
 import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
-import { CONTROLLER } from '../../../server/ports/metadata/keys.ts'
+import { CONTROLLER, SHARED_JOBS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
@@ -294,4 +294,37 @@ test('a new partition without a leader is no outage, and its missing replica fol
     { reason: 'ReplicasMissing', causedBy: 'NodeDown' },
   ])
   t.is(problems.find(({ reason }) => reason === 'PartitionWithoutLeader')?.level, 'note')
+})
+
+test('large backups and restores are listed, and one that waits for space is a problem', async t => {
+  const backup = { id: 'backups/1', kind: 'backup', table: 'orders', tableId: 't', since: NOW - 600_000 }
+  const restore = { id: 'restore/u', kind: 'restore', table: '222222222222:copy', tableId: 'u', since: NOW - 5000 }
+  const lacksSpace = 'a has 3.0 GB of disk left, and needs 9.0 GB'
+  const status = await readStatus({
+    [`${SHARED_JOBS}a`]: { ...restore, attempt: 'a', progress: 0, lacksSpace },
+    [`${SHARED_JOBS}b`]: { ...backup, attempt: 'b', progress: 0.25, remainingMs: 1_800_000, needs: { a: 1 } },
+  })
+  t.deepEqual(status.tableJobs![0], {
+    ...{ job: 'backup', id: 'backups/1', table: 'orders', tableId: 't' },
+    ...{ since: '2026-01-02T02:54:05.000Z', progress: 0.25, remainingMs: 1_800_000 },
+  })
+  t.is(
+    statusText(status, false).split('\n\n').at(-1),
+    `Backups, restores, imports and exports: 2
+  job      table              progress                    running  remaining
+  backup   orders             [#####...............] 25%  10 min   30 min
+  restore  222222222222:copy  [....................] 0%   5 s      waits for space
+`,
+  )
+  t.deepEqual(
+    status.problems.filter(({ reason }) => reason === 'DiskAlmostFull'),
+    [
+      {
+        ...{ reason: 'DiskAlmostFull', level: 'risk', table: restore.table },
+        what: `the restore of ${restore.table} waits for space: ${lacksSpace}`,
+        doing: 'enlarge the disks or add nodes; it then continues by itself',
+      },
+    ],
+  )
+  t.false('tableJobs' in (await readStatus()))
 })
