@@ -25,6 +25,7 @@ spec:
         - { name: Policy, type: string, jsonPath: .spec.deletionPolicy, priority: 1 }
         - { name: Arn, type: string, jsonPath: .status.backupArn, priority: 1 }
         - { name: Age, type: date, jsonPath: .metadata.creationTimestamp }
+        - { name: Progress, type: string, jsonPath: .status.progress.summary }
       schema: &schema
         openAPIV3Schema:
           description: A single on-demand backup of a table.
@@ -120,6 +121,24 @@ spec:
                 backupArn:
                   description: The ARN of the backup.
                   type: string
+                progress:
+                  description: How far a large backup is. It changes at most every 30 seconds.
+                  type: object
+                  properties:
+                    percent:
+                      description: The finished share, from 0 to 100.
+                      type: integer
+                    remainingSeconds:
+                      description: The time that the rest takes at the recent pace, if it is known.
+                      type: integer
+                      format: int64
+                    summary:
+                      description: Both figures as a short text, or what the job waits for.
+                      type: string
+                    updateTime:
+                      description: When the figures were taken.
+                      type: string
+                      format: date-time
                 backupSizeBytes:
                   description: The size of the backup in bytes.
                   type: integer

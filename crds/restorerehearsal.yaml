@@ -24,6 +24,7 @@ spec:
         - { name: Seconds, type: integer, jsonPath: .status.last.seconds }
         - { name: Last, type: date, jsonPath: .status.last.startTime }
         - { name: Age, type: date, jsonPath: .metadata.creationTimestamp }
+        - { name: Progress, type: string, jsonPath: .status.progress.summary }
       schema:
         openAPIV3Schema:
           description: Restores a backup to a temporary table, compares it, deletes it and reports the result.
@@ -127,6 +128,24 @@ spec:
                       description: The generation of the spec for which the run began.
                       type: integer
                       format: int64
+                progress:
+                  description: How far the restore of a large backup is. It changes at most every 30 seconds.
+                  type: object
+                  properties:
+                    percent:
+                      description: The finished share, from 0 to 100.
+                      type: integer
+                    remainingSeconds:
+                      description: The time that the rest takes at the recent pace, if it is known.
+                      type: integer
+                      format: int64
+                    summary:
+                      description: Both figures as a short text, or what the job waits for.
+                      type: string
+                    updateTime:
+                      description: When the figures were taken.
+                      type: string
+                      format: date-time
                 last:
                   description: The latest result.
                   type: object

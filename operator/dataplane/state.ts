@@ -29,11 +29,22 @@ export type PartitionState = {
   replicas: { node: string; healthy: boolean; bytes?: number }[]
 }
 
+/** A large backup, restore, import or export. The ID of a backup ends with the last part of its ARN. */
+export type TableJob = {
+  job: string
+  id: string
+  tableId: string
+  progress: number
+  remainingMs: number | null
+  lacksSpace?: string
+}
+
 export type ClusterState = {
   nodes: NodeState[]
   tables: TableState[]
   partitions: PartitionState[]
   moves?: { to: string | null }[]
+  tableJobs?: TableJob[]
   problems: {
     level: string
     what: string
@@ -62,6 +73,16 @@ export function isEmpty({ nodes, partitions }: ClusterState, node: string): bool
 /** Live nodes of a pool. */
 export function liveNodes({ nodes }: ClusterState, pool: string): NodeState[] {
   return nodes.filter(node => node.live && node.pool === pool)
+}
+
+/** Returns the restore or import that fills a table. */
+export function fillingJob({ tableJobs = [] }: ClusterState, table: string): TableJob | undefined {
+  return tableJobs.find(({ job, tableId }) => tableId === table && (job === 'restore' || job === 'import'))
+}
+
+export function backupJob({ tableJobs = [] }: ClusterState, arn: string): TableJob | undefined {
+  const end = arn.slice(arn.lastIndexOf('/'))
+  return tableJobs.find(({ job, id }) => job === 'backup' && id.endsWith(end))
 }
 
 const BACKUP_REASONS = ['BackupStoreUnavailable', 'BackupFailed', 'ArchiveLate', 'ArchiveGap']

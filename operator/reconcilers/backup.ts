@@ -1,10 +1,12 @@
 /** Reconciles a Backup: creates it once, waits until it is available, and applies its deletion policy. */
 
 import { type Answer, ApiError, isBusy, isInvalid, isMissing } from '../dataplane/api.ts'
+import { backupJob } from '../dataplane/state.ts'
 import { isConflict, KubeError } from '../kube/errors.ts'
 import { BACKUPS, type Backup, type BackupStatus } from '../resources/backup.ts'
 import { tableNameOf } from '../resources/table.ts'
 import { type Finding, readiness, timeOf } from '../specs/conditions.ts'
+import { progressOf } from '../specs/progress.ts'
 import { owningTables } from './claims.ts'
 import type { Context } from './context.ts'
 import { hold, isHeld, release } from './finalizer.ts'
@@ -33,7 +35,8 @@ export async function reconcileBackup(key: string, context: Context): Promise<nu
   const held = await hold(BACKUPS, backup, context.caches.backups, context.client)
   const { status, ready, requeueMs } = await look(held, context)
   const findings = readiness(ready, status.backupStatus === 'FAILED')
-  await writeStatus(BACKUPS, held, context.caches.backups, { fields: status, findings }, context)
+  const fields = status.backupStatus === 'CREATING' ? status : { ...status, progress: undefined }
+  await writeStatus(BACKUPS, held, context.caches.backups, { fields, findings }, context)
   return requeueMs
 }
 
@@ -45,7 +48,7 @@ async function look(backup: Backup, context: Context): Promise<Seen> {
   if (status.conditions?.some(({ reason }) => reason === NO_STORE.reason)) return { status, ready: NO_STORE }
   try {
     if (status.backupArn !== undefined)
-      return await withStoreProblem(seen(status, await describe(status.backupArn, context)), context)
+      return await withClusterState(seen(status, await describe(status.backupArn, context)), context)
     return await make(backup, status, context)
   } catch (error) {
     if (isBusy(error)) return waiting(status, 'Waiting', (error as Error).message, REQUEUE_MS)
@@ -58,11 +61,16 @@ async function look(backup: Backup, context: Context): Promise<Seen> {
   }
 }
 
-/** Explains an unfinished backup if the store is unreachable. */
-async function withStoreProblem(found: Seen, { state }: Context): Promise<Seen> {
+/** Adds the progress of an unfinished backup, and explains it if the store is unreachable. */
+async function withClusterState(found: Seen, context: Context): Promise<Seen> {
   if (found.ready.status) return found
-  const problem = (await state()).problems.find(({ reason }) => reason === 'BackupStoreUnavailable')
-  return problem ? waiting(found.status, problem.reason!, `${problem.what}; ${problem.doing}`, SLOW_REQUEUE_MS) : found
+  const state = await context.state()
+  const { backupArn, progress } = found.status
+  const status = { ...found.status, progress: progressOf(backupJob(state, backupArn!), progress, context.clock.now()) }
+  const problem = state.problems.find(({ reason }) => reason === 'BackupStoreUnavailable')
+  return problem
+    ? waiting(status, problem.reason!, `${problem.what}; ${problem.doing}`, SLOW_REQUEUE_MS)
+    : { ...found, status }
 }
 
 async function make(backup: Backup, status: BackupStatus, context: Context): Promise<Seen> {

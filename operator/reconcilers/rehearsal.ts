@@ -30,7 +30,9 @@ const BACKUP_GONE: Verdict = { passed: false, message: 'The backup no longer exi
 export async function reconcileRehearsal(key: string, context: Context): Promise<number | undefined> {
   const rehearsal = context.caches.rehearsals.get(key)
   if (!rehearsal || rehearsal.metadata.deletionTimestamp !== undefined) return undefined
-  const fields = await advance(rehearsal, context)
+  const runs = await advance(rehearsal, context)
+  const table = runs.current && context.caches.tables.get(`${rehearsal.metadata.namespace}/${runs.current.table}`)
+  const fields = { ...runs, progress: table?.status?.progress }
   const findings = findingsOf(rehearsal, fields)
   await writeStatus(RESTORE_REHEARSALS, rehearsal, context.caches.rehearsals, { fields, findings }, context)
   return fields.current ? RUNNING_MS : IDLE_MS

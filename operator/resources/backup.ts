@@ -3,7 +3,7 @@
 import type { Kind } from '../kube/kinds.ts'
 import type { Condition, KubeObject, Observed } from '../kube/objects.ts'
 import type { BackupSpec, RestoreRehearsalSpec, ScheduledBackupSpec } from './specs.ts'
-import { API_VERSION, BETA_VERSION } from './table.ts'
+import { API_VERSION, BETA_VERSION, type JobProgress } from './table.ts'
 
 export type Backup = KubeObject & { spec: BackupSpec; status?: BackupStatus }
 
@@ -16,6 +16,7 @@ export type BackupStatus = {
   backupCreationDateTime?: string
   tableArn?: string
   tableId?: string
+  progress?: JobProgress
 }
 
 export type ScheduledBackup = KubeObject & { spec: ScheduledBackupSpec; status?: ScheduledBackupStatus }
@@ -32,7 +33,7 @@ export type ScheduledBackupStatus = {
 
 export type RestoreRehearsal = KubeObject & {
   spec: RestoreRehearsalSpec
-  status?: Observed & { current?: RehearsalRun; last?: RehearsalResult }
+  status?: Observed & { current?: RehearsalRun; last?: RehearsalResult; progress?: JobProgress }
 }
 
 /** `table` is the name of the temporary Table, and `generation` that of the spec for which the run began. */

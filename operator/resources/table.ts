@@ -49,6 +49,9 @@ export type Storage = Member<'storage'>
 export const DEDICATED: Storage = { nodes: 3, size: '10Gi' }
 export const CENTRAL: Storage = { ...DEDICATED, central: true }
 
+/** How far a large backup, restore or import is. `summary` is the text of the printer column. */
+export type JobProgress = { percent: number; remainingSeconds?: number; summary: string; updateTime: string }
+
 export type TableStatus = {
   observedGeneration?: number
   conditions?: Condition[]
@@ -63,6 +66,7 @@ export type TableStatus = {
   latestStreamArn?: string
   indexes?: { name: string; status?: string; backfilling?: boolean; itemCount?: number; indexSizeBytes?: number }[]
   partitions?: number
+  progress?: JobProgress
   replicas?: { wanted: number; healthy: number; summary: string }
   zones?: string[]
   zoneSummary?: string

@@ -222,5 +222,5 @@ test('columns, short names, the category and scale', async t => {
   const all = await kubectl(['get', 'tavola', '-o', 'name'])
   for (const kind of ['table', 'backup', 'scheduledbackup']) t.regex(all.stdout, new RegExp(`${kind}.tavola.dev/`))
   t.regex((await kubectl(['get', 'tsb', 'listed'])).stdout, /NAME +SCHEDULE +TABLE +SUSPENDED +KEPT +LAST +AGE/)
-  t.regex((await kubectl(['get', 'tbk', 'listed'])).stdout, /NAME +STATUS +TABLE +SIZE +AGE/)
+  t.regex((await kubectl(['get', 'tbk', 'listed'])).stdout, /NAME +STATUS +TABLE +SIZE +AGE +PROGRESS/)
 })

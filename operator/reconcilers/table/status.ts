@@ -11,6 +11,7 @@ import {
   backupProblem,
   type ClusterState,
   clusterProblem,
+  fillingJob,
   keyProblem,
   liveNodes,
   logProblem,
@@ -21,6 +22,7 @@ import { API_VERSION, TABLES, type TableStatus } from '../../resources/table.ts'
 import { delayOf, type Finding, readiness, timeOf, withFindings } from '../../specs/conditions.ts'
 import { locationOf } from '../../specs/names.ts'
 import { poolKey } from '../../specs/pool.ts'
+import { progressOf } from '../../specs/progress.ts'
 import { unsupportedFields } from '../../specs/settings.ts'
 import { selectorOf } from '../../specs/storage.ts'
 import type { Context, Pause } from '../context.ts'
@@ -80,6 +82,9 @@ function statusOf(work: ReconcileState, context: Context, seen: Seen): TableStat
   const status: TableStatus = {
     ...((record || pause?.reason === 'NoAnswer') && kept(before)),
     ...(record && recordStatus(record, described, context.records.tableArn(work.key))),
+    ...(record?.status === 'CREATING' && {
+      progress: state ? progressOf(fillingJob(state, record.id), before.progress, seen.now) : before.progress,
+    }),
     observedGeneration: generation,
     tableName: name,
     tableId: work.tableId,

@@ -44,6 +44,7 @@ export class OperatorSetup {
   storage = STORAGE
   problems: ClusterState['problems'] = []
   partitions: ClusterState['partitions'] = []
+  tableJobs: ClusterState['tableJobs']
   /** Replicas of every table; undefined as long as the servers do not know them yet. */
   replicas: number | undefined = 3
   supervisor: Supervisor | undefined
@@ -135,6 +136,6 @@ export class OperatorSetup {
       const name = qualifiedName(JSON.parse(value) as TableRecord)
       return { name, pool: 'p', partitions: 1, replicas: { wanted: wanted!, healthy: wanted! } }
     })
-    return { nodes, tables, partitions: this.partitions, problems: this.problems }
+    return { nodes, tables, partitions: this.partitions, problems: this.problems, tableJobs: this.tableJobs }
   }
 }

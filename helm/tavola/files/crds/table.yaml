@@ -35,6 +35,7 @@ spec:
         - { name: Table, type: string, jsonPath: .status.tableName, priority: 1 }
         - { name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason', priority: 1 }
         - { name: Arn, type: string, jsonPath: .status.tableArn, priority: 1 }
+        - { name: Progress, type: string, jsonPath: .status.progress.summary, priority: 1 }
       schema: &schema
         openAPIV3Schema:
           description: A DynamoDB table and the storage pods that hold it.
@@ -1036,6 +1037,24 @@ spec:
                 partitions:
                   description: The current number of partitions.
                   type: integer
+                progress:
+                  description: How far a large restore or import is. It changes at most every 30 seconds.
+                  type: object
+                  properties:
+                    percent:
+                      description: The finished share, from 0 to 100.
+                      type: integer
+                    remainingSeconds:
+                      description: The time that the rest takes at the recent pace, if it is known.
+                      type: integer
+                      format: int64
+                    summary:
+                      description: Both figures as a short text, or what the job waits for.
+                      type: string
+                    updateTime:
+                      description: When the figures were taken.
+                      type: string
+                      format: date-time
                 replicas:
                   description: The replicas of the least healthy partition.
                   type: object
