@@ -3,6 +3,7 @@ import { bytes, dateTime } from '../model/format.ts'
 import { RequestButton } from '../ui/dialog.tsx'
 import { tableLink, useClient, useLoad } from '../ui/hooks.ts'
 import { Await, Card, Grid, PageHeader, State } from '../ui/layout.tsx'
+import { JobProgress } from './job-progress.tsx'
 import { NameField } from './table/fields.tsx'
 
 type Backup = {
@@ -54,7 +55,7 @@ export function Backups({ title, tableName: TableName }: { title: string; tableN
             columns={[
               ['Name', backup => backup.BackupName],
               ['Table', backup => backup.TableName],
-              ['State', backup => <State state={backup.BackupStatus} />],
+              ['State', backup => <BackupState backup={backup} />],
               ['Created', backup => dateTime(backup.BackupCreationDateTime)],
               ['Size', backup => bytes(backup.BackupSizeBytes ?? 0), 'right'],
               [
@@ -68,6 +69,15 @@ export function Backups({ title, tableName: TableName }: { title: string; tableN
         )}
       </Await>
     </Card>
+  )
+}
+
+function BackupState({ backup: { BackupArn, BackupStatus } }: { backup: Backup }) {
+  return (
+    <>
+      <State state={BackupStatus} />{' '}
+      {BackupStatus === 'CREATING' && <JobProgress label="In progress" path="/backup-progress" query={{ BackupArn }} />}
+    </>
   )
 }
 

@@ -1,4 +1,5 @@
 /** Imports from buckets. Each one creates a table. */
+import type { ComponentChildren } from 'preact'
 import { bytes, dateTime, number } from '../model/format.ts'
 import { createTableInput } from '../model/table-requests.ts'
 import type { FormValues } from '../model/types.ts'
@@ -6,6 +7,7 @@ import { Input, Row, Select } from '../ui/controls.tsx'
 import { RequestButton } from '../ui/dialog.tsx'
 import { tableLink, useClient, useLoad } from '../ui/hooks.ts'
 import { Await, Grid, PageHeader, State } from '../ui/layout.tsx'
+import { JobProgress } from './job-progress.tsx'
 import { KeyFields, NameField } from './table/fields.tsx'
 
 type Import = {
@@ -68,7 +70,14 @@ export function ImportsPage() {
                   ({ TableCreationParameters: { TableName } }) => <a href={tableLink(TableName)}>{TableName}</a>,
                 ],
                 ['Source', ({ S3BucketSource: source }) => `${source.S3Bucket}/${source.S3KeyPrefix ?? ''}`],
-                ['State', job => <JobState state={job.ImportStatus} failure={job.FailureMessage} />],
+                [
+                  'State',
+                  ({ ImportArn, ImportStatus, FailureMessage }) => (
+                    <JobState state={ImportStatus} failure={FailureMessage}>
+                      <JobProgress label="In progress" path="/import-progress" query={{ ImportArn }} />
+                    </JobState>
+                  ),
+                ],
                 ['Started', job => dateTime(job.StartTime)],
                 ['Read', job => bytes(job.ProcessedSizeBytes ?? 0), 'right'],
                 ['Items', job => number(job.ImportedItemCount ?? 0), 'right'],
@@ -110,10 +119,19 @@ export function BucketFields() {
   )
 }
 
-export function JobState({ state, failure, fraction }: { state: string; failure?: string; fraction?: number }) {
+/** The children are shown while the job is in progress. */
+export function JobState({
+  state,
+  failure,
+  children,
+}: {
+  state: string
+  failure?: string
+  children: ComponentChildren
+}) {
   return (
     <>
-      <State state={state} /> {state === 'IN_PROGRESS' && <progress aria-label="In progress" value={fraction} />}
+      <State state={state} /> {state === 'IN_PROGRESS' && children}
       {failure && <p class="wrap">{failure}</p>}
     </>
   )

@@ -8,6 +8,7 @@ import { KEY_TYPES } from '../../model/values.ts'
 import { tableLink, useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Empty, lazy, NavLink, PageTitle, State } from '../../ui/layout.tsx'
 import { resumed } from '../../ui/route.ts'
+import { JobProgress } from '../job-progress.tsx'
 
 /** `onChange` loads the table's description again. */
 export type TabProps = { table: Table; onChange(): void }
@@ -87,13 +88,17 @@ function Summary({ table }: { table: Table }) {
   )
 }
 
-function InProgress({ table: { RestoreSummary, TableStatus } }: { table: Table }) {
+function InProgress({ table: { RestoreSummary, TableName, TableStatus } }: { table: Table }) {
   const title = RestoreSummary
     ? `Restoring the data of ${dateTime(RestoreSummary.RestoreDateTime)}`
     : `${words(TableStatus)} the table`
   return (
     <Empty title={title} note="You can leave this page in the meantime.">
-      <progress aria-label={title} />
+      {TableStatus === 'CREATING' ? (
+        <JobProgress label={title} path="/table-progress" query={{ TableName }} />
+      ) : (
+        <progress aria-label={title} />
+      )}
     </Empty>
   )
 }

@@ -7,6 +7,7 @@ import { RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
 import { Backups, openRestoredTable } from '../backups.tsx'
+import { JobProgress } from '../job-progress.tsx'
 import { NameField } from './fields.tsx'
 import type { TabProps } from './page.tsx'
 
@@ -76,10 +77,12 @@ export function RecoveryTab({ table: { TableName } }: TabProps) {
         <Await loaded={recovery}>
           {latest => {
             const range = rangeOf(latest)
-            return range ? (
-              <Timeline tableName={TableName} {...range} />
-            ) : (
-              <p class="empty muted">{isOn ? 'The archive is being prepared…' : 'Recovery is off.'}</p>
+            if (range) return <Timeline tableName={TableName} {...range} />
+            return (
+              <p class="empty muted">
+                {isOn ? 'The archive is being prepared…' : 'Recovery is off.'}
+                {isOn && <JobProgress label="First snapshot" path="/recovery-progress" query={{ TableName }} />}
+              </p>
             )
           }}
         </Await>

@@ -9,9 +9,10 @@ import { useAction, useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card, Failure, Grid } from '../../ui/layout.tsx'
 import { BucketFields, EXPORT_FORMATS, JobState, SHOWN_JOBS } from '../imports.tsx'
 import { UploadButton } from '../items/upload-button.tsx'
+import { type Progress as ExportProgress, ProgressBar } from '../job-progress.tsx'
 import type { TabProps } from './page.tsx'
 
-type Export = {
+type Export = ExportProgress & {
   ExportArn: string
   ExportStatus: string
   S3Bucket: string
@@ -156,7 +157,9 @@ function Exports({ table }: { table: Table }) {
               [
                 'State',
                 job => (
-                  <JobState state={job.ExportStatus} failure={job.FailureMessage} fraction={fractionOf(job, table)} />
+                  <JobState state={job.ExportStatus} failure={job.FailureMessage}>
+                    <ProgressBar label="In progress" job={job} estimate={fractionOf(job, table)} />
+                  </JobState>
                 ),
               ],
               ['Started', job => dateTime(job.StartTime)],

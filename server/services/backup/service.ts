@@ -6,8 +6,8 @@ import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, perAccount, type Server, type StartedService } from '../../gateway/service.ts'
 import { convertImportedItem } from '../../gateway/shape/attribute-value.ts'
 import { jobMetrics } from '../../telemetry/node-metrics.ts'
-import { exportProgress } from './api/export-progress.ts'
 import * as operations from './api/operations.ts'
+import { progressPages } from './api/progress.ts'
 import { CopyTask } from './installations/copy-task.ts'
 import { backupServices } from './services.ts'
 
@@ -50,7 +50,7 @@ export async function backup(
   return {
     apis: [
       api({ protocol: DYNAMODB_JSON, operations: Object.values(operations), callOf }),
-      api({ protocol: TABLE_PAGES, operations: [exportProgress], callOf }),
+      api({ protocol: TABLE_PAGES, operations: progressPages(server.metadata), callOf }),
     ],
     controllerTasks: [runner, ...copying],
     metrics: [...jobMetrics(() => runner.jobs()), ...metrics],
