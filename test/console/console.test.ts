@@ -215,14 +215,13 @@ scenario('a table is imported from a bucket, changed and deleted', async t => {
 scenario('an export to a bucket shows its progress', async t => {
   const TableName = 'exported'
   const resumed = Promise.withResolvers<void>()
-  const { write } = DataFiles.prototype
-  let lines = 0
-  DataFiles.prototype.write = async function (line) {
-    if (++lines > 3) await resumed.promise
-    return write.call(this, line)
+  const { end } = DataFiles.prototype
+  DataFiles.prototype.end = async function () {
+    await resumed.promise
+    return end.call(this)
   }
   t.teardown(() => {
-    DataFiles.prototype.write = write
+    DataFiles.prototype.end = end
     resumed.resolve()
   })
   await mkdir(join(temp.path, 'exports'))
@@ -241,8 +240,8 @@ scenario('an export to a bucket shows its progress', async t => {
   await user.press('Export to a bucket')
   await user.fill({ Bucket: 'exports' })
   await user.confirm('Export')
-  await user.page.getByRole('row', { name: /In progress.* 3$/ }).waitFor()
-  t.is(await user.field('In progress').getAttribute('value'), '0.75')
+  await user.page.getByRole('row', { name: /In progress.* 4$/ }).waitFor()
+  t.is(await user.field('In progress').getAttribute('value'), '1')
   const { ExportArn } = (await db.listExports()).ExportSummaries![0]!
   t.is((await db.describeExport({ ExportArn })).ExportDescription!.ItemCount, undefined)
   resumed.resolve()
