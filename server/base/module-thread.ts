@@ -8,8 +8,8 @@ import { lowerThreadPriority } from './thread-priority.ts'
 const IDLE_MS = 10_000
 /** A thread's buffers are freed only by its own collector, which a small young generation makes run often. */
 const LIMITS = { maxYoungGenerationSizeMb: 12 }
-/** When cores are short, a request thread gets about 30 times the share of this one. */
-const NICENESS = 15
+/** When cores are short, a request thread gets about nine times the share of this one. */
+const NICENESS = 10
 
 type Options<Local> = ChannelOptions & {
   /** The functions that the thread may call. */
