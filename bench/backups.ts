@@ -1,19 +1,31 @@
 /**
  * `npm run bench -- backups` times a backup, a restore, a recovery base, an export and an import in a cluster with
  * signatures and encryption, beside 300 requests per second. It needs Linux, and a disk of ten times the largest table.
+ * The row `archive` follows the latest restorable time of a table with many busy partitions.
  */
 import { parseArgs } from 'node:util'
+import { timeArchive } from './backups/archives.ts'
 import { timeJobs } from './backups/jobs.ts'
-import { atLeast } from './options.ts'
+import { atLeast, choose } from './options.ts'
 import { unpin } from './process.ts'
 
 const { values } = parseArgs({
   options: {
     /** The sizes of the table. The first is restored into one partition. The second shows whether memory grows. */
     megabytes: { type: 'string', default: '450,2000' },
+    partitions: { type: 'string', default: '500' },
+    rows: { type: 'string' },
   },
 })
 
+async function jobs(): Promise<void> {
+  for (const size of values.megabytes.split(',')) console.log(await timeJobs(atLeast('--megabytes', size, 10)))
+}
+
+async function archive(): Promise<void> {
+  console.log(await timeArchive(atLeast('--partitions', values.partitions, 1)))
+}
+
 unpin()
-for (const size of values.megabytes.split(',')) console.log(await timeJobs(atLeast('--megabytes', size, 10)))
+for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, archive })))) await row()
 process.exit(0)

@@ -26,7 +26,7 @@ export type Site = {
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 
 export async function withSite<T>(
-  processes: { storageNodes: number; servers: number },
+  setup: { storageNodes: number; servers: number; environment?: Record<string, string> },
   work: (site: Site) => Promise<T>,
 ): Promise<T> {
   const [port, folder] = [await freePorts(60), await makeFolder()]
@@ -38,8 +38,9 @@ export async function withSite<T>(
     TAVOLA_ENCRYPTION_KEY_FILE: keyFile,
     TAVOLA_BACKUP_STORE: urlOf('store'),
     TAVOLA_BUCKETS: urlOf('buckets'),
+    ...setup.environment,
   }
-  const options = { port, folder, ...processes, environment, patienceMs: 180_000 }
+  const options = { port, folder, ...setup, environment, patienceMs: 180_000 }
   const cluster = await TavolaCluster.prepare(options, console.error)
   await cluster.start()
   const metadata = clusterMetadata(cluster.etcd.urls)

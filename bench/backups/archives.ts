@@ -1,0 +1,53 @@
+/** Follows the latest restorable time of a table with many partitions, all of which are written in every round. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { waitFor } from '../../test/helpers/wait.ts'
+import { ask } from '../client.ts'
+import { anyPlace, below, type Dataset, itemText, TABLE } from '../disk/dataset.ts'
+import { table } from '../report.ts'
+import { withSite } from '../splits/site.ts'
+import { type Request, Traffic } from '../splits/traffic.ts'
+import { createTable } from '../workload.ts'
+
+const RATE = 300
+const SAMPLES = 120
+const SAMPLE_MS = 1000
+const GOAL_SECONDS = 60
+const PATIENCE = { limitMs: 600_000, pauseMs: 500 }
+const DATASET: Dataset = { items: 1_000_000, bytes: 1000, perKey: 1, order: 'collections' }
+
+export function timeArchive(partitions: number): Promise<string> {
+  const environment = { TAVOLA_PARTITIONS: String(partitions) }
+  return withSite({ storageNodes: 3, servers: 2, environment }, async ({ port }) => {
+    const until = (operation: string, part: string) => {
+      const read = async () => String(await ask(port, operation, { TableName: TABLE }))
+      return waitFor(`${operation} shows ${part}`, read, text => text.includes(part), PATIENCE)
+    }
+    const lagSeconds = async () => {
+      const { ContinuousBackupsDescription } = JSON.parse(await until('DescribeContinuousBackups', 'LatestRestorable'))
+      return Date.now() / 1000 - ContinuousBackupsDescription.PointInTimeRecoveryDescription.LatestRestorableDateTime
+    }
+    await ask(port, 'CreateTable', createTable({ name: TABLE, ...DATASET }))
+    await until('DescribeTable', '"TableStatus":"ACTIVE"')
+    const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
+    await ask(port, 'UpdateContinuousBackups', { TableName: TABLE, PointInTimeRecoverySpecification })
+    await lagSeconds()
+
+    const traffic = new Traffic(port, put)
+    const running = traffic.atRate(RATE)
+    const lags: number[] = []
+    while (lags.length < SAMPLES) lags.push(await sleep(SAMPLE_MS).then(lagSeconds))
+    const { requests, seconds, failures } = traffic.takeWindow()
+    traffic.stop()
+    await running
+    lags.sort((a, b) => a - b)
+    const figures = [partitions, requests / seconds, failures, lags[SAMPLES / 2]!, lags.at(-1)!].map(n => n.toFixed(0))
+    return table(
+      ['archived partitions', 'writes/s', 'failed', 'median lag s', 'longest lag s', 'goal'],
+      [[...figures, lags.at(-1)! > GOAL_SECONDS ? 'MISSED' : 'met']],
+    )
+  })
+}
+
+function put(): Request {
+  return ['PutItem', `{"TableName":"${TABLE}","Item":${itemText(DATASET, ...anyPlace(DATASET), below(1e6))}}`]
+}
