@@ -2,23 +2,29 @@
 
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { abortedWhen } from '../../../server/base/signal.ts'
+import { abortedWhen, NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
 import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
 import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
 import type { ArchiveRecord } from '../../../server/services/backup/records.ts'
+import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
 export const DAYS = 2
 export const realm = { account: '123456789012', region: 'r' }
 
-export async function archived({ tellsEnds = false } = {}) {
+const isBase = ({ key }: { key: string }) => key.startsWith('base/')
+
+type Options = { tellsEnds?: boolean; sharing?(metadata: Metadata): Sharing }
+
+export async function archived({ tellsEnds = false, sharing }: Options = {}) {
   const world = await given(true)
   const journal = new EndJournal(world.clock)
   const host = {
@@ -31,6 +37,7 @@ export async function archived({ tellsEnds = false } = {}) {
   const objects = new MemoryObjectStore()
   const deps = {
     ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, random: systemRandom, realm },
+    sharing: sharing?.(metadata),
     tables: {
       list: () => [...tables.keys()],
       find: (name: string) => tables.get(name),
@@ -44,8 +51,10 @@ export async function archived({ tellsEnds = false } = {}) {
   const round = async (stopped = () => false) => {
     elapsed += 1_000_000
     world.clock.monotonic = () => elapsed
-    for (const task of await job.tasks()) await task.run(abortedWhen(stopped), () => {})
+    for (const task of await job.tasks()) if (!isBase(task)) await task.run(abortedWhen(stopped), () => {})
   }
+  /** Starts the bases that are shared jobs. */
+  const bases = async () => (await job.tasks()).filter(isBase).map(task => task.run(NEVER_ABORTED, () => {}))
   const record = async () => {
     const [entry] = await metadata.list(ARCHIVES)
     return JSON.parse(entry!.value) as ArchiveRecord
@@ -55,7 +64,7 @@ export async function archived({ tellsEnds = false } = {}) {
       await textsAt(await momentOfArchive({ metadata, objects }, { tableId: table.id, archive: 'archive-1' }, time))
     ).sort()
   const names = async () => (await all(objects.list(''))).map(({ name }) => name)
-  return { ...world, tables, metadata, objects, round, restart, record, at, names }
+  return { ...world, tables, metadata, objects, round, bases, restart, record, at, names }
 }
 
 /** Runs rounds with writes between them, and returns the table's rows at each time. */

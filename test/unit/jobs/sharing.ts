@@ -1,0 +1,53 @@
+/** A controller and API servers that share jobs through one metadata store, with short pauses. */
+import type { ExecutionContext } from 'ava'
+import { type Clock, systemClock } from '../../../server/base/clock.ts'
+import { silent } from '../../../server/base/logger.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { PartWorker } from '../../../server/cluster/jobs/shared/part-worker.ts'
+import type { PartWork } from '../../../server/cluster/jobs/shared/records.ts'
+import { SharedJobs } from '../../../server/cluster/jobs/shared/shared-jobs.ts'
+import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
+import { RUNNERS } from '../../../server/ports/metadata/keys.ts'
+import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
+import { JOB_ERRORS } from '../../../server/services/backup/sharing/errors.ts'
+
+/** `skipped` is added to the monotonic time. */
+export function quickClock(): Clock & { skipped: number } {
+  const clock = {
+    ...systemClock,
+    skipped: 0,
+    monotonic: () => performance.now() + clock.skipped,
+    after(ms: number, task: () => void) {
+      const timer = setTimeout(task, Math.min(ms, 5))
+      return () => clearTimeout(timer)
+    },
+  }
+  return clock
+}
+
+export function sharedJobs(metadata: Metadata, clock: Clock): SharedJobs {
+  return new SharedJobs({
+    metadata,
+    clock,
+    random: systemRandom,
+    errorClasses: JOB_ERRORS,
+    startWorker: async () => {},
+  })
+}
+
+/** Starts a server that does `work` for every step, and returns its lease. */
+export async function startServer(t: ExecutionContext, metadata: Metadata, work: PartWork, isController = false) {
+  const lease = await metadata.lease()
+  const value = JSON.stringify({ protocol: PROTOCOL })
+  await metadata.commit({ guards: [], puts: [{ key: RUNNERS + lease.id, value, lease }] })
+  const leaseKeeper = {
+    get lease() {
+      return lease.lost.aborted ? undefined : lease
+    },
+  }
+  const deps = { metadata, leaseKeeper, clock: quickClock(), logger: silent, errorClasses: JOB_ERRORS }
+  const worker = new PartWorker({ ...deps, isController: () => isController, workOf: () => work })
+  await worker.start()
+  t.teardown(() => worker.stop())
+  return lease
+}
