@@ -7,6 +7,7 @@ import { withTimeout } from '../../base/timeout.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
 import type { AdminConfig, RecoverConfig, UsageConfig } from './admin-commands.ts'
+import { tuneCollector } from './collector.ts'
 import { type Config, readConfig } from './config.ts'
 import { consoleGreeting, firstRequest } from './first-request.ts'
 import { createLogger, logProcessEvents } from './logger.ts'
@@ -31,6 +32,7 @@ export async function run(argv: string[]): Promise<void> {
       return
     }
     if (isAdmin(config)) return await runAdminCommand(config, logger)
+    tuneCollector()
     let node: RunningNode | undefined
     endOnSignals(() => node, logger)
     if (config.role === 'embedded' && config.forTests)

@@ -1,0 +1,17 @@
+/**
+ * Keeps short-lived buffers from causing full garbage collections. V8 13 counts new buffers against the limit of the old
+ * generation, which can lie only a few megabytes above a small heap, and frees them in a minor collection only at 128 MB
+ * (nodejs/node#61967). A process that passes 10 MB per second on then stops for a full collection every second or two.
+ */
+import { setFlagsFromString } from 'node:v8'
+
+/** V8 reads these flags whenever it decides on a collection, so they work after its start, and for all threads. */
+export function tuneCollector(): void {
+  // The heap may double between full collections. By itself, V8 chooses a factor between 1.1 and 4.
+  setFlagsFromString('--heap-growing-percent=100')
+  // Other versions may lack the following flags, and would then print an error.
+  if (!process.versions.v8.startsWith('13.')) return
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+  // A minor collection starts when new buffers have four times this size.
+  setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')
+}
