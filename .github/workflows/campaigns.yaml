@@ -22,6 +22,7 @@ jobs:
           - campaign -- streams
           - campaign -- triggers
           - campaign -- copies
+          - campaign -- backups
           - campaign -- bulk
           - campaign -- moving
           - campaign -- markers
@@ -38,6 +39,7 @@ jobs:
           - campaign -- kcl
           - campaign -- growth
           - campaign -- soak
+          - campaign -- backups --s3
           - campaign -- bulk --cluster
           - campaign -- triggers --cluster
           - campaign -- faults --log etcd
