@@ -30,9 +30,9 @@ async function opened(t: ExecutionContext) {
  * Leaves one row before the deleted keys, like a job that is stuck, and one after them. With several commits, RocksDB's
  * own compactions would remove an unknown part of them.
  */
-async function runQueue(database: Database): Promise<string[]> {
-  const left = [keyOf(0), keyOf(DELETED + 1)]
-  const deletes = Array.from({ length: DELETED }, (_, at): Change => [keyOf(at + 1), null])
+async function runQueue(database: Database, deleted = DELETED): Promise<string[]> {
+  const left = [keyOf(0), keyOf(deleted + 1)]
+  const deletes = Array.from({ length: deleted }, (_, at): Change => [keyOf(at + 1), null])
   await database.write([...left.map((key): Change => [key, VALUE]), ...deletes])
   return left
 }
@@ -75,12 +75,13 @@ test.serial(
   'after a restart, a slow range is noticed, leaves the request thread, and has its span compacted',
   async t => {
     const { database: before, open, bytesOf } = await opened(t)
-    const left = await runQueue(before)
+    // Two ranges must waste 10 ms. On a fast machine, they pass 60,000 deleted keys in about that time.
+    const left = await runQueue(before, 4 * DELETED)
     await before.checkpoint()
     await before.close()
     const database = await open()
     t.false(database.hasSlowSpan)
-    // Backwards, the deleted keys take long even on a fast machine.
+    // Deleted keys take longer backwards.
     const backwards = { ...QUEUE, reverse: true }
     t.deepEqual(keysIn(database, backwards), left.toReversed())
     t.is((await readAhead(database, backwards))?.rows.length, 2)
