@@ -1,5 +1,5 @@
 /** The parts of `GET /admin/cluster` that the operator uses. */
-import { REPLICATION_REASONS } from '../../server/cluster/controller/problem-reasons.ts'
+import { type ProblemReason, reasonOf } from '../../server/cluster/state/problems/reasons.ts'
 
 export type NodeState = {
   name: string
@@ -85,32 +85,23 @@ export function backupJob({ tableJobs = [] }: ClusterState, arn: string): TableJ
   return tableJobs.find(({ job, id }) => job === 'backup' && id.endsWith(end))
 }
 
-const BACKUP_REASONS = ['BackupStoreUnavailable', 'BackupFailed', 'ArchiveLate', 'ArchiveGap']
-/** With these problems no write succeeds, even while all partitions have a leader. */
-const OUTAGE_REASONS = ['EtcdUnavailable', 'NatsUnavailable']
-const CLUSTER_REASONS = [
-  ...OUTAGE_REASONS,
-  ...['EtcdMemberDown', 'NatsServerDown', 'LogUnreachable', 'ProcessStarved', 'LogSyncSlow', 'FileSyncSlow'],
-  ...['DiskFull', 'NatsFull', 'EtcdFull', 'LogHeld', 'NatsAlmostFull', 'EtcdAlmostFull'],
-]
-
 type Problem = { reason: string; message: string }
 
 /** Returns a problem with the backup store or with the backups of this table, if there is one. */
 export function backupProblem(state: ClusterState, name: string): Problem | undefined {
-  return problemOf(state.problems, name, BACKUP_REASONS)
+  return problemOf(state.problems, name, reason => reasonOf(reason)?.concerns === 'backups')
 }
 
 /** Returns the problem of a table that refuses requests because its encryption key is inaccessible. */
 export function keyProblem(state: ClusterState, name: string): Problem | undefined {
   // At a lower level, the problem concerns the backups of a deleted table.
   const outages = state.problems.filter(({ level }) => level === 'down')
-  return problemOf(outages, name, ['EncryptionKeyInaccessible'])
+  return problemOf(outages, name, only('EncryptionKeyInaccessible'))
 }
 
 /** Returns the problem of a table that takes no writes because its logs are lost. */
 export function logProblem(state: ClusterState, name: string): Problem | undefined {
-  return problemOf(state.problems, name, ['LogLost'])
+  return problemOf(state.problems, name, only('LogLost'))
 }
 
 /** Returns the most severe problem of the parts that all tables share, or of this table's pool. */
@@ -124,25 +115,38 @@ export function clusterProblem(
     ({ reason = '', causedBy, table = name, nodes = [] }) =>
       (!causedBy || reason === 'LogHeld') &&
       table === name &&
-      CLUSTER_REASONS.includes(reason) &&
+      reasonOf(reason)?.concerns === 'cluster' &&
       (nodes.length === 0 || nodes.some(isInPool)),
   )
   if (!found) return undefined
   const { reason = '', level, what, doing } = found
-  return { reason, message: `${what}; ${doing}`, isDown: level === 'down', isOutage: OUTAGE_REASONS.includes(reason) }
+  return {
+    reason,
+    message: `${what}; ${doing}`,
+    isDown: level === 'down',
+    isOutage: reasonOf(reason)?.effect === 'outage',
+  }
 }
 
 /** Returns the problem of an installation whose API servers accept requests without a valid key. */
 export function authenticationProblem(state: ClusterState, name: string): Problem | undefined {
-  return problemOf(state.problems, name, ['AuthenticationNotRequired'])
+  return problemOf(state.problems, name, only('AuthenticationNotRequired'))
 }
 
 /** Returns the most severe problem of a global table. */
 export function replicationProblem(state: ClusterState, name: string): Problem | undefined {
-  return problemOf(state.problems, name, REPLICATION_REASONS)
+  return problemOf(state.problems, name, reason => reasonOf(reason)?.concerns === 'replication')
 }
 
-function problemOf(problems: ClusterState['problems'], name: string, reasons: readonly string[]): Problem | undefined {
-  const found = problems.find(({ reason = '', table = name }) => table === name && reasons.includes(reason))
+function only(wanted: ProblemReason): (reason: string) => boolean {
+  return reason => reason === wanted
+}
+
+function problemOf(
+  problems: ClusterState['problems'],
+  name: string,
+  isWanted: (reason: string) => boolean,
+): Problem | undefined {
+  const found = problems.find(({ reason = '', table = name }) => table === name && isWanted(reason))
   return found && { reason: found.reason!, message: `${found.what}; ${found.doing}` }
 }

@@ -1,5 +1,6 @@
 /** The custom resource Table, as crds/table.yaml has it. */
 
+import type { SimpleField } from '../../server/data/model/simple-settings.ts'
 import type { Kind } from '../kube/kinds.ts'
 import type { Condition, KubeObject } from '../kube/objects.ts'
 import type { TableSpec } from './specs.ts'
@@ -20,8 +21,7 @@ export type Settings = Pick<
   | 'provisionedThroughput'
   | 'onDemandThroughput'
   | 'warmThroughput'
-  | 'tableClass'
-  | 'deletionProtectionEnabled'
+  | SimpleField
   | 'streamSpecification'
   | 'sseSpecification'
   | 'timeToLive'

@@ -1,4 +1,5 @@
 /** Converts a table's settings to fields of a spec. Pure. */
+import { SIMPLE_SETTINGS } from '../../server/data/model/simple-settings.ts'
 import type { GlobalIndexRecord, KeySchemaElement, TableRecord } from '../../server/data/model/table.ts'
 import type { GlobalIndex, KeyElement, TableSpec, VectorIndex } from '../resources/table.ts'
 import { resourceNameOf } from './names.ts'
@@ -58,6 +59,8 @@ export function specOfRecord(record: TableRecord, pool: string, partitions: numb
 /** Fields that have their default value are removed. */
 function patchOf(setting: Setting, actual: Normal): SpecPatch {
   const { billing, stream, encryption, timeToLive, tags, policy, recovery } = actual
+  const simple = SIMPLE_SETTINGS.find(({ name }) => name === setting)
+  if (simple) return { [simple.field]: actual[simple.name] === simple.initial ? null : actual[simple.name] }
   switch (setting) {
     case 'billing':
       return billing.mode === 'PROVISIONED'
@@ -71,10 +74,6 @@ function patchOf(setting: Setting, actual: Normal): SpecPatch {
             provisionedThroughput: null,
             onDemandThroughput: limitsOf(billing.ceilings),
           }
-    case 'tableClass':
-      return { tableClass: actual.tableClass === 'STANDARD' ? null : 'STANDARD_INFREQUENT_ACCESS' }
-    case 'deletionProtection':
-      return { deletionProtectionEnabled: actual.deletionProtection || null }
     case 'stream':
       return { streamSpecification: stream === null ? null : { streamEnabled: true, streamViewType: stream } }
     case 'encryption':

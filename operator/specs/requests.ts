@@ -1,4 +1,5 @@
 /** Builds the DynamoDB requests for a Table. Pure. */
+import { requestOfValues, SIMPLE_SETTINGS } from '../../server/data/model/simple-settings.ts'
 import { type GlobalIndex, type RestoreFrom, type Table, tableNameOf, type VectorIndex } from '../resources/table.ts'
 import type { IndexSetting, Normal, Setting } from './settings.ts'
 
@@ -8,7 +9,7 @@ export type ApiCall = { operation: string; input: { [member: string]: unknown } 
 /** Returns the CreateTable request. Settings that it cannot carry are applied afterwards. */
 export function createCall(table: Table, desired: Normal): ApiCall {
   const { spec } = table
-  const { stream, encryption, tags, policy, tableClass, deletionProtection } = desired
+  const { stream, encryption, tags, policy } = desired
   const input = {
     ...definition(table, desired),
     LocalSecondaryIndexes: spec.localSecondaryIndexes?.map(index => upper(index)),
@@ -16,8 +17,7 @@ export function createCall(table: Table, desired: Normal): ApiCall {
     SSESpecification: encryption ? encryptionOf(encryption.key) : undefined,
     Tags: tags.length > 0 ? tags.map(([Key, Value]) => ({ Key, Value })) : undefined,
     ResourcePolicy: policy ?? undefined,
-    TableClass: tableClass === 'STANDARD' ? undefined : tableClass,
-    DeletionProtectionEnabled: deletionProtection || undefined,
+    ...requestOfValues(desired),
     WarmThroughput: spec.warmThroughput && upper(spec.warmThroughput),
   }
   return { operation: 'CreateTable', input }
@@ -75,13 +75,11 @@ export function changeCalls(table: Table, arn: string, setting: Setting, desired
   const TableName = tableNameOf(table)
   const update = (input: object): ApiCall => ({ operation: 'UpdateTable', input: { TableName, ...input } })
   if (setting.startsWith('index:')) return [update(indexChange(table, setting.slice('index:'.length), desired, actual))]
+  const simple = SIMPLE_SETTINGS.find(({ name }) => name === setting)
+  if (simple) return [update({ [simple.member]: desired[simple.name] })]
   switch (setting) {
     case 'billing':
       return [update(billingChange(desired, actual))]
-    case 'tableClass':
-      return [update({ TableClass: desired.tableClass })]
-    case 'deletionProtection':
-      return [update({ DeletionProtectionEnabled: desired.deletionProtection })]
     case 'encryption':
       return [
         update({ SSESpecification: desired.encryption ? encryptionOf(desired.encryption.key) : { Enabled: false } }),

@@ -6,6 +6,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import { keyArn } from '../../server/data/model/key-arn.ts'
 import type { StreamViewType } from '../../server/data/model/schema.ts'
+import {
+  collect,
+  INITIAL_VALUES,
+  SIMPLE_SETTINGS,
+  type SimpleValues,
+  valuesOfRecord,
+} from '../../server/data/model/simple-settings.ts'
 import type { GlobalIndexRecord, ProvisionedThroughput, TableRecord } from '../../server/data/model/table.ts'
 import { canonicalPolicy } from '../../server/gateway/permissions/policy-document.ts'
 import type { GlobalIndex, KeyElement, TableSpec, VectorIndex } from '../resources/table.ts'
@@ -26,10 +33,8 @@ export type IndexSetting = {
 }
 
 /** Null means disabled. Each global or vector index is a separate setting named `index:NAME`. */
-export type Normal = {
+export type Normal = SimpleValues & {
   billing: Billing
-  tableClass: string
-  deletionProtection: boolean
   stream: StreamViewType | null
   encryption: { key: string | null } | null
   timeToLive: string | null
@@ -49,8 +54,7 @@ const RECOVERY_DAYS = 35
 /** The values of settings that a spec omits. */
 const DEFAULTS: Normal = {
   billing: { mode: 'PAY_PER_REQUEST', ceilings: NO_CEILINGS },
-  tableClass: 'STANDARD',
-  deletionProtection: false,
+  ...INITIAL_VALUES,
   stream: null,
   encryption: null,
   timeToLive: null,
@@ -64,8 +68,10 @@ const DEFAULTS: Normal = {
 export function desiredSettings(spec: TableSpec): { normal: Normal; given: Set<Setting> } {
   const said: Partial<Normal> = {}
   if (spec.billingMode ?? spec.provisionedThroughput ?? spec.onDemandThroughput) said.billing = desiredBilling(spec)
-  if (spec.tableClass) said.tableClass = spec.tableClass
-  if (spec.deletionProtectionEnabled !== undefined) said.deletionProtection = spec.deletionProtectionEnabled
+  Object.assign(
+    said,
+    collect(SIMPLE_SETTINGS, 'name', ({ field }) => spec[field]),
+  )
   const { streamSpecification: stream, sseSpecification: sse, timeToLive, continuousBackups: backups } = spec
   if (stream) said.stream = stream.streamEnabled ? (stream.streamViewType ?? null) : null
   if (sse) said.encryption = sse.enabled ? { key: sse.kmsMasterKeyID ?? null } : null
@@ -87,8 +93,7 @@ export function actualSettings(record: TableRecord): Normal {
   const { read, write } = record.throughput
   const normal: Normal = {
     billing: mode === 'PROVISIONED' ? { mode, read, write } : { mode, ceilings: ceilings(limits) },
-    tableClass: record.tableClass?.class ?? 'STANDARD',
-    deletionProtection: record.deletionProtection,
+    ...valuesOfRecord(record),
     stream: record.stream?.viewType ?? null,
     encryption: record.sse ? { key: record.sse.keyArn } : null,
     timeToLive: timeToLive?.enabled ? timeToLive.attribute : null,

@@ -1,6 +1,7 @@
-/** Generates alerts.md from the chart's Prometheus rules. */
+/** Generates the Prometheus rules of the status's problems from their declarations, and alerts.md from all rules. */
 import { readFileSync } from 'node:fs'
-import { parse } from 'yaml'
+import { parse, stringify } from 'yaml'
+import { PROBLEM_REASONS, type ProblemReason, REASONS, reasonOf } from '../../server/cluster/state/problems/reasons.ts'
 
 type Rule = {
   alert: string
@@ -13,12 +14,28 @@ type Rule = {
 const INTRODUCTION = `# Alerts
 
 The chart installs these Prometheus alerts with \`monitoring.rules.enabled=true\`. Outside Kubernetes, load
-\`helm/tavola/rules/tavola.yaml\` and name the scrape job \`tavola\`. [Monitoring](../operate/monitoring.md) describes the metrics.
+\`helm/tavola/rules/tavola.yaml\` and name the scrape job \`tavola\`. They use these [metrics](metrics.md).
 \`npm run docs\` generates this page from the rules. Set \`monitoring.rules.runbookUrl\` to its address to link the alerts.`
 
+const GENERATED = '      # The following alerts are generated from server/cluster/state/problems/.\n'
+
+export const RULES = new URL('../../helm/tavola/rules/tavola.yaml', import.meta.url)
+
+/** Returns the chart's file of rules with a new generated part. */
+export function alertRules(): string {
+  const [written] = readFileSync(RULES, 'utf8').split(GENERATED)
+  const generated = stringify(PROBLEM_REASONS.map(ruleOf), { lineWidth: 114 })
+  return written + GENERATED + generated.replaceAll(/^(?=.)/gm, '      ')
+}
+
+function ruleOf(problem: ProblemReason): Rule {
+  const { alert, summary, action } = REASONS[problem]
+  const { name = `Tavola${problem}`, expr = `max(tavola_problems{reason="${problem}"}) > 0`, severity } = alert
+  return { alert: name, expr, for: alert.for, labels: { severity }, annotations: { problem, summary, action } }
+}
+
 export function alertsPage(): string {
-  const text = readFileSync(new URL('../../helm/tavola/rules/tavola.yaml', import.meta.url), 'utf8')
-  const { groups } = parse(text) as { groups: { rules: Rule[] }[] }
+  const { groups } = parse(alertRules()) as { groups: { rules: Rule[] }[] }
   return `${[INTRODUCTION, ...groups.flatMap(({ rules }) => rules.flatMap(section))].join('\n\n')}\n`
 }
 
@@ -28,8 +45,13 @@ function section({ alert, expr, for: duration, labels, annotations }: Rule): str
     `## ${alert}`,
     wrap(`${summary} Severity: ${labels.severity}${duration ? `, after ${duration}` : ''}.`),
     ['```promql', wrap(expr), '```'].join('\n'),
-    wrap(annotations.action + (annotations.problem ? ` The status reports it as \`${annotations.problem}\`.` : '')),
+    wrap(annotations.action + (annotations.problem ? ` ${reportOf(annotations.problem)}` : '')),
   ]
+}
+
+function reportOf(problem: string): string {
+  const condition = reasonOf(problem)?.reportedWhen
+  return `The status reports it as \`${problem}\`${condition ? ` when ${condition}` : ''}.`
 }
 
 function wrap(text: string): string {

@@ -1,5 +1,6 @@
-/** Generates the lists of operations, options, metrics and metadata keys from their definitions. */
+/** Generates the lists of operations, options, settings, metrics and metadata keys from their definitions. */
 
+import { SIMPLE_SETTINGS } from '../../server/data/model/simple-settings.ts'
 import { accessMetrics } from '../../server/main/api/access.ts'
 import { METADATA_KEYS } from '../../server/ports/metadata/keys.ts'
 import { replicationMetrics } from '../../server/services/global-tables/metrics.ts'
@@ -31,7 +32,8 @@ const END = '<!-- End of the generated part. -->'
 export const REFERENCE_PAGES: [URL, () => string][] = [
   [new URL('../../docs/reference/api.md', import.meta.url), operationTable],
   [new URL('../../docs/reference/configuration.md', import.meta.url), optionTables],
-  [new URL('../../docs/operate/monitoring.md', import.meta.url), metricTables],
+  [new URL('../../docs/reference/resources.md', import.meta.url), settingTable],
+  [new URL('../../docs/reference/metrics.md', import.meta.url), metricTables],
   [new URL('../../docs/internals/metadata.md', import.meta.url), keyTable],
 ]
 
@@ -44,6 +46,13 @@ function operationTable(): string {
   const operationRow = ({ name, state, limits = '', differences = '' }: OperationRow) =>
     row([name, state, limits, differences])
   return table(['Operation', 'State', 'Limits', 'Differences'], OPERATIONS.map(operationRow))
+}
+
+function settingTable(): string {
+  const rows = SIMPLE_SETTINGS.map(({ field, member, meaning, initial }) =>
+    row([`\`${field}\``, `\`${member}\``, meaning, `\`${initial}\``]),
+  )
+  return table(['Field', 'In the API', 'Meaning', 'Default'], rows)
 }
 
 function metricTables(): string {

@@ -1,5 +1,5 @@
 /** Exports the problems of the cluster status, so that each can have an alert. */
-import type { Problem } from '../cluster/controller/problem-reasons.ts'
+import type { Problem } from '../cluster/state/problems/problem.ts'
 import type { Definition } from './definition.ts'
 
 export type ProblemSource = { isController(): boolean; problems(): Promise<Problem[]> }

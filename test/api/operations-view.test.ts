@@ -154,7 +154,7 @@ test('the dashboard', t => {
 })
 
 test('the documentation names every metric, with its type and labels', t => {
-  const rows = [...read('docs/operate/monitoring.md').matchAll(/^\| `(\w+)` \| (\w+) \| ([\w, ]*) ?\|/gm)]
+  const rows = [...read('docs/reference/metrics.md').matchAll(/^\| `(\w+)` \| (\w+) \| ([\w, ]*) ?\|/gm)]
   const documented = new Map(
     rows.map(([, name, type, labels]) => [name!, `${type} ${sorted(labels!.trim().split(', '))}`]),
   )

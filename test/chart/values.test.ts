@@ -7,8 +7,8 @@ import { parse } from 'yaml'
 import { podSettingsOf } from '../../operator/specs/pod-settings.ts'
 import { poolOf } from '../../operator/specs/pool.ts'
 import { storageManifests } from '../../operator/specs/storage.ts'
-import { alertsPage } from '../../scripts/docs/alerts.ts'
-import { PROBLEM_REASONS } from '../../server/cluster/controller/problem-reasons.ts'
+import { alertRules, alertsPage, RULES } from '../../scripts/docs/alerts.ts'
+import { PROBLEM_REASONS } from '../../server/cluster/state/problems/reasons.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { POOL_DEFAULTS, STORAGE } from '../unit/operator/tables.ts'
 import { CHART, helm, type Manifest, manifestsOf, OWN_SECRETS, only, render } from './chart.ts'
@@ -469,4 +469,5 @@ test('every field of the custom resources has a description', t => {
 
 test('docs/reference/alerts.md matches the rules', t => {
   t.is(readFileSync(join(CHART, '../../docs/reference/alerts.md'), 'utf8'), alertsPage())
+  t.is(readFileSync(RULES, 'utf8'), alertRules())
 })

@@ -1,16 +1,29 @@
 /**
- * Derives the types of the resources' specs from their definitions. Running this file writes them, and copies the
- * definitions into the chart.
+ * Derives the Table's fields for simple settings from their declarations, and the types of the resources' specs from their
+ * definitions. Running this file writes both, and copies the definitions into the chart.
  */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { compile, type JSONSchema } from 'json-schema-to-typescript'
-import { parse } from 'yaml'
+import { parse, stringify } from 'yaml'
+import { collect, SIMPLE_SETTINGS } from '../../server/data/model/simple-settings.ts'
 
 export const DEFINITIONS = new URL('../../crds/', import.meta.url)
 export const CHART_DEFINITIONS = new URL('../../helm/tavola/files/crds/', import.meta.url)
 export const SPEC_TYPES = new URL('../../operator/resources/specs.ts', import.meta.url)
 
 const OPTIONS = { bannerComment: '', additionalProperties: false, style: { semi: false, singleQuote: true } }
+
+export const TABLE_DEFINITION = new URL('table.yaml', DEFINITIONS)
+
+export function tableDefinition(): string {
+  const fields = collect(SIMPLE_SETTINGS, 'field', ({ meaning, values }) => {
+    return { description: meaning, type: values ? 'string' : 'boolean', enum: values }
+  })
+  return readFileSync(TABLE_DEFINITION, 'utf8').replace(
+    /^(( +)# Generated from the simple settings\.\n)[\s\S]*?(?=^ +# End of the generated part)/m,
+    (_, first, indent) => first + stringify(fields, { lineWidth: 0 }).replaceAll(/^(?=.)/gm, indent),
+  )
+}
 
 export async function specTypes(): Promise<string> {
   const parts = ['/** Generated from crds/ by `node test/helpers/resource-types.ts`. */\n']
@@ -37,6 +50,7 @@ function received(schema: JSONSchema): JSONSchema {
 }
 
 if (import.meta.main) {
+  writeFileSync(TABLE_DEFINITION, tableDefinition())
   writeFileSync(SPEC_TYPES, await specTypes())
   cpSync(DEFINITIONS, CHART_DEFINITIONS, { recursive: true })
 }

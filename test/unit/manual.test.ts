@@ -141,7 +141,7 @@ test('every example of a resource has only fields of its definition', t => {
 })
 
 test('every metric and alert exists', t => {
-  const metrics = matchesIn(textOf('docs/operate/monitoring.md'), /^\| `(tavola_\w+)`/gm)
+  const metrics = matchesIn(textOf('docs/reference/metrics.md'), /^\| `(tavola_\w+)`/gm)
   const alerts = matchesIn(textOf('helm/tavola/rules/tavola.yaml'), /alert: (\w+)/g)
   const named = WRITTEN_PAGES.flatMap(page => matchesIn(textOf(page), /\b(tavola_\w+|Tavola[A-Z]\w+)/g))
   // The last name is the ID of a policy's statement.

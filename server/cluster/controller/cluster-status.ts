@@ -1,12 +1,12 @@
 /** Builds the cluster status for `tavola status` and the operator. Its JSON form is a public interface. */
 
 import { qualifiedName } from '../../data/model/account.ts'
+import type { Problem } from '../state/problems/problem.ts'
 import { type ControllerRecord, holdersOf, type MoveReason } from '../state/records.ts'
 import { isHealthy, type ReplicaReport, type Reports } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
 import type { JobSummary, SharedJobKind } from '../state/shared-jobs.ts'
 import type { Diagnosis, Tolerance } from './diagnosis.ts'
-import type { Problem } from './problem-reasons.ts'
 import type { QuorumStatus } from './quorum-status.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './rebalance/cluster-view.ts'
 import { problemsOf } from './rebalance/problems.ts'

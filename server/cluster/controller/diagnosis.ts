@@ -1,5 +1,6 @@
 /** Condenses the status into the few lines that the command and the console show first. */
-import type { Problem, ProblemReason } from './problem-reasons.ts'
+import type { Problem } from '../state/problems/problem.ts'
+import { reasonOf } from '../state/problems/reasons.ts'
 
 /** How many more members of one part of the installation may fail without an outage. It is null if that is unknown. */
 export type Tolerance = { of: string; failures: number | null }
@@ -10,7 +11,6 @@ export type Diagnosis = { headline: string; findings: Finding[]; tolerance?: str
 
 /** More problems of one kind are counted instead of listed. */
 const LISTED = 3
-const SLOWING: ProblemReason[] = ['ProcessStarved', 'LogSyncSlow', 'FileSyncSlow', 'NodeUnresponsive', 'LogUnreachable']
 
 /** `problems` is the result of `withCauses`. `listed` limits the problems of each kind. */
 export function diagnosisOf(problems: Problem[], tolerances: Tolerance[] = [], listed = LISTED): Diagnosis {
@@ -45,7 +45,7 @@ function headlineOf(problems: Problem[]): string {
   if (!worst) return 'Healthy: no problems'
   if (worst.level === 'down') return 'Unavailable: some requests fail'
   if (worst.level === 'note') return 'Healthy: all requests are served'
-  return problems.some(({ reason }) => SLOWING.includes(reason))
+  return problems.some(({ reason }) => reasonOf(reason)?.effect === 'delay')
     ? 'Degraded: requests may be slow or time out'
     : 'Degraded: all requests are served, but fault tolerance is reduced'
 }

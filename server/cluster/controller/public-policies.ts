@@ -3,7 +3,7 @@
 import { qualifiedName } from '../../data/model/account.ts'
 import type { ResourcePolicy, TableRecord } from '../../data/model/table.ts'
 import { isPublicPolicy } from '../../data/policy/public-access.ts'
-import type { Problem } from './problem-reasons.ts'
+import type { Problem } from '../state/problems/problem.ts'
 
 export function publicPolicyProblems(tables: Iterable<TableRecord | undefined>): Problem[] {
   return [...new Set(tables)].flatMap(table => {

@@ -3,10 +3,10 @@
 import type { Clock } from '../../base/clock.ts'
 import { isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
+import type { Problem } from '../state/problems/problem.ts'
 import { isKnownTo } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 import type { Reporters, Store } from '../state/replica-reports.ts'
-import type { Problem } from './problem-reasons.ts'
 
 export type QuorumStatus = Quorum & { store: Store }
 

@@ -19,6 +19,7 @@ import { DynamoError, internalServerError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { KeySchema } from '../../data/model/schema.ts'
+import { INITIAL_PLAIN_VALUES } from '../../data/model/simple-settings.ts'
 import { itemSize } from '../../data/model/size.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Token } from '../../engine/partition/transaction.ts'
@@ -243,7 +244,7 @@ function newTokenTable(random: Random, now: number, partitions: number): TableRe
     billingMode: 'PAY_PER_REQUEST',
     throughput: none,
     warmThroughput: none,
-    deletionProtection: false,
+    ...INITIAL_PLAIN_VALUES,
     tags: [],
     partitions: slices(partitions, () => random.uuid()),
     schemaVersion: 1,

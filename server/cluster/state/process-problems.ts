@@ -2,6 +2,7 @@
  * The problems that only a process itself can notice. It records them in the metadata while they last, so a healthy
  * process writes nothing. The record has an expiry time instead of a lease, because a starved process loses its leases.
  */
+
 import type { Clock } from '../../base/clock.ts'
 import { LATENESS_WINDOW_MS } from '../../base/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -10,9 +11,10 @@ import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import { PROCESS_PROBLEMS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from './lease-keeper.ts'
+import type { ProblemReason } from './problems/reasons.ts'
 
 export type ProcessProblem = {
-  reason: 'ProcessStarved' | 'LogSyncSlow' | 'FileSyncSlow' | 'LogUnreachable' | 'SplitBlocked' | 'DiskAlmostFull'
+  reason: ProblemReason
   level: 'risk' | 'note'
   what: string
   doing: string

@@ -197,11 +197,6 @@ export const sseSpecification = structure(
   { name: 'SSESpecification' },
 )
 
-export const tableClass = enumeration(
-  ['STANDARD', 'STANDARD_INFREQUENT_ACCESS'],
-  'Invalid table-class parameter provided. Please try again with a valid table-class value: [STANDARD, STANDARD_INFREQUENT_ACCESS].',
-)
-
 export const tags = list(
   structure(
     { Key: required(string({ min: 1, max: 128 })), Value: required(string({ min: 0, max: 256 })) },

@@ -12,9 +12,10 @@ import {
   type TableRecord,
 } from '../../data/model/table.ts'
 import type { Call } from '../../gateway/operation.ts'
-import { attributeDefinitions, billingMode, globalSecondaryIndexes, tableClass } from '../../gateway/shape/common.ts'
+import { attributeDefinitions, billingMode, globalSecondaryIndexes } from '../../gateway/shape/common.ts'
 import { decode } from '../../gateway/shape/decode.ts'
 import { boolean, type Infer, long, required, type Shape, string, structure } from '../../gateway/shape/shape.ts'
+import { tableClass } from '../../gateway/shape/simple-settings.ts'
 import { indexSetting, settingName } from '../dynamodb/global-tables/settings.ts'
 import { defineEncryption } from '../dynamodb/tables/encryption.ts'
 import { checkGlobalIndex, defineGlobalIndex } from '../dynamodb/tables/indexes.ts'

@@ -1,5 +1,7 @@
 /** Turns the description of a table into valid CreateTable input. Members keep the API's spelling. */
+
 import type { StreamViewType } from '../../data/model/schema.ts'
+import { requestOfValues, type SimpleRequest, valuesOfDescription } from '../../data/model/simple-settings.ts'
 import type {
   AttributeDefinition,
   KeySchemaElement,
@@ -15,21 +17,20 @@ type GlobalIndex = LocalIndex & Capacity
 type VectorIndex = VectorIndexRequest & { Projection: ProjectionDefinition }
 type BillingMode = 'PROVISIONED' | 'PAY_PER_REQUEST'
 
-type Shared = Capacity & {
-  TableName: string
-  AttributeDefinitions: AttributeDefinition[]
-  KeySchema: KeySchemaElement[]
-  LocalSecondaryIndexes?: LocalIndex[]
-  StreamSpecification?: { StreamEnabled: boolean; StreamViewType?: StreamViewType }
-  DeletionProtectionEnabled?: boolean
-}
+type Shared = Capacity &
+  SimpleRequest & {
+    TableName: string
+    AttributeDefinitions: AttributeDefinition[]
+    KeySchema: KeySchemaElement[]
+    LocalSecondaryIndexes?: LocalIndex[]
+    StreamSpecification?: { StreamEnabled: boolean; StreamViewType?: StreamViewType }
+  }
 
 export type CreateTableInput = Shared & {
   BillingMode?: BillingMode
   GlobalSecondaryIndexes?: GlobalIndex[]
   VectorIndexes?: VectorIndex[]
   SSESpecification?: { Enabled?: boolean; SSEType?: string; KMSMasterKeyId?: string }
-  TableClass?: string
 }
 
 /** The member `Table` of DescribeTable's output. */
@@ -65,7 +66,6 @@ export function createInputOf(table: TableDescription): CreateTableInput {
     ...vectors.flatMap(index => index.SearchSchema ?? []),
   ]
   const keys = new Set(elements.map(element => element.AttributeName))
-  const { TableClass = 'STANDARD' } = table.TableClassSummary ?? {}
   return {
     TableName: table.TableName,
     AttributeDefinitions: table.AttributeDefinitions.filter(({ AttributeName }) => keys.has(AttributeName)),
@@ -77,8 +77,7 @@ export function createInputOf(table: TableDescription): CreateTableInput {
     ...(vectors.length > 0 && { VectorIndexes: vectors }),
     ...(table.StreamSpecification?.StreamEnabled && { StreamSpecification: table.StreamSpecification }),
     ...(table.SSEDescription?.SSEType === 'KMS' && { SSESpecification: { Enabled: true, SSEType: 'KMS' } }),
-    ...(TableClass !== 'STANDARD' && { TableClass }),
-    ...(table.DeletionProtectionEnabled && { DeletionProtectionEnabled: true }),
+    ...requestOfValues(valuesOfDescription(table)),
   }
 }
 

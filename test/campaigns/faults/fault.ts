@@ -1,5 +1,5 @@
 /** The interface of a fault. */
-import type { ProblemReason } from '../../../server/cluster/controller/problem-reasons.ts'
+import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
 import type { Random } from '../../helpers/random.ts'
 import type { Site } from './site.ts'
 

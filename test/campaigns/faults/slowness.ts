@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import type { ProblemReason } from '../../../server/cluster/controller/problem-reasons.ts'
+import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
 
 /**
  * `cpu`: a process waited for a core, or the machine stood still. `disk`: a sync was slow, or the disk was full.

@@ -13,6 +13,7 @@ import {
   string,
   structure,
 } from '../../../server/gateway/shape/shape.ts'
+import { tableClass } from '../../../server/gateway/shape/simple-settings.ts'
 
 const putItem = structure(
   {
@@ -52,7 +53,7 @@ const createTable = structure(
     LocalSecondaryIndexes: common.localSecondaryIndexes,
     BillingMode: common.billingMode,
     ProvisionedThroughput: common.provisionedThroughput,
-    TableClass: common.tableClass,
+    TableClass: tableClass,
     Tags: common.tags,
   },
   { order: ['AttributeDefinitions', 'TableName', 'BillingMode', 'ProvisionedThroughput', 'KeySchema'] },

@@ -1,9 +1,21 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
-import { CHART_DEFINITIONS, DEFINITIONS, SPEC_TYPES, specTypes } from '../../helpers/resource-types.ts'
+import {
+  CHART_DEFINITIONS,
+  DEFINITIONS,
+  SPEC_TYPES,
+  specTypes,
+  TABLE_DEFINITION,
+  tableDefinition,
+} from '../../helpers/resource-types.ts'
 
 test('the types of the specs agree with the definitions of the resources', async t => {
   t.is(readFileSync(SPEC_TYPES, 'utf8'), await specTypes(), 'node test/helpers/resource-types.ts')
+})
+
+test('the definition of a Table has the simple settings as they are declared', t => {
+  t.regex(tableDefinition(), /# Generated from the simple settings/)
+  t.is(readFileSync(TABLE_DEFINITION, 'utf8'), tableDefinition(), 'node test/helpers/resource-types.ts')
 })
 
 test('the chart has a copy of every definition', t => {

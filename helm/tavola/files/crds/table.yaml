@@ -455,13 +455,17 @@ spec:
                       type: integer
                       format: int64
                       minimum: 1
+                # Generated from the simple settings.
                 tableClass:
                   description: The table class that DescribeTable reports.
                   type: string
-                  enum: [STANDARD, STANDARD_INFREQUENT_ACCESS]
+                  enum:
+                    - STANDARD
+                    - STANDARD_INFREQUENT_ACCESS
                 deletionProtectionEnabled:
                   description: While true, neither the API nor this resource can delete the table.
                   type: boolean
+                # End of the generated part.
                 streamSpecification:
                   description: The stream of the table's changes.
                   type: object

@@ -1,11 +1,11 @@
 /** Describes each problem of the cluster and the action that resolves it. */
 
 import { qualifiedName } from '../../../data/model/account.ts'
+import type { Problem } from '../../state/problems/problem.ts'
 import { type ControllerRecord, holdersOf } from '../../state/records.ts'
 import type { ReplicaReport, Reports } from '../../state/replica-reports.ts'
 import type { ScalingPlan } from '../../state/scaling-records.ts'
 import { childrenOf } from '../../state/table-partitions.ts'
-import type { Problem } from '../problem-reasons.ts'
 import { publicPolicyProblems } from '../public-policies.ts'
 import { candidates } from './candidates.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './cluster-view.ts'

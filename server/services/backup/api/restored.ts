@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { validation } from '../../../data/model/errors.ts'
+import { INITIAL_PLAIN_VALUES } from '../../../data/model/simple-settings.ts'
 import type {
   Filling,
   GlobalIndexRecord,
@@ -93,7 +94,7 @@ export function defineRestored(
     throughput,
     onDemandThroughput: ceilings ? effectiveCeilings(ceilings) : kept,
     warmThroughput: defaultWarmThroughput(mode, throughput),
-    deletionProtection: false,
+    ...INITIAL_PLAIN_VALUES,
     sse: request.SSESpecificationOverride ? defineEncryption(request.SSESpecificationOverride, call) : source.sse,
     keySalt: source.keySalt,
     tags: [],

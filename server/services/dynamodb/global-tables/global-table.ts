@@ -4,7 +4,7 @@ import { tableName } from '../../../data/model/arn.ts'
 import { type DynamoError, dynamo, invalidParameter, resourceNotFound } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import type { Locate } from '../../../gateway/permissions/declare.ts'
-import { indexName, tableClass } from '../../../gateway/shape/common.ts'
+import { indexName } from '../../../gateway/shape/common.ts'
 import {
   boolean,
   double,
@@ -16,6 +16,7 @@ import {
   string,
   structure,
 } from '../../../gateway/shape/shape.ts'
+import { tableClass } from '../../../gateway/shape/simple-settings.ts'
 
 /** Global table names have the limits of index names and cannot be ARNs. */
 export const globalTableName = indexName

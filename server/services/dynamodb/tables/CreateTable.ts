@@ -13,11 +13,11 @@ import {
   provisionedThroughput,
   sseSpecification,
   streamSpecification,
-  tableClass,
   tags,
   warmThroughput,
 } from '../../../gateway/shape/common.ts'
-import { boolean, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { required, string, structure } from '../../../gateway/shape/shape.ts'
+import { simpleSettings } from '../../../gateway/shape/simple-settings.ts'
 import { replicationMode } from '../global-tables/global-table.ts'
 import { defineTable } from './define.ts'
 import { describeCreated } from './describe.ts'
@@ -36,8 +36,7 @@ const input = structure(
     StreamSpecification: streamSpecification,
     SSESpecification: sseSpecification,
     Tags: tags,
-    TableClass: tableClass,
-    DeletionProtectionEnabled: boolean(),
+    ...simpleSettings,
     WarmThroughput: warmThroughput,
     OnDemandThroughput: onDemandThroughput,
     ResourcePolicy: string(),

@@ -10,11 +10,11 @@ import {
   provisionedThroughput,
   sseSpecification,
   streamSpecification,
-  tableClass,
   tableName,
   warmThroughput,
 } from '../../../gateway/shape/common.ts'
 import { boolean, enumeration, required, structure } from '../../../gateway/shape/shape.ts'
+import { simpleSettings } from '../../../gateway/shape/simple-settings.ts'
 import { replicationMode } from '../global-tables/global-table.ts'
 import { regionPermissions } from '../global-tables/permissions.ts'
 import { checkWithPeers, concernsPeers } from '../global-tables/region-actions.ts'
@@ -34,8 +34,7 @@ const input = structure({
   GlobalSecondaryIndexUpdates: globalSecondaryIndexUpdates,
   StreamSpecification: streamSpecification,
   SSESpecification: sseSpecification,
-  TableClass: tableClass,
-  DeletionProtectionEnabled: boolean(),
+  ...simpleSettings,
   OnDemandThroughput: onDemandThroughput,
   WarmThroughput: warmThroughput,
   ReplicaUpdates: replicaUpdates,

@@ -1,6 +1,7 @@
 /** Validates a CreateTable request and builds the table's record. */
 
 import { validation } from '../../../data/model/errors.ts'
+import { INITIAL_PLAIN_VALUES, plainValuesOfRequest } from '../../../data/model/simple-settings.ts'
 import {
   definedNames,
   type GlobalIndexRecord,
@@ -51,7 +52,8 @@ export function defineTable(name: string, request: CreateRequest, call: Call): T
     ...defineThroughput(request, call, now),
     tableClass:
       request.TableClass === 'STANDARD_INFREQUENT_ACCESS' ? { class: request.TableClass, updates: [] } : undefined,
-    deletionProtection: request.DeletionProtectionEnabled ?? false,
+    ...INITIAL_PLAIN_VALUES,
+    ...plainValuesOfRequest(request),
     tags: mergeTags([], request.Tags ?? []),
     resourcePolicy: definePolicy(request.ResourcePolicy, now),
     replicationMode: checkReplicationMode(request),

@@ -3,6 +3,7 @@
 import type { TableStatistics } from '../../../cluster/state/database.ts'
 import { indexArn, streamArn, tableArn } from '../../../data/model/arn.ts'
 import { getOwn } from '../../../data/model/item.ts'
+import { collect, PLAIN_SETTINGS, type SimpleRequest } from '../../../data/model/simple-settings.ts'
 import type {
   GlobalIndexRecord,
   LocalIndexRecord,
@@ -66,7 +67,7 @@ export function describe(table: ShownTable, call: Call, statistics: TableStatist
       TableClass: table.tableClass.class,
       LastUpdateDateTime: seconds(table.tableClass.lastUpdate),
     },
-    DeletionProtectionEnabled: table.deletionProtection,
+    ...collect<SimpleRequest>(PLAIN_SETTINGS, 'member', ({ name, initial }) => table[name] ?? initial),
     RestoreSummary: describeRestore(table),
     GlobalTableSettingsReplicationMode: table.replicationMode === 'ENABLED' ? 'ENABLED' : undefined,
     ...describeGroup(table, call),

@@ -1,5 +1,7 @@
 /** The types of CreateTable and UpdateTable requests after their shapes have been checked. */
+
 import type { DistanceFunction, StreamViewType } from '../../../data/model/schema.ts'
+import type { SimpleRequest } from '../../../data/model/simple-settings.ts'
 import type {
   AttributeDefinition,
   KeySchemaElement,
@@ -10,7 +12,6 @@ import type {
 } from '../../../data/model/table.ts'
 
 export type BillingMode = TableRecord['billingMode']
-export type TableClass = 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS'
 export type ThroughputRequest = { ReadCapacityUnits: number; WriteCapacityUnits: number }
 export type WarmRequest = { ReadUnitsPerSecond?: number; WriteUnitsPerSecond?: number }
 export type StreamRequest = { StreamEnabled: boolean; StreamViewType?: StreamViewType }
@@ -40,15 +41,14 @@ export type VectorIndexRequest = {
 export type IndexThroughputRequest = { IndexName: string } & Throughputs
 
 /** Settings that CreateTable and UpdateTable share. */
-type Settings = Throughputs & {
-  AttributeDefinitions?: AttributeDefinition[]
-  BillingMode?: BillingMode
-  StreamSpecification?: StreamRequest
-  SSESpecification?: EncryptionRequest
-  TableClass?: TableClass
-  DeletionProtectionEnabled?: boolean
-  GlobalTableSettingsReplicationMode?: 'ENABLED' | 'DISABLED' | 'ENABLED_WITH_OVERRIDES'
-}
+type Settings = Throughputs &
+  SimpleRequest & {
+    AttributeDefinitions?: AttributeDefinition[]
+    BillingMode?: BillingMode
+    StreamSpecification?: StreamRequest
+    SSESpecification?: EncryptionRequest
+    GlobalTableSettingsReplicationMode?: 'ENABLED' | 'DISABLED' | 'ENABLED_WITH_OVERRIDES'
+  }
 
 export type CreateRequest = Settings & {
   KeySchema?: KeySchemaElement[]
@@ -75,7 +75,7 @@ type ReadOverrides = {
 export type MemberRequest = RegionRequest &
   ReadOverrides & {
     KMSMasterKeyId?: string
-    TableClassOverride?: TableClass
+    TableClassOverride?: SimpleRequest['TableClass']
     GlobalSecondaryIndexes?: (ReadOverrides & { IndexName: string })[]
   }
 

@@ -1,4 +1,5 @@
 /** Reads AWS::DynamoDB::GlobalTable as the table of one region with its other regions. The CDK's TableV2 is always such a resource. */
+import { PLAIN_SETTINGS } from '../../../data/model/simple-settings.ts'
 import { trackingPolicy } from './auto-scaling.ts'
 import { quoted } from './inputs.ts'
 import type { Property } from './property.ts'
@@ -8,7 +9,7 @@ import type { TableInput, TableProperties, TemplateRegion, TemplateScaling } fro
 /** These settings of a region do not travel. */
 const REGIONAL = [
   'ContributorInsightsSpecification',
-  'DeletionProtectionEnabled',
+  ...PLAIN_SETTINGS.map(({ member }) => member),
   'PointInTimeRecoverySpecification',
   'ResourcePolicy',
   'Tags',

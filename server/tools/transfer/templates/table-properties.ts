@@ -1,4 +1,5 @@
 /** Reads AWS::DynamoDB::Table and AWS::Serverless::SimpleTable, and the parts that global tables share with them. */
+import { collect, SIMPLE_SETTINGS, type SimpleRequest } from '../../../data/model/simple-settings.ts'
 import type { Property } from './property.ts'
 import type { TableInput, TableProperties, WarmThroughput } from './template-table.ts'
 
@@ -75,8 +76,9 @@ export function readShared(table: Property, regional: Property) {
       StreamViewType: stream.required('StreamViewType').text() as 'KEYS_ONLY',
     },
     SSESpecification: encryptionOf(table.get('SSESpecification'), regional.get('SSESpecification')),
-    TableClass: regional.get('TableClass')?.text(),
-    DeletionProtectionEnabled: regional.get('DeletionProtectionEnabled')?.boolean(),
+    ...collect<SimpleRequest>(SIMPLE_SETTINGS, 'member', ({ member, values }) =>
+      values ? regional.get(member)?.text() : regional.get(member)?.boolean(),
+    ),
     Tags: each(regional.get('Tags'), tag => ({
       Key: tag.required('Key').text(),
       Value: tag.get('Value')?.text() ?? '',

@@ -13,7 +13,7 @@ import { changeReplicationMode } from './replica-updates.ts'
 import {
   changeCeilings,
   changeEncryption,
-  changeProtection,
+  changePlainSettings,
   changeStream,
   changeTableClass,
   changeWarmThroughput,
@@ -28,7 +28,7 @@ const STEPS: Step[] = [
   changeVectorIndexes,
   changeEncryption,
   changeTableClass,
-  changeProtection,
+  changePlainSettings,
   changeCeilings,
   changeWarmThroughput,
   changeReplicationMode,

@@ -1,5 +1,7 @@
 /** Runs the checks of an UpdateTable request that need no table, such as which changes may be combined. */
+
 import { type DynamoError, invalidParameter, validation } from '../../../../data/model/errors.ts'
+import { collect, SIMPLE_SETTINGS, type SimpleMember } from '../../../../data/model/simple-settings.ts'
 import type { Call } from '../../../../gateway/operation.ts'
 import { defineEncryption } from '../encryption.ts'
 import { checkGlobalIndex } from '../indexes.ts'
@@ -17,8 +19,7 @@ const CHANGES = [
   'VectorIndexUpdates',
   'SSESpecification',
   'ReplicaUpdates',
-  'TableClass',
-  'DeletionProtectionEnabled',
+  ...SIMPLE_SETTINGS.map(({ member }) => member),
   'OnDemandThroughput',
   'WarmThroughput',
   'GlobalTableSettingsReplicationMode',
@@ -29,8 +30,7 @@ const CHANGES = [
 const EXCLUSIVE_CHANGES = {
   ReplicaUpdates: 'Replica modification',
   SSESpecification: 'Server-Side Encryption modification',
-  TableClass: 'TableClass modification',
-  DeletionProtectionEnabled: 'DeletionProtection modification',
+  ...collect<Record<SimpleMember, string>>(SIMPLE_SETTINGS, 'member', ({ change }) => change),
   WarmThroughput: 'WarmThroughput',
   DisassociationProtectionEnabled: 'DisassociationProtection modification',
 } as const

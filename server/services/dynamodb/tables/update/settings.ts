@@ -1,8 +1,9 @@
-/** Applies changes of the stream, encryption, table class, deletion protection, on-demand and warm throughput. */
+/** Applies changes of the stream, encryption, simple settings, on-demand and warm throughput. */
 
 import { endOfStream, RETENTION_MS } from '../../../../cluster/state/table-streams.ts'
 import { invalidParameter, validation } from '../../../../data/model/errors.ts'
 import { isGlobal } from '../../../../data/model/replication-group.ts'
+import { plainValuesOfRequest } from '../../../../data/model/simple-settings.ts'
 import { checkHashedStream, defineEncryption } from '../encryption.ts'
 import { DAY, formatTime, HOUR, SECOND, since, subscriberLimit } from '../limits.ts'
 import { checkCeilings, effectiveCeilings, warm } from '../on-demand.ts'
@@ -80,8 +81,9 @@ export function changeTableClass(change: Change, { TableClass: requested }: Upda
   })
 }
 
-export function changeProtection(change: Change, { DeletionProtectionEnabled: enabled }: UpdateRequest): Change {
-  return enabled === undefined ? change : done(change, { deletionProtection: enabled })
+export function changePlainSettings(change: Change, request: UpdateRequest): Change {
+  const values = plainValuesOfRequest(request)
+  return Object.keys(values).length === 0 ? change : done(change, values)
 }
 
 /** The response echoes the -1 that removes a maximum. */

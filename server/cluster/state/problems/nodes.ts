@@ -1,0 +1,143 @@
+/** The problems of processes, of their disks, and of the controller. */
+import { OF_LEASES, OF_REPLICAS, type Reason } from './reason.ts'
+
+export const NODE_REASONS = {
+  NoController: {
+    alert: { severity: 'critical', for: '5m', expr: 'absent(tavola_controller)' },
+    summary: 'No API server is the controller, so tables are not created and replicas are not repaired.',
+    action:
+      'Check that an API server runs and reaches etcd, and that Prometheus can scrape it. Alerts on ' +
+      '`tavola_problems` cannot fire meanwhile.',
+  },
+  NodeDown: {
+    cause: {
+      rank: 13,
+      explains: ['PartitionWithoutLeader', 'ReplicasMissing'],
+      told: 'A partition has no leader, because a storage node is down',
+    },
+    alert: { severity: 'warning', for: '5m' },
+    summary: 'A storage node is down.',
+    action:
+      'Run `tavola status` for its name, then check its pod, machine and volume. After ' +
+      '`--repair-after-seconds`, its replicas are rebuilt elsewhere if the pool has a spare node.',
+  },
+  NodeUnresponsive: {
+    effect: 'delay',
+    alert: { severity: 'warning', for: '2m' },
+    summary: 'A storage node renews its lease but does not answer.',
+    action:
+      'Check the network policies and certificates between the API servers and that node. Restart the node if ' +
+      'it hangs.',
+  },
+  NodeDraining: {
+    alert: { severity: 'warning', for: '6h' },
+    summary: 'A storage node has been draining for hours.',
+    action:
+      'Run `tavola status` to see the progress. Raise `--copy-rate` if it is slow. If no node can take the ' +
+      'replicas, add one or run `tavola undrain NODE`.',
+  },
+  HomeZoneEmpty: {
+    alert: { severity: 'warning', for: '15m' },
+    summary: 'No storage node runs in the home zone, so writes from there are slower.',
+    action:
+      'Start the storage nodes of that zone. If its name is wrong, or the site is gone for good, set ' +
+      '`sites.home` or `--home-zone` to one of the zones that `tavola status` lists.',
+  },
+  ProcessStarved: {
+    concerns: 'cluster',
+    effect: 'delay',
+    reportedWhen:
+      "the event loop of a storage process or of an API server's main process was late for 15 of the last 30 " +
+      'seconds, or so late that the process lost its lease',
+    cause: {
+      rank: 11,
+      explains: [...OF_LEASES, 'LogUnreachable', 'LogSyncSlow', 'FileSyncSlow'],
+      told: 'Processes of Tavola lack CPU',
+    },
+    alert: { severity: 'warning', for: '2m' },
+    summary: 'A process lacks CPU, so requests are slow and leases expire.',
+    action:
+      'Run `tavola status` to see which process is late, and by how much. Raise its CPU request or limit, move ' +
+      'competing work off its machine, or add servers or storage nodes.',
+  },
+  LogUnreachable: {
+    concerns: 'cluster',
+    effect: 'delay',
+    cause: { rank: 12, explains: [...OF_REPLICAS, 'NodeDown'], told: 'Storage nodes cannot reach the log' },
+    alert: { severity: 'critical', for: '2m' },
+    summary: 'A storage node cannot reach its partition logs.',
+    action:
+      'Check that a majority of the NATS servers, or of the etcd members that store the logs, is healthy. Then ' +
+      'check the network and the certificates of the node that `tavola status` names.',
+  },
+  LogSyncSlow: {
+    concerns: 'cluster',
+    effect: 'delay',
+    reportedWhen: 'most log appends of a process have taken more than 250 ms for 15 seconds',
+    alert: {
+      severity: 'warning',
+      for: '10m',
+      expr: 'histogram_quantile(0.99, sum by (instance, le) (rate(tavola_log_sync_seconds_bucket[5m]))) > 0.1',
+    },
+    summary: 'Writes of {{ $labels.instance }} wait more than 100 ms for the log.',
+    action:
+      'Every write waits for this sync. Check the disks that hold the log for competing load, an exhausted IOPS ' +
+      'quota and hardware errors. In a cluster, these are the disks of NATS; also check its CPU and network.',
+  },
+  FileSyncSlow: {
+    concerns: 'cluster',
+    effect: 'delay',
+    reportedWhen:
+      'a sync of a store has taken more than 6 seconds, or a checkpoint more than 30, within the last 90 seconds',
+    alert: { severity: 'warning', for: '5m' },
+    summary: 'The disk of a storage node is slow, so its logs are trimmed late.',
+    action:
+      'Run `tavola status` to see which node it is. Check its volume for competing load, an exhausted IOPS ' +
+      'quota and hardware errors.',
+  },
+  DiskAlmostFull: {
+    alert: { name: 'TavolaNoRoomToSplit', severity: 'warning', for: '15m' },
+    summary: 'A storage node has too little space for a split, a restore or an import.',
+    action: 'Enlarge its volume, or add nodes to its pool. `tavola status` names the node and the space that it needs.',
+  },
+  DiskFull: {
+    concerns: 'cluster',
+    cause: {
+      rank: 7,
+      explains: [...OF_REPLICAS, 'DiskAlmostFull'],
+      told: 'The storage disks are full or refuse writes',
+    },
+    alert: { severity: 'critical', for: '1m' },
+    summary: 'A storage disk has only its reserve left, or refuses writes.',
+    action:
+      'Run `tavola status` to see which. Delete items or tables, or enlarge the disk. Writes resume by themselves.',
+  },
+  MixedFormats: {
+    alert: { severity: 'warning', for: '6h' },
+    summary: 'Storage nodes have been running different versions for hours.',
+    action:
+      'Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready ' +
+      'and blocks the rollout. Features that need the new format wait.',
+  },
+  ConversionInProgress: {
+    alert: { severity: 'warning', for: '24h' },
+    summary: 'Partition files have been waiting for their conversion to the new format for a day.',
+    action:
+      'Run `tavola status` to see the progress. A replica opens only when its file is converted, so its ' +
+      'partition has one replica less meanwhile.',
+  },
+  ConversionFailed: {
+    alert: { severity: 'warning', for: '30m' },
+    summary: 'A partition file cannot be converted to the new format.',
+    action:
+      'Run `tavola status` to see the reason. A conversion needs free space of up to twice the size of the ' +
+      'file. If the only replica of a partition is damaged, restore its table from a backup.',
+  },
+  ScalingAtLimit: {
+    alert: { severity: 'warning', for: '15m' },
+    summary: 'Automatic scaling has reached its upper bound.',
+    action:
+      'Run `tavola status` to see which bound. Raise the maximum number of pods or the maximum volume size, or ' +
+      'reduce the load.',
+  },
+} as const satisfies Record<string, Reason>
