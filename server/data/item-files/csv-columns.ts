@@ -6,6 +6,7 @@ import type { Header } from './csv-header.ts'
 import { inUsualForm, isPlaceholder, isRounded, markShownBy, numberIn } from './csv-numbers.ts'
 import type { Row } from './csv-rows.ts'
 import type { KnownTypes } from './known-types.ts'
+import { Notes } from './notes.ts'
 import { BadValue, type ColumnType, type DecimalMark, quoted, type ReadOptions } from './options.ts'
 import { exactNumber, hasLeadingZero } from './scalars.ts'
 import { titleOf, unescapeFormulas } from './typed-csv.ts'
@@ -13,10 +14,10 @@ import { titleOf, unescapeFormulas } from './typed-csv.ts'
 export type Column = {
   /** A column without a name in the header is called `column 3`, for example. */
   name: string
-  /** Undefined while the column has been empty. Its first value then decides. */
+  /** Undefined while the column has been empty or null. Its first other value then decides. */
   type: ColumnType | undefined
   source: 'table' | 'user' | 'header' | 'values'
-  /** Says why a column with numbers in it is text. */
+  /** Says why a column with numbers or Booleans in it is text. */
   note?: string
   /** The first cells that are not empty. */
   examples: string[]
@@ -25,6 +26,8 @@ export type Column = {
 type Cell = { line: number; text: string }
 
 const EXAMPLES = 3
+/** AWS's console writes NULL like this, in a column of any type. */
+const NULL = 'null'
 const BOOLEAN = /^\s*(true|false)\s*$/i
 /** People write `="007"` to keep a spreadsheet from taking a text for a number. */
 const PROTECTED_TEXT = /^="([^"]*)"$/
@@ -41,12 +44,14 @@ export class Columns {
   readonly #marks: (DecimalMark | undefined)[]
   readonly #fileMark: DecimalMark | undefined
   readonly #known: KnownTypes | undefined
+  readonly #notes: Notes
   /** The error for each column whose inferred type contradicts the known ones. Its first value raises it. */
   readonly #conflicts = new Map<string, BadValue>()
   readonly list: Column[]
 
   constructor(header: Header, sample: Row[], attributes: Attributes, options: ReadOptions, known?: KnownTypes) {
     this.#known = known
+    this.#notes = new Notes(options.onNote)
     this.#attributes = attributes
     this.#options = options
     this.#header = header
@@ -57,10 +62,11 @@ export class Columns {
     this.list = header.names.map((title, i): Column => {
       const name = title || `column ${i + 1}`
       const type = attributes.typeOf(name)
-      const examples = cells[i]!.slice(0, EXAMPLES).map(({ text }) => text)
+      const values = cells[i]!.filter(({ text }) => text !== NULL)
+      const examples = values.slice(0, EXAMPLES).map(({ text }) => text)
       const stated = header.types?.[i]
       if (stated && !attributes.isChosen(name)) return { name, type: stated, source: 'header', examples }
-      if (!type) return { name, source: 'values', examples, ...this.#infer(name, cells[i]!) }
+      if (!type) return { name, source: 'values', examples, ...this.#infer(name, values) }
       return { name, type, source: attributes.defined.has(name) ? 'table' : 'user', examples }
     })
     const shown = this.list.map(({ type }, i) =>
@@ -73,7 +79,7 @@ export class Columns {
   }
 
   /** Returns undefined for a cell that gives no attribute. Errors: BadValue. */
-  value(index: number, field: string): AttributeValue | undefined {
+  value(index: number, field: string, line: number): AttributeValue | undefined {
     const column = this.list[index]!
     const { name } = column
     if (field === '' || column.type === 'SKIP' || (column.type !== 'S' && field.trim() === '')) return undefined
@@ -81,10 +87,11 @@ export class Columns {
       const option = this.#options.optionName('types', 'SKIP', name)
       throw new BadValue(`The header has no name for ${name}, which holds ${quoted(field)}. Add one, or use ${option}.`)
     }
+    if (field.trim() === NULL && this.#meansNull(column, line)) return { NULL: true }
     const text = field.startsWith('="') ? field.replace(PROTECTED_TEXT, '$1') : this.#unescaped(field)
     const tagged = this.#header.types && taggedValue(text)
     if (tagged) return tagged
-    if (!column.type) Object.assign(column, this.#infer(name, [{ line: 0, text: text.trim() }]))
+    if (!column.type) Object.assign(column, this.#infer(name, [{ line, text: text.trim() }]))
     if (this.#conflicts.size > 0 && this.#conflicts.has(name)) throw this.#conflicts.get(name)
     const type = column.type as Exclude<ColumnType, 'SKIP'>
     if (column.source === 'values' || column.source === 'table') this.#refuseDoubtful(column, text)
@@ -93,10 +100,35 @@ export class Columns {
         `In ${quoted(name)}, ${quoted(text)} looks like a long number that a spreadsheet has rounded. Format the ` +
           `column as text and save it again. To accept it, use ${this.#options.optionName('types', type, name)}.`,
       )
+    if ((type === 'N' || type === 'BOOL') && isPlaceholder(text.trim()))
+      return this.#leaveOut(column, text.trim(), line)
     if (type === 'BOOL' && column.source === 'values' && !BOOLEAN.test(text))
       throw this.#attributes.refusal(name, `${quoted(text)} is neither true nor false.`)
-    const usual = type === 'N' ? this.#number(index, text.trim()) : text
-    return usual === undefined ? undefined : this.#attributes.convert(name, type, usual)
+    return this.#attributes.convert(name, type, type === 'N' ? this.#number(index, text.trim()) : text)
+  }
+
+  /** A key cannot be NULL. The word is also valid as text and as base64, so a note says how it is read there. */
+  #meansNull({ name, type, source }: Column, line: number): boolean {
+    const isKey = this.#attributes.defined.has(name)
+    if (type !== undefined && type !== 'S' && type !== 'B') return !isKey
+    if (source === 'header' || (type === 'S' && this.#attributes.isChosen(name))) return false
+    this.#notes.once('null', name, () => {
+      const start = `Line ${line}: In ${quoted(name)}, null is stored as`
+      if (isKey) return `${start} ${type}, because a key cannot be NULL.`
+      return `${start} NULL. To store it as text, use ${this.#options.optionName('types', 'S', name)}.`
+    })
+    return !isKey
+  }
+
+  /** Placeholders need the user's word that the column has numbers or Booleans. */
+  #leaveOut({ name, type }: Column, text: string, line: number): undefined {
+    if (!this.#attributes.isChosen(name)) {
+      const fix = `To leave out such cells, use ${this.#options.optionName('types', type!, name)}.`
+      throw this.#attributes.refusal(name, `${quoted(text)} is among ${type === 'N' ? 'numbers' : 'Booleans'}. ${fix}`)
+    }
+    const sentence = () => `Line ${line}: In ${quoted(name)}, cells such as ${quoted(text)} are left out.`
+    this.#notes.once('placeholder', name, sentence)
+    return undefined
   }
 
   #unescaped(field: string): string {
@@ -107,7 +139,7 @@ export class Columns {
   #infer(name: string, cells: Cell[]): Pick<Column, 'type' | 'note'> {
     const inferred = inferType(cells)
     const { type } = inferred
-    const known = this.#known?.get(name)
+    const known = this.#known?.get(name)?.types
     if (!type || !known || known.has(type)) return inferred
     if (known.has('S') && (type === 'N' || type === 'BOOL'))
       return { type: 'S', note: 'other items of the table have text there' }
@@ -137,7 +169,7 @@ export class Columns {
       throw attributes.refusal(name, `${quoted(text)} comes from a download without types. Download the table again.`)
     const isMixed =
       type === 'L' || type === 'M'
-        ? text !== 'null' && text.trimStart()[0] !== (type === 'L' ? '[' : '{')
+        ? text.trimStart()[0] !== (type === 'L' ? '[' : '{')
         : text.length > 2 && documentTypeOf(text) !== undefined
     if (!isMixed) return
     const fix = `To let each cell decide, use ${optionName('types', 'MIXED', name)}.`
@@ -155,16 +187,14 @@ export class Columns {
     return jsonIn(first) ? `${quoted(name)} is stored as text. For lists and maps, ${use('JSON')}` : undefined
   }
 
-  /** Returns undefined for a placeholder. Unusual cells need the user's word that the column has numbers. */
-  #number(index: number, cell: string): string | undefined {
+  /** Unusual cells need the user's word that the column has numbers. */
+  #number(index: number, cell: string): string {
     if (/^-?\d+$/.test(cell)) return cell
     const { name } = this.list[index]!
-    const text = isPlaceholder(cell) ? undefined : inUsualForm(cell)
-    if (text === cell || this.#attributes.isChosen(name)) return text && this.#withDecimalPoint(index, text)
-    if (text !== undefined && !isQuantity(text))
-      throw this.#attributes.refusal(name, `${quoted(cell)} is not a number.`)
-    const action = text === undefined ? 'leave out such cells' : `read it as ${text}`
-    const fix = `To ${action}, use ${this.#options.optionName('types', 'N', name)}.`
+    const text = inUsualForm(cell)
+    if (text === cell || this.#attributes.isChosen(name)) return this.#withDecimalPoint(index, text)
+    if (!isQuantity(text)) throw this.#attributes.refusal(name, `${quoted(cell)} is not a number.`)
+    const fix = `To read it as ${text}, use ${this.#options.optionName('types', 'N', name)}.`
     throw this.#attributes.refusal(name, `${quoted(cell)} is among numbers. ${fix}`)
   }
 
@@ -203,15 +233,17 @@ export class Columns {
 function inferType(cells: Cell[]): { type: AttributeType | undefined; note?: string } {
   if (cells.length === 0) return { type: undefined }
   // An empty list or map decides only if the column has nothing else.
-  const areEmpty = cells.every(({ text }) => text === '[]' || text === '{}' || text === 'null')
+  const areEmpty = cells.every(({ text }) => text === '[]' || text === '{}')
   const document = cells.find(({ text }) => (areEmpty || text.length > 2) && documentTypeOf(text))
   if (document) return { type: documentTypeOf(document.text) }
-  if (cells.every(({ text }) => BOOLEAN.test(text))) return { type: 'BOOL' }
-  const other = cells.find(({ text }) => !isQuantity(text))
-  if (!other) return { type: 'N' }
-  if (!cells.some(({ text }) => isQuantity(text))) return { type: 'S' }
-  // Such a cell is an error, because it should not turn a column of numbers into text.
-  if (cells.every(({ text }) => isPlaceholder(text) || isQuantity(inUsualForm(text)))) return { type: 'N' }
+  // A placeholder is an error later, because it should not turn a column of numbers or Booleans into text.
+  const values = cells.filter(({ text }) => !isPlaceholder(text))
+  const hasNumbers = values.some(({ text }) => isQuantity(text))
+  if (!hasNumbers && !values.some(({ text }) => BOOLEAN.test(text))) return { type: 'S' }
+  const other = values.find(
+    ({ text }) => !(hasNumbers ? isQuantity(text) || isQuantity(inUsualForm(text)) : BOOLEAN.test(text)),
+  )
+  if (!other) return { type: hasNumbers ? 'N' : 'BOOL' }
   return { type: 'S', note: `line ${other.line} has ${quoted(other.text)}` }
 }
 

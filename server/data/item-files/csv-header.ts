@@ -57,7 +57,7 @@ export async function readHeader(window: TextWindow, attributes: Attributes, opt
   const line = window.lineAt(row.start)
   const above = rows.filter(each => each.start < row.start && each.delimiter === row.delimiter)
   // A value may happen to spell the key's name. The rows above it must not be dropped as a title.
-  const wide = above.find(each => filledFields(each) >= filledFields(row))
+  const wide = above.find(each => mayBeHeaderOf(each, row, keys))
   if (wide) throw noHeader(window, wide, keys, options, line)
   const skipped = line - window.line
   if (window.text.slice(window.position, row.start).trim() !== '')
@@ -81,6 +81,18 @@ function headerAmong(rows: Candidate[], keys: string[]): Candidate | undefined {
   // A title may consist of the key's name alone.
   const first = matches.find(row => filledFields(row) > 1 || isTyped(row, keys)) ?? matches[0]
   return widest(matches.filter(({ start }) => start === first?.start))
+}
+
+/** Tells a title from a header. That may lack some names, as pandas and R leave out those of the rows' labels. */
+function mayBeHeaderOf(upper: Candidate, row: Candidate, keys: string[]): boolean {
+  const names = upper.fields.map(field => field.trim()).filter(Boolean)
+  if (names.length >= filledFields(row)) return true
+  if (names.length === 0 || isTyped(row, keys)) return false
+  if (/^\s*\d+\s*$/.test(row.fields[0]!)) return true
+  // Lines such as `Exported:,2026-01-01` describe the sheet.
+  if (names.length === 1 || names.some(name => /^\d|:$/.test(name))) return false
+  const hasOtherCase = keys.some(key => !row.fields.some(field => field.trim() === key))
+  return names.length + 1 === filledFields(row) || (hasOtherCase && upper.fields.length === row.fields.length)
 }
 
 /** `Volume (L)` is an ordinary name, unless the columns of the key have types too. */
@@ -156,7 +168,7 @@ function checkNames(names: string[], line: number | undefined): void {
   }
 }
 
-/** `matchingLine` names the key, but stands below `row`, which is too wide for a title. */
+/** `matchingLine` names the key, but stands below `row`, which may be the real header. */
 function noHeader(
   window: TextWindow,
   row: Candidate | undefined,

@@ -56,7 +56,7 @@ export async function openCsv(
         )
       const item: Item = {}
       for (let i = 0; i < Math.min(fields.length, columns.list.length); i++) {
-        const value = columns.value(i, fields[i]!)
+        const value = columns.value(i, fields[i]!, line)
         if (value) setOwn(item, columns.list[i]!.name, value)
       }
       return { line, item: attributes.checkKeys(item) }

@@ -201,3 +201,47 @@ test('the keys of indexes are matched in any case', async t => {
   t.is(await read('id,Email\na,1', { keys, types: { Email: 'N' } }), '{"id":"a","Email":1}')
   t.is(await read('id,Email,email\na,1,2', { keys }), '{"id":"a","Email":1,"email":"2"}')
 })
+
+test('null is NULL in a column of any type, and does not decide the type', async t => {
+  const file = 'id,paid,n,text,none\na,true,1.5,12,null\nb,null,null,null,null\nc,false,2,x,'
+  t.deepEqual((await read(file)).split('\n'), [
+    '{"id":"a","paid":true,"n":1.5,"text":"12","none":null}',
+    '{"id":"b","paid":null,"n":null,"text":null,"none":null}',
+    '{"id":"c","paid":false,"n":2,"text":"x"}',
+  ])
+  t.regex(await notesOn(file), /^Line 2: In "none", null is stored as NULL.*\nLine 3: In "text", .*<types text S>\.$/)
+  t.is(await read(file, { types: { paid: 'BOOL', n: 'N' }, present: [{ paid: { BOOL: true } }] }), await read(file))
+  t.like((await entriesOf(`id,v\n${'a,true\n'.repeat(10_000)}b,null`)).at(-1), { item: { v: { NULL: true } } })
+  t.is(await read('id,b\na,null', { types: { b: 'B' } }), '{"id":"a","b":null}')
+})
+
+test('null is text in a key, and where the user or the header says so', async t => {
+  t.is(await read('id,v\nnull,null', { types: { v: 'S' } }), '{"id":"null","v":"null"}')
+  t.is(await read('id (S),v (S),n (N)\na,null,null'), '{"id":"a","v":"null","n":null}')
+  t.is(await read('id,v,w\na,="null",Null'), '{"id":"a","v":"null","w":"Null"}')
+  t.regex(await notesOn('id,g\na,null', { keys: { g: 'S' } }), /"g", null is stored as S, because a key cannot be NULL/)
+})
+
+test('other cells do not turn Booleans into text silently', async t => {
+  for (const cell of ['NULL', 'None', '\\N', 'N/A', '#N/A']) {
+    const file = `id,paid\na,true\nb,${cell}`
+    t.regex(await read(file), /^Line 3: .*among Booleans.*<types paid BOOL>.*<types paid S>/)
+    t.is(await read(file, { types: { paid: 'BOOL' } }), '{"id":"a","paid":true}\n{"id":"b"}')
+    t.regex(await notesOn(file, { types: { paid: 'BOOL' } }), /^Line 3: In "paid", cells such as .* are left out/)
+  }
+  t.like((await open('id,paid\na,true\nb,later')).csv!.columns[1], { type: 'S', note: 'line 3 has "later"' })
+})
+
+test('a header that lacks some names is not skipped as a title', async t => {
+  for (const file of [
+    ',state,city\n0,ID,Boise\n1,OR,Salem',
+    '"state","city"\n"1","ID","Boise"',
+    'state,city\nfirst,id,Boise',
+    ',state\n0,ID',
+    'state\n1,ID',
+    ',,state,city\nwest,north,ID,Boise',
+  ])
+    t.regex(await read(file), /^Line 1: .*header with the key "id".*If line 2 is the header/, file)
+  for (const title of ['Sales,,', 'Exported:,today,', 'Year,2026'])
+    t.is(await read(`${title}\nID,2025,2026\na,1,2`), '{"2025":1,"2026":2,"id":"a"}')
+})

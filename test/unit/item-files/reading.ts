@@ -1,21 +1,27 @@
 /** Reads a text with the reader of item files. */
 
 import { openItemFile } from '../../../server/data/item-files/item-file.ts'
+import { addTypes } from '../../../server/data/item-files/known-types.ts'
 import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/data/item-files/options.ts'
-import type { ScalarType } from '../../../server/data/model/item.ts'
+import type { Item, ScalarType } from '../../../server/data/model/item.ts'
 import { toPlainJson } from '../../helpers/plain-json.ts'
 
 export type Settings = Omit<Choices, 'types'> & {
   /** The types of the key `id` and of index keys. */
   keys?: Record<string, ScalarType>
   types?: Record<string, string>
+  /** The items that the table has. */
+  present?: Item[]
   allowDeletes?: boolean
   onNote?(note: string): void
   /** The file arrives in pieces of this many bytes. */
   piece?: number
 }
 
-export function open(file: string | Uint8Array, { keys, types, piece = 1 << 16, ...choices }: Settings = {}) {
+export function open(
+  file: string | Uint8Array,
+  { keys, types, present = [], piece = 1 << 16, ...choices }: Settings = {},
+) {
   const bytes = Buffer.from(file)
   const pieces = Array.from({ length: Math.ceil(bytes.length / piece) }, (_, i) =>
     bytes.subarray(i * piece, (i + 1) * piece),
@@ -24,6 +30,7 @@ export function open(file: string | Uint8Array, { keys, types, piece = 1 << 16, 
   return openItemFile(pieces, {
     ...choices,
     types: types && (new Map(Object.entries(types)) as ReadOptions['types']),
+    knownTypes: async () => addTypes(new Map(), present),
     table: {
       KeySchema: [{ AttributeName: 'id' }],
       AttributeDefinitions: definitions.map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
