@@ -144,7 +144,7 @@ function open(
   async function knownTypes() {
     const items = sample ? await sample() : []
     if (!items)
-      onNote?.('The types of the columns are not compared with those in the table, because it could not be scanned.')
+      onNote?.('The types of the attributes are not compared with those in the table, because it could not be scanned.')
     return addTypes(new Map(), items ?? [])
   }
   return openItemFile(bytesOf(file, signal), { ...choices, table, optionName, onNote, knownTypes })

@@ -157,6 +157,12 @@ test('a preview has the columns of a file, and only the last item with a key is 
   t.deepEqual(lines, [2, 4])
 })
 
+test('a preview compares plain JSON with the table, and names what it skips', async t => {
+  const sample = async () => [{ id: { S: 'a' }, tags: { SS: ['x'] } }]
+  const { notes } = await previewFile({ ...sourceOf('{"Table": {}, "Seeds": [{"id": "a", "tags": ["x"]}]}'), sample })
+  t.regex(notes.join('\n'), /"Table" is skipped.*\n.*use the type String set for "tags"/)
+})
+
 test('the problem of a file is worded for the controls of the console', async t => {
   const cases: [string | Buffer, RegExp][] = [
     [' \n', /no items/],

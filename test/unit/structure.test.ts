@@ -187,7 +187,7 @@ test('item-files and what it imports use nothing that a browser lacks', t => {
       reached.add(sources.find(({ file }) => file === target) ?? source)
   const wrong = [...reached].filter(
     ({ imports, text }) =>
-      imports.some(name => !name.startsWith('.')) || /(?<!Reflect\.get\(globalThis, ')\bBuffer\b/.test(text),
+      imports.some(name => !name.startsWith('.')) || /(?<!Reflect\.get\(globalThis, '|type !== ')\bBuffer\b/.test(text),
   )
   t.deepEqual(
     wrong.map(({ file }) => file),

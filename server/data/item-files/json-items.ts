@@ -2,33 +2,40 @@
  * Finds the items in JSON: in arrays, on lines, and inside the objects that exports, the AWS CLI and web APIs put around
  * them. The table's key tells an item from a wrapper, and DynamoDB JSON from plain JSON, so nothing is guessed.
  */
-import { type AttributeValue, getOwn, type Item, setOwn } from '../model/item.ts'
+import { getOwn, type Item } from '../model/item.ts'
 import { Attributes } from './attributes.ts'
-import { repairedItem, typedItem, typedValue } from './dynamodb-json.ts'
-import { isJsonObject, type Json, JsonNumber, type JsonObject } from './json-parser.ts'
+import { repairedItem, typedItem } from './dynamodb-json.ts'
+import { isJsonObject, type Json, type JsonObject } from './json-parser.ts'
 import { type JsonStream, tooLarge } from './json-stream.ts'
+import { Notes } from './notes.ts'
 import { atLine, BadValue, type Entry, FileProblem, quoted, type ReadOptions } from './options.ts'
-import { plainValue } from './plain-json.ts'
+import { PlainItems } from './plain-items.ts'
 
 const CONTINUATIONS = ['LastEvaluatedKey', 'NextToken']
-const SETS = ['SS', 'NS', 'BS']
+/** These members describe a request or an answer, and hold no data. */
+export const ENVELOPE = new Set([
+  ...CONTINUATIONS,
+  ...['Count', 'ScannedCount', 'ConsumedCapacity', 'ResponseMetadata', '$metadata'],
+  ...['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'],
+])
+const CHANGE_MEMBERS = ['Metadata', 'Keys', 'NewImage', 'OldImage']
 
 export class JsonItems {
   readonly #stream: JsonStream
   readonly #options: ReadOptions
   readonly #attributes: Attributes
+  readonly #notes: Notes
+  #plain: PlainItems | undefined
   #hasFoundList = false
   #hasRepaired = false
   /** The member of the latest page of a scan which says that another page follows. */
   #continuation: string | undefined
-  /** The keys of indexes by their names in lower case, until an item has them in any spelling. */
-  readonly #unseenKeys: Map<string, string>
 
   constructor(stream: JsonStream, options: ReadOptions) {
     this.#stream = stream
     this.#options = options
     this.#attributes = new Attributes(options)
-    this.#unseenKeys = new Map([...this.#attributes.defined.keys()].map(name => [name.toLowerCase(), name]))
+    this.#notes = new Notes(options.onNote)
   }
 
   /** Errors: FileProblem. */
@@ -48,12 +55,15 @@ export class JsonItems {
       } else if (next === '[' && list === undefined) yield* this.list()
       else if (next === '{') yield* this.#wrapper(isFirst)
       else if (list === undefined) throw tooLarge(line)
-      else await stream.skip()
+      else {
+        this.#notes.once('value', '', () => `Line ${line}: Values outside the list ${quoted(list)} are skipped.`)
+        await stream.skip()
+      }
       await stream.take(',')
     }
     if (list !== undefined && !this.#hasFoundList)
       throw new FileProblem(undefined, `The file has no list named ${quoted(list)}.`)
-    if (this.#continuation)
+    if (this.#continuation && !this.#options.isContinued)
       this.#options.onNote?.(
         `The file may be only a part of the table, because its last page has a ${this.#continuation}.`,
       )
@@ -108,6 +118,7 @@ export class JsonItems {
         yield this.#entry(json, at)
       }
       if (isKnown) found ??= name
+      if (skippedLine) this.#noteSkipped(skippedLine, name)
     }
     if (found === undefined && list === undefined) throw tooLarge(line)
     if (isGuessed && (await stream.peek()) !== undefined) throw this.#doubtfulWrapper(line, found!)
@@ -123,8 +134,15 @@ export class JsonItems {
       if (next === '[' && (list ?? name) === name) yield name
       else if (next === '{' && name === 'RequestItems' && !isNested) yield* this.#lists(line, true)
       else if (list === undefined && name === this.#attributes.keyNames[0]) throw tooLarge(line)
-      else await stream.skip()
+      else {
+        if (next !== '[' || !this.#options.otherLists?.includes(name)) this.#noteSkipped(stream.line, name)
+        await stream.skip()
+      }
     }
+  }
+
+  #noteSkipped(line: number, name: string): void {
+    if (!ENVELOPE.has(name)) this.#notes.skippedMember(line, name)
   }
 
   /** Among other values, an object with a list of any name is more likely an item that lacks its key. */
@@ -147,38 +165,34 @@ export class JsonItems {
     return key !== undefined && !(isJsonObject(key) && Object.hasOwn(key, name))
   }
 
-  #entry(json: Json, line: number): Entry {
+  /** Only the first item in plain JSON gives a promise, because it waits for the types of the table. */
+  #entry(json: Json, line: number): Entry | Promise<Entry> {
     try {
       if (!isJsonObject(json)) throw new BadValue('An item must be a JSON object.')
-      const { object, isDelete } = (this.#hasKey(json) ? undefined : unwrapped(json)) ?? { object: json }
-      if (!isDelete) return { line, item: this.#item(object, line), ...(this.#isTyped(object) && { isTyped: true }) }
-      if (!this.#options.allowDeletes) throw new BadValue('This deletes an item, and only puts are accepted here.')
-      return { line, item: this.#item(object, line), isDelete }
+      const { object, isDelete, members } = (this.#hasKey(json) ? undefined : unwrapped(json)) ?? { object: json }
+      if (isDelete && !this.#options.allowDeletes)
+        throw new BadValue('This deletes an item, and only puts are accepted here.')
+      const isTyped = this.#isTyped(object)
+      if (!isTyped && !this.#plain) return this.#firstPlainEntry(json, line)
+      if (members) for (const name in json) if (!members.includes(name)) this.#noteSkipped(line, name)
+      const item = this.#attributes.checkKeys(isTyped ? this.#typedItem(object, line) : this.#plain!.item(object, line))
+      return isDelete ? { line, item, isDelete } : { line, item, ...(isTyped && { isTyped }) }
     } catch (error) {
       throw atLine(line, error)
     }
+  }
+
+  async #firstPlainEntry(json: Json, line: number): Promise<Entry> {
+    this.#plain = new PlainItems(this.#attributes, this.#options, this.#notes, await this.#options.knownTypes?.())
+    return this.#entry(json, line)
   }
 
   #isTyped(json: JsonObject): boolean {
     return isJsonObject(getOwn(json, this.#attributes.keyNames[0]!))
   }
 
-  #item(json: JsonObject, line: number): Item {
-    const attributes = this.#attributes
-    const item: Item = {}
-    if (this.#isTyped(json)) {
-      if (!this.#options.types?.size) return attributes.checkKeys(this.#typedItem(json, line))
-      throw new BadValue('DynamoDB JSON states its own types, so no others can be chosen.')
-    }
-    for (const name in json) {
-      if (this.#unseenKeys.size > 0) this.#noteSpelling(name, json, line)
-      const value = this.#plainValue(name, json[name]!)
-      if (value) setOwn(item, name, value)
-    }
-    return attributes.checkKeys(item)
-  }
-
   #typedItem(json: JsonObject, line: number): Item {
+    if (this.#options.types?.size) throw new BadValue('DynamoDB JSON states its own types, so no others can be chosen.')
     try {
       return typedItem(json)
     } catch (error) {
@@ -193,48 +207,20 @@ export class JsonItems {
       return item
     }
   }
-
-  /** Programs write JSON, so its names are kept as they are. */
-  #noteSpelling(name: string, json: JsonObject, line: number): void {
-    const key = this.#unseenKeys.get(name.toLowerCase())
-    if (key === undefined) return
-    this.#unseenKeys.delete(name.toLowerCase())
-    if (!Object.hasOwn(json, key))
-      this.#options.onNote?.(
-        `Line ${line}: The item has ${quoted(name)}, but the table's key or index needs ${quoted(key)}.`,
-      )
-  }
-
-  /** A key of an index cannot be NULL. It is left out, which keeps the item out of that index. */
-  #plainValue(name: string, json: Json): AttributeValue | undefined {
-    const attributes = this.#attributes
-    const type = attributes.typeOf(name)
-    if (type === 'SKIP' || (json === null && attributes.defined.has(name))) return undefined
-    if (type && typeof json === 'string') return attributes.convert(name, type, json)
-    if (type && type !== 'B' && json instanceof JsonNumber) return attributes.convert(name, type, json.text)
-    if (type === 'S' && typeof json === 'boolean' && attributes.isChosen(name)) return { S: String(json) }
-    if (type && SETS.includes(type) && Array.isArray(json)) return typedValue({ [type]: json }, name)
-    let value: AttributeValue
-    try {
-      value = plainValue(json)
-    } catch (error) {
-      if (!(error instanceof BadValue)) throw error
-      if (json instanceof JsonNumber) throw attributes.refusal(name, error.message)
-      throw new BadValue(`In ${quoted(name)}, ${error.message} Put it in quotes to store it as text.`)
-    }
-    if (!type || type === 'JSON' || type === 'MIXED' || json === null || type in value) return value
-    throw new BadValue(`The value of ${quoted(name)} cannot have the type ${type}.`)
-  }
 }
 
+/** `members` are those of the wrapper that were read. */
+type Unwrapped = { object: JsonObject; members?: string[]; isDelete?: true }
+
 /** Recognizes a line of a full or incremental export, the answer of GetItem, and a request of BatchWriteItem. */
-function unwrapped(json: JsonObject): { object: JsonObject; isDelete?: true } | undefined {
+export function unwrapped(json: JsonObject): Unwrapped | undefined {
   const { Item, PutRequest, DeleteRequest, Keys, NewImage, Metadata } = json
-  if (isJsonObject(Item)) return { object: Item }
-  if (isJsonObject(PutRequest) && isJsonObject(PutRequest.Item)) return { object: PutRequest.Item }
+  if (isJsonObject(Item)) return { object: Item, members: ['Item'] }
+  if (isJsonObject(PutRequest) && isJsonObject(PutRequest.Item))
+    return { object: PutRequest.Item, members: ['PutRequest'] }
   if (isJsonObject(DeleteRequest) && isJsonObject(DeleteRequest.Key))
-    return { object: DeleteRequest.Key, isDelete: true }
+    return { object: DeleteRequest.Key, members: ['DeleteRequest'], isDelete: true }
   if (!isJsonObject(Keys) || !isJsonObject(Metadata)) return undefined
-  if (NewImage === undefined) return { object: Keys, isDelete: true }
-  return isJsonObject(NewImage) ? { object: { ...Keys, ...NewImage } } : undefined
+  if (NewImage === undefined) return { object: Keys, members: CHANGE_MEMBERS, isDelete: true }
+  return isJsonObject(NewImage) ? { object: { ...Keys, ...NewImage }, members: CHANGE_MEMBERS } : undefined
 }

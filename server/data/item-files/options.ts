@@ -60,7 +60,11 @@ export type ReadOptions = Choices & {
   allowDeletes?: boolean
   /** Accepts the faulty DynamoDB JSON that models of NoSQL Workbench may have. */
   repairsValues?: boolean
-  /** It is called only if the types of CSV columns must be inferred. */
+  /** The lists of a JSON object that the caller reads separately. They are not reported as skipped. */
+  otherLists?: string[]
+  /** The file is a page of a scan, and the caller has the next one. */
+  isContinued?: boolean
+  /** It is called only if the file does not state its types. */
   knownTypes?(): Promise<KnownTypes>
   /** It is told what the reader has skipped, renamed or assumed. The user must see these sentences. */
   onNote?(note: string): void

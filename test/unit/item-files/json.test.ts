@@ -1,6 +1,7 @@
 /** Plain JSON and DynamoDB JSON, in all their wrappers. */
 
 import test from 'ava'
+import type { Item } from '../../../server/data/model/item.ts'
 import { validateItem } from '../../../server/data/model/value.ts'
 import fc from '../../helpers/fast-check.ts'
 import { toPlainJson } from '../../helpers/plain-json.ts'
@@ -120,4 +121,65 @@ test('a name that differs from the key of an index only in case gets a warning',
 
 test('an array of plain JSON can be read as a set', async t => {
   t.like(await entriesOf('{"id":"a","s":[1,2]}', { types: { s: 'NS' } }), [{ item: { s: { NS: ['1', '2'] } } }])
+})
+
+test('plain JSON gets a warning where the table has other types', async t => {
+  const present: Item[] = [
+    { tags: { SS: ['x'] }, salt: { B: 'AQ==' }, n: { N: '5' }, inner: { M: { l: { L: [{ NS: ['1'] }] } } } },
+    { both: { N: '1' }, none: { NULL: true } },
+    { both: { S: 'x' } },
+  ]
+  const item = '{"id":"a","tags":["x"],"salt":"AQ==","n":"5","inner":{"l":[[1]]},"both":"y","none":1}\n'
+  const notes = (await notesOn(item + item, { present })).split('\n')
+  t.is(notes.length, 4)
+  for (const [i, pattern] of [
+    /as L.*<types tags SS>/,
+    /<types salt B>/,
+    /<types n N>/,
+    /"inner" contains sets/,
+  ].entries())
+    t.regex(notes[i]!, pattern)
+  const types = { tags: 'SS', salt: 'B', n: 'N', inner: 'JSON' }
+  t.is(await notesOn(item, { present, types }), '')
+  const { inner: _, ...converted } = present[0]!
+  t.like(await entriesOf(item, { present, types }), [{ item: converted }])
+  t.is(await notesOn('{"id":"a","n":null}{"id":{"S":"b"},"n":{"S":"5"}}', { present }), '')
+})
+
+test('values that a key converts or leaves out, and tags among plain JSON, get a warning', async t => {
+  t.regex(
+    await notesOn('{"id":1,"g":"7","h":null,"t":{"N":"1"}}', { keys: { g: 'N', h: 'S' } }),
+    /"id" is a number.*as S.*\n.*"g" is text.*as N.*\n.*"h" is left out.*\n.*"t" is stored as a map/,
+  )
+})
+
+test('a Buffer of Node.js is a binary value, unless the user wants the map', async t => {
+  const salt = Buffer.of(1, 2, 255)
+  const B = salt.toString('base64')
+  const others = [
+    { type: 'Buffer', data: [256] },
+    { ...salt.toJSON(), more: 1 },
+  ]
+  const file = JSON.stringify({ id: 'a', salt, list: [salt, Buffer.of()] })
+  t.like(await entriesOf(file), [{ item: { salt: { B }, list: { L: [{ B }, { B: '' }] } } }])
+  t.regex(await notesOn(file), /^Line 1: .*"salt" is stored as a binary value.*<types salt JSON>/)
+  t.like(await entriesOf(file, { types: { salt: 'B', list: 'BS' } }), [
+    { item: { salt: { B }, list: { BS: [B, ''] } } },
+  ])
+  t.like(await entriesOf(file, { keys: { salt: 'B' } }), [{ item: { salt: { B } } }])
+  t.like(await entriesOf(file.replace('255', '255.0')), [{ item: { salt: { B } } }])
+  t.is(await read(file, { types: { salt: 'JSON', list: 'L' } }), file)
+  t.is(await read(JSON.stringify({ id: 'a', others })), JSON.stringify({ id: 'a', others }))
+})
+
+test('the members of a wrapper that are not read are named', async t => {
+  const skipped = async (file: string, list?: string) =>
+    [...(await notesOn(file, { list })).matchAll(/member "(\w+)" is skipped/g)].map(([, name]) => name).join()
+  t.is(await skipped(FORMS['the answer of a web API']), 'fields,page')
+  t.is(await skipped('{"users":[{"id":"a"}],"orders":[{"id":"b"}]}', 'orders'), 'users')
+  t.is(await skipped(`{"Item":${TYPED[0]},"Old":${TYPED[1]}}\n`.repeat(2)), 'Old')
+  t.is(await skipped(FORMS['pages of a scan']), '')
+  t.regex(await notesOn('{"l":[{"id":"a"}]}\n[{"id":"b"}]', { list: 'l' }), /^Line 2: Values outside the list "l"/)
+  const many = Array.from({ length: 500 }, (_, i) => `"m${i}":1`)
+  t.regex(await notesOn(`{${many},"Items":[{"id":"a"}]}`), /^(.*\n){49}.*are not listed\.$/)
 })

@@ -48,7 +48,7 @@ export class TableTypes {
       return (await this.#endpoint.call<{ Items: Item[] }>('Scan', input)).Items
     } catch (error) {
       if (!hasCode(error, 'AccessDeniedException')) throw error
-      onNote('The types of the columns are not compared with those in the table, because Scan is denied.')
+      onNote('The types of the attributes are not compared with those in the table, because Scan is denied.')
       return []
     }
   }
