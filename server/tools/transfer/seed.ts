@@ -9,6 +9,7 @@ import { connect, type Endpoint } from './endpoint.ts'
 import { DATA_FILE } from './files/file-sources.ts'
 import { loadPaths } from './files/load.ts'
 import type { Input } from './files/source.ts'
+import { inLoadOrder, skipped } from './files/sources.ts'
 import { MissingTable } from './files/targets.ts'
 import { TEMPLATE_NAME } from './files/template-file.ts'
 
@@ -25,6 +26,7 @@ export type SeedOptions = {
 }
 
 /** The messages of `load` suggest options of that command. */
+const LOAD_OPTION = / --(?!region|seed)[a-z]/
 const OPTIONS_HINT =
   'These are options of tavola load. For a seed, change the file, or load it once and use a dump as the seed.'
 
@@ -35,17 +37,17 @@ export async function loadSeed(endpoint: Endpoint, options: SeedOptions): Promis
   } catch (cause) {
     if (!(cause instanceof FatalError)) throw cause
     const message = cause instanceof MissingTable ? await missingTable(endpoint, cause) : withSeedFlag(cause.message)
-    throw new FatalError(/ --(?!region|seed)[a-z]/.test(message) ? `${message}\n${OPTIONS_HINT}` : message, { cause })
+    throw new FatalError(LOAD_OPTION.test(message) ? `${message}\n${OPTIONS_HINT}` : message, { cause })
   }
 }
 
 async function load(endpoint: Endpoint, options: SeedOptions): Promise<void> {
-  const { paths, region, say, warn } = options
-  const inputs = (await Promise.all(paths.map(inputsOf))).flat()
+  const { paths, region, say, warn = say } = options
+  const inputs = (await Promise.all(paths.map(path => inputsOf(path, warn)))).flat()
   const isTemplate = ({ path, table }: Input) => table === undefined && TEMPLATE_NAME.test(path)
   const problems = await createTables(endpoint, inputs.filter(isTemplate), options)
   const files = inputs.filter(input => !isTemplate(input))
-  const progress = { say, warn, show: () => () => {} }
+  const progress = { say, warn: withOptionsHint(warn), show: () => () => {} }
   const loaded = files.length > 0 ? await loadPaths(endpoint, files, { progress, templateRegion: region }) : []
   problems.push(...loaded.flatMap(each => each.problems))
   if (problems.length > 0) throw new FatalError(`The seed cannot be loaded completely. ${problems.join('\n')}`)
@@ -79,6 +81,16 @@ async function createTables(endpoint: Endpoint, templates: Input[], options: See
   return problems
 }
 
+/** Only the first warning that suggests an option gets the hint. */
+function withOptionsHint(warn: SeedOptions['say']): SeedOptions['say'] {
+  let isDue = true
+  return sentence => {
+    if (!isDue || !LOAD_OPTION.test(sentence)) return warn(sentence)
+    isDue = false
+    warn(`${sentence} ${OPTIONS_HINT}`)
+  }
+}
+
 function withSeedFlag(message: string): string {
   return message.replace(' with --set ', ' with --seed-set ')
 }
@@ -90,10 +102,10 @@ async function missingTable(endpoint: Endpoint, { source }: MissingTable): Promi
 }
 
 /** A path that exists is never split, even if it contains an equals sign. */
-async function inputsOf(text: string): Promise<Input[]> {
+async function inputsOf(text: string, warn: SeedOptions['say']): Promise<Input[]> {
   const [, table, path] = /^([\w.-]{3,255})=(.+)$/s.exec(text) ?? []
   if (path !== undefined && !existsSync(text)) return [{ path, table }]
-  return (await withTemplatesApart(text)).map(path => ({ path }))
+  return (await withTemplatesApart(text, warn)).map(path => ({ path }))
 }
 
 /** An entry that cannot be examined goes to the loader, which reports it. A dangling link is no folder. */
@@ -105,13 +117,18 @@ function mayBeFolder(path: string): Promise<boolean> {
 }
 
 /** Replaces a folder that contains templates with its entries, because the loader skips YAML in folders. */
-async function withTemplatesApart(path: string): Promise<string[]> {
+async function withTemplatesApart(path: string, warn: SeedOptions['say']): Promise<string[]> {
   // The loader explains why a path cannot be read.
-  const names = (await readdir(path).catch(() => [])).filter(name => !name.startsWith('.')).sort()
-  if (!names.some(name => TEMPLATE_NAME.test(name))) return [path]
+  const all = await readdir(path).catch(() => [])
+  if (!all.some(name => !name.startsWith('.') && TEMPLATE_NAME.test(name))) return [path]
   const entries: string[] = []
-  for (const entry of names.map(name => join(path, name)))
-    if (TEMPLATE_NAME.test(entry) || DATA_FILE.test(entry) || (await mayBeFolder(entry))) entries.push(entry)
+  for (const name of all.sort(inLoadOrder)) {
+    const entry = join(path, name)
+    const isUsable = TEMPLATE_NAME.test(entry) || DATA_FILE.test(entry) || (await mayBeFolder(entry))
+    const isHidden = name.startsWith('.')
+    if (isUsable && !isHidden) entries.push(entry)
+    else if (isUsable || !isHidden) warn(skipped(entry, isHidden ? 'hidden' : 'unknown'))
+  }
   return entries
 }
 

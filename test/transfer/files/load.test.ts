@@ -11,6 +11,7 @@ import { dumpTable } from '../../../server/tools/transfer/files/dump.ts'
 import { type LoadOptions, loadPaths } from '../../../server/tools/transfer/files/load.ts'
 import { addIndexes } from '../../../server/tools/transfer/late-indexes.ts'
 import { scanTable } from '../../../server/tools/transfer/parallel-scan.ts'
+import { loadSeed } from '../../../server/tools/transfer/seed.ts'
 import { describeTable, findTable, readDefinition } from '../../../server/tools/transfer/tables.ts'
 import { fill, makeTable, startApi, tableRequest } from '../../api/api.ts'
 import { itemsOf, protect, sorted } from '../../api/backups.ts'
@@ -138,7 +139,8 @@ test('incremental exports are applied in the order of their times, and a gap is 
   )
   t.regex(await load(await folderWith(t, { ...full, ...exportFiles('chain', [3], []) })), /both full exports/)
   const output = await load(await folderWith(t, { ...full, ...older, ...middle, ...last }), { key })
-  t.regex(output, /export-1-2: It is skipped.*\nLoaded 6 items into the new table chain and deleted 2/)
+  t.regex(output, /export-1-2: It is skipped.*\nLoaded 2 items into the new table chain and deleted 2/)
+  t.notRegex(output, /repeated/)
   t.deepEqual(await contentOf('chain'), [plain('a', 3), plain('d', 2)])
 })
 
@@ -148,7 +150,7 @@ test('an export with an altered or missing file writes nothing', async t => {
   await writeFile(data, gzipSync(JSON.stringify({ Item: item('b') })))
   t.regex(await load(folder, { key }), /export-1\.gz: Its checksum differs/)
   await rm(data)
-  t.regex(await load(folder, { key }), /export-1\.gz does not exist/)
+  t.regex(await load(folder, { key }), /^There is no file or folder .*export-1\.gz/)
   t.is(await findTable(endpoint, 'altered'), undefined)
 })
 
@@ -168,6 +170,15 @@ test('a folder of dynamodump is loaded with its schema', async t => {
   t.like(await definitionOf('on-demand'), { BillingMode: 'PAY_PER_REQUEST' })
   const other = await makeTable(db, { key: 'n:N' })
   t.regex(await load(folder, { table: other }), /is n:N according to the existing table, but id:S/)
+
+  await writeFile(join(folder, 'dumped/more.csv'), 'id\nc')
+  t.regex(await load(folder), /more\.csv: It is skipped/)
+  for (const page of ['0002', '0001']) {
+    await rm(join(folder, `dumped/data/${page}.json`))
+    t.regex(await load(folder), new RegExp(`^The dump .* is incomplete, because data/${page}.json is missing`))
+  }
+  t.regex(await load(join(folder, 'dumped/data'), { table: 'dumped' }), /numbered, but 0001\.json is missing/)
+  t.regex(await load(join(folder, 'dumped/data'), { key }), /Name the table for .*0003\.json/)
 })
 
 test('a Workbench model gives tables, indexes and the items of facets', async t => {
@@ -186,7 +197,8 @@ test('a Workbench model gives tables, indexes and the items of facets', async t 
     },
     { TableName: 'model-2', KeyAttributes, TableData: [item('c')] },
   ]
-  await load(await folderWith(t, { 'shop.json': { ModelName: 'Shop', DataModel } }))
+  const output = await load(await folderWith(t, { 'shop.json': { ModelName: 'Shop', DataModel, Drafts: [item('d')] } }))
+  t.regex(output, /shop\.json: The member "Drafts" is skipped/)
   t.deepEqual([await contentOf('model-1'), await contentOf('model-2')], [[plain('a'), plain('b')], [plain('c')]])
   t.like(await definitionOf('model-1'), {
     GlobalSecondaryIndexes: [{ KeySchema: [{ AttributeName: 'n' }, { AttributeName: 'id', KeyType: 'RANGE' }] }],
@@ -228,7 +240,11 @@ test('in a folder, definitions create the tables, and files are named after them
   t.regex(await load(folder, { dryRun: true }), /Would load 2 items into the new table seed-2/)
   t.is(await findTable(endpoint, 'seed-2'), undefined)
   const output = await load(folder)
-  for (const note of [/README.md: It is skipped/, /columns are id S, n N/, /line 3 has the key of line 2/])
+  for (const note of [
+    /README.md: It is skipped/,
+    /columns are id S, n N/,
+    /line 3 of \S+seed-1.csv.gz has the key of line 2\./,
+  ])
     t.regex(output, note)
   t.deepEqual(
     [await contentOf('seed-1'), await contentOf('seed-2')],
@@ -386,4 +402,88 @@ test('templates, the output of create-table and lists of definitions create thei
   for (const name of ['FromYaml', 'from-json', 'from-output', 'listed-1', 'listed-2'])
     t.truthy(await findTable(endpoint, name))
   t.regex(await load(join(folder, 'open.json')), /tavola convert --create --set Name=VALUE/)
+})
+
+test('a definition gives its items and settings, and its other members are named', async t => {
+  const shape = (name: string) => tableRequest({ name, key: 'id:S' })
+  const Tags = [{ Key: 'team', Value: 'a' }]
+  const input = { Tags, TableClass: 'STANDARD_INFREQUENT_ACCESS', TimeToLiveSpecification: { AttributeName: 'ends' } }
+  const large = Array.from({ length: 4 }, (_, i) => ({ id: `${i}`, text: 'x'.repeat(300_000) }))
+  const folder = await folderWith(t, {
+    'beside.json': { Table: { ...shape('beside'), ...input }, Seeds: [{ id: 'a', n: 1 }], Alarms: [{ on: 1 }] },
+    'inside.json': [{ Table: { items: [item('b')], ...shape('inside') } }, { ...shape('flat'), data: large }],
+  })
+  t.regex(await load(folder), /"Alarms" is skipped for the table beside.*Loaded 4 items into the new table flat/s)
+  t.deepEqual([await contentOf('beside'), await contentOf('inside')], [[plain('a')], [plain('b')]])
+  t.like(await definitionOf('beside'), {
+    tags: Tags,
+    TableClass: input.TableClass,
+    timeToLive: { AttributeName: 'ends' },
+  })
+
+  const two = await folderWith(t, { 't.json': { ...shape('two'), Items: [item('a')], Old: [item('b')] } })
+  t.regex(await load(two), /lists "Items" and "Old".*--list Items/)
+  t.regex(await load(two, { list: 'Old' }), /"Items" is skipped.*\nLoaded 1 item/)
+  t.regex(await load(await folderWith(t, { 't.json': { ...shape('two'), Seeds: [{ ID: 'a' }] } })), /lacks the key/)
+  const twice = await folderWith(t, { '1.json': shape('twice'), '2.json': { ...shape('twice'), Tags } })
+  t.regex(await load(twice), /2\.json: Its definition of twice is skipped/)
+})
+
+test('items that describe tables are items if they have the key', async t => {
+  const described = ['first', 'second'].map(name => tableRequest({ name, key: 'id:S' }))
+  const folder = await folderWith(t, { 'catalog.json': described.map(each => ({ id: each.TableName, ...each })) })
+  t.is(await load(folder, { key }), 'Loaded 2 items into the new table catalog.')
+  t.is(await load(folder), 'Loaded 2 items into the existing table catalog.')
+  await loadSeed(endpoint, { paths: [`catalog=${folder}/catalog.json`], say() {} })
+  const byName = await makeTable(db, { key: 'TableName:S' })
+  t.regex(await load(await folderWith(t, { 't.json': described }), { table: byName }), /^Loaded 2 items/)
+  t.is(await findTable(endpoint, 'first'), undefined)
+})
+
+test('equal file names do not merge tables by accident, and the count is that of distinct keys', async t => {
+  const files = {
+    'people/data.json': [{ id: '1' }, { id: '\ud800' }],
+    'sales/data.json': [{ id: '\ud801' }, { id: '1' }],
+  }
+  const folder = await folderWith(t, files)
+  for (const options of [{}, { key }]) t.regex(await load(folder, options), /would both go into a new table data/)
+  t.regex(
+    await load(folder, { key, table: 'merged', dryRun: true }),
+    /^merged: A key is repeated 1 time.*line 5 of \S+sales\S+ has the key of line 2 of \S+people.*\nWould load 3 items/,
+  )
+  const defined = await folderWith(t, {
+    'people/table.json': tableRequest({ name: 'people', key: 'id:S' }),
+    'people/data.json': plain('1', 1),
+    'sales/table.json': tableRequest({ name: 'sales', key: 'id:S' }),
+    'sales/data.json': plain('1', 2),
+  })
+  await load(defined, { key })
+  t.deepEqual([await contentOf('people'), await contentOf('sales')], [[plain('1', 1)], [plain('1', 2)]])
+})
+
+test('a key that returns after many others is counted once', async t => {
+  const rows = Array.from({ length: 110_000 }, (_, i) => `key-${i}\n`).join('')
+  const output = await load(await folderWith(t, { 'many.csv': `id\n${rows}key-109999` }), { key, dryRun: true })
+  t.regex(output, /line 110002 .* of line 110001\.\nWould load 110,000 items/)
+})
+
+test('a seed warns of all that it skips or may retype', async t => {
+  const folder = await folderWith(t, {
+    ...exportFiles('seeded', [1], [JSON.stringify({ Item: { id: { S: 'a' }, tags: { SS: ['x'] } } })]),
+    'AWSDynamoDB/data/lost.gz': '',
+    'tables.yaml': 'Resources: { seeded: { Type: AWS::Serverless::SimpleTable } }',
+    'seeded.json': { rows: [{ id: 'a', tags: ['x'] }], total: 1 },
+    'seeded.csv': 'id,n\nb,1\nc,many',
+    'seeded.ion': '{Item:{id:"d"},Other:{id:"e"}}',
+    'seeded.txt': '',
+    '.seeded.csv': '',
+    'more/.old/seeded.csv': '',
+  })
+  const warnings: string[] = []
+  await loadSeed(endpoint, { paths: [folder], say() {}, warn: sentence => warnings.push(sentence) })
+  const skipped = ['lost.gz', 'seeded.txt', '.seeded.csv', '.old'].map(name => `${name}: It is skipped`)
+  for (const text of [...skipped, '"total" is', '"Other" is', 'n S (line 3 has', '--type tags=SS', 'A key is repeated'])
+    t.true(warnings.join().includes(text), text)
+  t.regex(warnings.join('\n'), /--type tags=SS\. These are options of tavola load\./)
+  t.is(warnings.length, 9, warnings.join('\n'))
 })

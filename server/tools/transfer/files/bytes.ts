@@ -48,11 +48,11 @@ export function windowOn(path: string, encoding?: string, onBytes?: (count: numb
 }
 
 /** Returns the whole text of a small file, or the start of a larger one. */
-export async function startOf(path: string, encoding?: string): Promise<{ text: string; isWhole: boolean }> {
+export async function startOf(path: string, encoding?: string): Promise<string> {
   const window = windowOn(path, encoding)
   try {
     await window.fill(MAX_SMALL_FILE)
-    return { text: window.text, isWhole: window.isFinal }
+    return window.text
   } finally {
     await window.close()
   }

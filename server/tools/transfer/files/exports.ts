@@ -66,11 +66,16 @@ export async function readExport(folder: string): Promise<Export> {
     const part = isIon
       ? ionPart(path, size, isFull ? 'Item' : 'Record')
       : textPart(path, size, { format: 'json', encoding: 'utf-8', types: undefined, list: undefined })
-    parts.push(verified(part, file))
+    parts.push({ ...verified(part, file), isIncremental: !isFull })
   }
   const path = join(folder, DEFINITION)
-  const definition = existsSync(path) ? (await inFile(path, () => readDefinitionFile(path))).definition : undefined
-  return { ...summary, definition, parts }
+  const defined = existsSync(path) ? await inFile(path, () => readDefinitionFile(path)) : undefined
+  return {
+    ...summary,
+    definition: defined?.definition,
+    notes: defined?.notes,
+    parts: [...parts, ...(defined?.parts ?? [])],
+  }
 }
 
 /** Orders the exports of each table: the full one, then the incremental ones that continue it. Errors: FatalError. */
@@ -90,7 +95,7 @@ export function inSequence(exports: Export[]): Source[] {
       if (next.to <= reached)
         sequence.push({ ...next, parts: [], notes: ['It is skipped, because later data is loaded.'] })
       else if (next.from === reached) sequence.push(next)
-      else sequence.push({ ...next, notes: [OVERLAP] })
+      else sequence.push({ ...next, notes: [...(next.notes ?? []), OVERLAP] })
       reached = Math.max(reached, next.to)
     }
     return sequence

@@ -24,19 +24,24 @@ export async function sourcesInFile(path: string, options: SourceOptions): Promi
   const { size } = file
   if (format === 'csv') return named(textPart(path, size))
   if (await isSqlite(path)) return (await import('./dynamodb-local.ts')).readLocalDatabase(path, size)
-  const { text, isWhole } = await startOf(path, encoding)
+  const text = await startOf(path, encoding)
   if (/^\s*(\$ion_1_0\s*\{|\{\s*(Item|Record)\s*:)/.test(text))
     return named(ionPart(path, size, /^[^{]*\{\s*Record/.test(text) ? 'Record' : 'Item'))
   if (isWorkbenchModel(text)) return readWorkbenchModel(path, size, encoding)
   if (!format && isTemplate(path, text)) return templateSources(path, templateRegion)
-  const definitions = isWhole ? definitionsIn(path, text) : undefined
+  const mayDefine = /^\s*(\[\s*)?\{/.test(text) && text.includes('"KeySchema"')
+  const definitions = mayDefine ? await definitionsIn(path, options, named(textPart(path, size))[0]) : undefined
   if (definitions) return definitions
   if (!text.trimStart().startsWith('{') || !BATCH_REQUESTS.test(text.slice(0, 4096))) return named(textPart(path, size))
   const lists = new Set<string>()
   for await (const name of walkJson(windowOn(path, encoding), batchTables)) lists.add(name)
   const chosen = list === undefined ? [...lists] : [list]
   if (chosen.length === 0) return named(textPart(path, size))
-  return chosen.map(list => ({ path, table: list.split('/').at(-1)!, parts: [textPart(path, size, { list })] }))
+  return chosen.map(list => ({
+    path,
+    table: list.split('/').at(-1)!,
+    parts: [textPart(path, size, { list, otherLists: chosen })],
+  }))
 }
 
 /** `orders.csv.gz` belongs to the table `orders`. */

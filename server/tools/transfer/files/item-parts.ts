@@ -2,9 +2,11 @@
 
 import { Attributes } from '../../../data/item-files/attributes.ts'
 import { openItemFile } from '../../../data/item-files/item-file.ts'
+import { Notes } from '../../../data/item-files/notes.ts'
 import { atLine, BadValue, type Entry, FileProblem, type ReadOptions } from '../../../data/item-files/options.ts'
+import { getOwn } from '../../../data/model/item.ts'
 import { RowRefused } from '../../../services/backup/formats/csv.ts'
-import { loadIon } from '../../../services/backup/formats/ion-reader.ts'
+import { loadIonStructs } from '../../../services/backup/formats/ion-reader.ts'
 import { FileRefused, linesOf } from '../../../services/backup/formats/lines.ts'
 import { bytesOf } from './bytes.ts'
 import type { Part } from './source.ts'
@@ -28,14 +30,18 @@ async function* ionEntries(
   wrapper: 'Item' | 'Record',
   options: ReadOptions,
 ): AsyncGenerator<Entry> {
-  const parse = await loadIon(wrapper)
+  const parse = await loadIonStructs(wrapper)
+  const notes = new Notes(options.onNote)
   const attributes = new Attributes(options)
   let line: number | undefined
   try {
     for await (const found of linesOf(bytes, 'NONE', { format: 'ION', endsAtLongLine: true })) {
       line = found.number
       if (found.text === undefined) throw new RowRefused(found.problem)
-      const content = parse(found.text)
+      const members = parse(found.text)
+      const content = getOwn(members, wrapper)?.M
+      if (!content) throw new RowRefused(`The line has no ${wrapper}`)
+      for (const name in members) if (name !== wrapper) notes.skippedMember(line, name)
       const { Keys, NewImage } = content
       if (wrapper === 'Item') yield { line, item: attributes.checkKeys(content) }
       else if (NewImage) yield { line, item: attributes.checkKeys({ ...Keys?.M, ...NewImage.M }) }

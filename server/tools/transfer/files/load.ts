@@ -7,7 +7,8 @@ import { addIndexes } from '../late-indexes.ts'
 import { formatCount, Meter, type Progress } from '../progress.ts'
 import { applySettings, enableInsights } from '../table-settings.ts'
 import { createTable } from '../tables.ts'
-import { describeColumns, RepeatedKeys } from './findings.ts'
+import { describeColumns } from './findings.ts'
+import { type Counts, KeyTally } from './key-tally.ts'
 import { flagName, type Input, inFile, type Part, type SourceOptions } from './source.ts'
 import { findSources } from './sources.ts'
 import { TableTypes } from './table-types.ts'
@@ -23,9 +24,10 @@ export type LoadOptions = SourceOptions &
   }
 
 /** `problems` has a sentence for each setting that the server refused. */
-export type Loaded = { table: string; isNew: boolean; puts: number; deletes: number; problems: string[] }
+export type Loaded = Counts & { table: string; isNew: boolean; problems: string[] }
 
 type Load = Target & { types: TableTypes }
+type Warn = (sentence: string) => void
 type Consumer = (entry: Entry, part: Part) => Promise<void> | void
 
 /** Files up to this total size are checked completely before anything is written. */
@@ -38,14 +40,18 @@ export async function loadPaths(
   options: LoadOptions = {},
 ): Promise<Loaded[]> {
   const inputs = paths.map(path => (typeof path === 'string' ? { path } : path))
-  const { sources, skipped } = await findSources(inputs, options)
-  for (const path of skipped) options.progress?.say(`${path}: It is skipped, because its name has no known ending.`)
+  const { sources, warnings } = await findSources(inputs, options)
+  const { progress } = options
+  const warn = (sentence: string) => (progress?.warn ? progress.warn(sentence) : progress?.say(sentence))
+  for (const warning of warnings) warn(warning)
   if (sources.length === 0)
     throw new FatalError(`There is nothing to load in ${inputs.map(({ path }) => path).join(', ')}.`)
   const found = await targetsOf(endpoint, sources, options)
   const targets = found.map((target): Load => ({ ...target, types: new TableTypes(endpoint, target) }))
-  for (const { path, notes = [] } of targets.flatMap(target => target.sources))
-    for (const note of notes) options.progress?.say(`${path}: ${note}`)
+  for (const target of targets) {
+    for (const { path, notes = [] } of target.sources) for (const note of notes) warn(`${path}: ${note}`)
+    for (const note of target.notes) warn(note)
+  }
 
   const parts = partsOf(targets)
   for (const { path, verify } of parts) if (verify) await inFile(path, verify)
@@ -57,11 +63,11 @@ export async function loadPaths(
     // The checks load a part of the server, which a large load does without.
     const { checkTable, entryCheck } = await import('./checks.ts')
     checkTable(target, options.dryRun ?? false)
-    const counts = await read(target, options, true, entryCheck(target))
+    const counts = await read(target, options, warn, entryCheck(target))
     if (options.dryRun) results.push(report(target, { ...counts, isNew: !target.exists, problems: [] }, options))
   }
   for (const target of options.dryRun ? [] : targets)
-    results.push(report(target, await write(endpoint, target, options, !isCheckedFirst), options))
+    results.push(report(target, await write(endpoint, target, options, isCheckedFirst ? undefined : warn), options))
   return results
 }
 
@@ -69,7 +75,7 @@ async function write(
   endpoint: Endpoint,
   target: Load,
   options: LoadOptions,
-  isFirstReading: boolean,
+  warn: Warn | undefined,
 ): Promise<Omit<Loaded, 'table'>> {
   const { table, isNew } = await createdTable(endpoint, target)
   // A repeated load leaves the settings alone, so they are applied early. Only the policy could forbid the writes.
@@ -84,7 +90,7 @@ async function write(
   const { concurrency, limit } = options
   const writer = new BatchWriter(endpoint, { table: target.table, concurrency, limit, onWritten: n => (written += n) })
   try {
-    const counts = await read(target, options, isFirstReading, ({ item, line, isDelete }, { path, unit = 'line' }) => {
+    const counts = await read(target, options, warn, ({ item, line, isDelete }, { path, unit = 'line' }) => {
       const origin = `${path}, ${unit} ${line}`
       return isDelete ? writer.delete(item, origin) : writer.put(item, origin)
     })
@@ -112,13 +118,8 @@ async function createdTable(endpoint: Endpoint, { table, exists }: Target): Retu
   return exists ? { table, isNew: false } : createTable(endpoint, table)
 }
 
-/** Passes all entries of a target's files to `consume`, in order. */
-async function read(
-  target: Load,
-  options: LoadOptions,
-  isFirstReading: boolean,
-  consume: Consumer,
-): Promise<Pick<Loaded, 'puts' | 'deletes'>> {
+/** Passes all entries of a target's files to `consume`, in order. Only the first reading has `warn`, and reports. */
+async function read(target: Load, options: LoadOptions, warn: Warn | undefined, consume: Consumer): Promise<Counts> {
   const { progress } = options
   const { table, types } = target
   types.startOver()
@@ -126,35 +127,37 @@ async function read(
   const parts = partsOf([target])
   const size = sizeOf(parts)
   const meter = new Meter('item')
-  let [bytes, deletes] = [0, 0]
+  const isOneTable =
+    target.sources.filter(each => each.parts.length > 0).length <= 1 && parts.every(part => part.isFromTable)
+  const tally = new KeyTally(table.KeySchema, parts, !isOneTable)
+  let bytes = 0
   const estimate = () => (size < Number.POSITIVE_INFINITY ? (meter.count * size) / bytes : 0)
   const hide = progress?.show(() => `${table.TableName}: ${meter.text(estimate())}`)
   try {
-    for (const part of parts) {
-      const say = (note?: string) => note && isFirstReading && progress?.say(`${part.path}: ${note}`)
-      const warn = (note?: string) =>
-        progress?.warn && note && isFirstReading ? progress.warn(`${part.path}: ${note}`) : say(note)
-      const repeated = isFirstReading && progress && !part.isFromTable ? new RepeatedKeys(table.KeySchema) : undefined
+    for (const [index, part] of parts.entries()) {
+      const onNote = (note: string) => warn?.(`${part.path}: ${note}`)
       await inFile(part.path, async () => {
-        const listeners = { onNote: warn, knownTypes: () => types.known(warn) }
+        const listeners = { onNote, knownTypes: () => types.known(onNote) }
         const { csv, entries } = await part.open({ ...readOptions, ...listeners }, count => (bytes += count))
         let position = 0
-        say(csv && describeColumns(csv))
+        if (csv?.columns.some(column => column.note)) onNote(describeColumns(csv))
+        else if (csv && warn) progress?.say(`${part.path}: ${describeColumns(csv)}`)
         for await (const entry of entries) {
           meter.add(1)
-          if (entry.isDelete) deletes += 1
-          else repeated?.add(entry)
+          tally.add(entry, index)
           types.addItem(entry.item, position++)
           await consume(entry, part)
         }
         if (csv) types.addColumns(csv)
       })
-      warn(repeated?.warning())
     }
+    const { warning, ...counts } = tally.result()
+    if (warning) warn?.(`${table.TableName}: ${warning}`)
+    return counts
   } finally {
+    tally.close()
     hide?.()
   }
-  return { puts: meter.count - deletes, deletes }
 }
 
 function partsOf(targets: Target[]): Part[] {

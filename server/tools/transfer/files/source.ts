@@ -1,7 +1,14 @@
 /** What every format has in common: a source names a table, may define it, and has files with items. */
+import { resolve } from 'node:path'
 import { FatalError } from '../../../base/fatal-error.ts'
 import type { ItemFile } from '../../../data/item-files/item-file.ts'
-import { type Choices, FileProblem, type OptionName, type ReadOptions } from '../../../data/item-files/options.ts'
+import {
+  type Choices,
+  FileProblem,
+  type OptionName,
+  quoted,
+  type ReadOptions,
+} from '../../../data/item-files/options.ts'
 import type { TableDefinition } from '../tables.ts'
 
 /** The items of one table in one file. */
@@ -11,6 +18,8 @@ export type Part = {
   bytes: number
   /** A database wrote the file, so its items are valid and no key is repeated. */
   isFromTable?: boolean
+  /** It holds changes, which are meant to replace earlier items. */
+  isIncremental?: boolean
   /** Compares the file with its checksum. Errors: FileProblem, and those of the file system. */
   verify?(): Promise<void>
   /** What the `line` of an entry counts, if not lines. */
@@ -28,6 +37,11 @@ export type Source = {
   /** Sentences that the user must see, such as what the definition leaves out. */
   notes?: string[]
   parts: Part[]
+  /**
+   * The file of a definition as a source of items, which it is if its objects have the key of that source's table.
+   * They all have `members`. `hasOthers` says that some have members that no definition has.
+   */
+  alternative?: { source: Source; members: string[]; hasOthers: boolean }
 }
 
 /** A path, and the table that gets its items instead of the one that it names. */
@@ -47,13 +61,24 @@ function shellWord(text: string): string {
   return /^[\p{L}\p{N}_=,.…-]+$/u.test(printable) ? printable : `'${printable.replaceAll("'", "'\\''")}'`
 }
 
+const LISTED_MEMBERS = 20
+
+/** Returns a note, or none if there are no names. `table` is the table whose definition has them. */
+export function skippedMembers(names: string[], table?: string): string[] {
+  if (names.length === 0) return []
+  const more = names.length > LISTED_MEMBERS ? ` and ${names.length - LISTED_MEMBERS} more` : ''
+  const listed = `${names.slice(0, LISTED_MEMBERS).map(quoted).join(', ')}${more}`
+  const subject = names.length === 1 ? `The member ${listed} is` : `The members ${listed} are`
+  return [`${subject} skipped${table === undefined ? '' : ` for the table ${table}`}.`]
+}
+
 /** Runs `work`, and puts the path in front of any error that concerns the file. */
 export async function inFile<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
   } catch (cause) {
     const { code, syscall, message } = cause as NodeJS.ErrnoException
-    if (code === 'ENOENT') throw new FatalError(`${path} does not exist.`, { cause })
+    if (code === 'ENOENT') throw new FatalError(`There is no file or folder ${resolve(path)}.`, { cause })
     if (cause instanceof FileProblem || syscall) throw new FatalError(`${path}: ${message}`, { cause })
     throw cause
   }

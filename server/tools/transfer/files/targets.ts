@@ -1,4 +1,6 @@
 /** Decides which table each source is loaded into, and which tables must be created. It changes nothing. */
+import { dirname, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { FatalError } from '../../../base/fatal-error.ts'
 import type { AttributeDefinition } from '../../../data/model/table.ts'
 import type { Endpoint } from '../endpoint.ts'
@@ -19,7 +21,12 @@ export type TargetOptions = {
 }
 
 /** `table` is the table while it gets the items. `finalTable` also has the late indexes. */
-export type Target = TableDefinition & { finalTable: CreateTableInput; exists: boolean; sources: Source[] }
+export type Target = TableDefinition & {
+  finalTable: CreateTableInput
+  exists: boolean
+  sources: Source[]
+  notes: string[]
+}
 
 /** No table is known for the items of a file. */
 export class MissingTable extends FatalError {
@@ -32,10 +39,14 @@ export class MissingTable extends FatalError {
 }
 
 const TABLE_NAME = /^[\w.-]{3,255}$/
+/** Such a file's name says nothing about its table. */
+const GENERIC_NAME = /^(data|items|seeds?|0\d+)$/i
 
 /** Errors: FatalError. */
-export async function targetsOf(endpoint: Endpoint, all: Source[], options: TargetOptions): Promise<Target[]> {
+export async function targetsOf(endpoint: Endpoint, found: Source[], options: TargetOptions): Promise<Target[]> {
   const { table, only } = options
+  const read = await withoutFalseDefinitions(endpoint, found, options)
+  const all = table === undefined ? await withGenericNamesResolved(endpoint, read) : read
   const missing = only?.find(name => !all.some(source => source.table === name))
   if (missing !== undefined)
     throw new FatalError(`The files have no table ${missing}, only ${namesOf(all).join(', ')}.`)
@@ -49,12 +60,62 @@ export async function targetsOf(endpoint: Endpoint, all: Source[], options: Targ
   return targets
 }
 
+/** Items that describe tables look like definitions. They are items if they have the key of the file's table. */
+async function withoutFalseDefinitions(endpoint: Endpoint, all: Source[], options: TargetOptions): Promise<Source[]> {
+  const replaced = new Map<Source, Source[]>()
+  for (const [alternative, sources] of Map.groupBy(all, source => source.alternative)) {
+    if (!alternative || sources.some(({ parts }) => parts.length > 0)) continue
+    // Without other members, only the table's name or ARN can be a key. This spares most definitions a request.
+    if (!alternative.hasOthers && sources.length === 1) continue
+    const name = options.table ?? alternative.source.table
+    if (!TABLE_NAME.test(name) || sources.some(({ definition }) => definition!.table.TableName === name)) continue
+    const defined = all.find(source => source.table === name && source.definition && !sources.includes(source))
+    const keys = defined?.definition?.table.KeySchema ?? (await findTable(endpoint, name))?.KeySchema ?? options.key
+    if (keys?.every(({ AttributeName }) => alternative.members.includes(AttributeName)))
+      for (const [i, source] of sources.entries()) replaced.set(source, i === 0 ? [alternative.source] : [])
+  }
+  return all.flatMap(source => replaced.get(source) ?? source)
+}
+
+/** A file such as `data.json` belongs to the one table that its folder defines, unless a table has the file's name. */
+async function withGenericNamesResolved(endpoint: Endpoint, all: Source[]): Promise<Source[]> {
+  const definitions = all.filter(source => source.definition)
+  const resolved: Source[] = []
+  for (const source of all) {
+    const { table, isNamedByFile } = source
+    const isGeneric = isNamedByFile && GENERIC_NAME.test(table) && !definitions.some(each => each.table === table)
+    const beside = isGeneric ? definitions.filter(each => folderOf(each) === folderOf(source)) : []
+    const isResolved = namesOf(beside).length === 1 && !(TABLE_NAME.test(table) && (await findTable(endpoint, table)))
+    resolved.push(isResolved ? { ...source, table: beside[0]!.table, isNamedByFile: false } : source)
+  }
+  return resolved
+}
+
+function folderOf({ path }: Source): string {
+  return resolve(dirname(path))
+}
+
+/** Only the names of the files speak for a new table. Errors: MissingTable if these cannot be meant as its name. */
+function checkFileNames(name: string, sources: Source[]): void {
+  const [first, ...rest] = sources.filter(source => source.isNamedByFile)
+  const other = rest.find(source => folderOf(source) !== folderOf(first!))
+  if (other)
+    throw new MissingTable(
+      other,
+      `${first!.path} and ${other.path} would both go into a new table ${name}. Load each folder with --table NAME, ` +
+        `or use --table ${name} if they belong together.`,
+    )
+  if (first && /^0\d+$/.test(name)) throw new MissingTable(first, `Name the table for ${first.path} with --table NAME.`)
+}
+
 async function targetOf(endpoint: Endpoint, name: string, sources: Source[], options: TargetOptions): Promise<Target> {
   const { path, isNamedByFile } = sources[0]!
   if (isNamedByFile && options.table === undefined && !TABLE_NAME.test(name))
     throw new MissingTable(sources[0]!, `Name the table for ${path} with --table NAME.`)
   const present = await findTable(endpoint, name)
   const definitions = sources.flatMap(({ path, definition }) => (definition ? { origin: path, ...definition } : []))
+  if (!present && definitions.length === 0 && options.table === undefined) checkFileNames(name, sources)
+  const notes = unusedDefinitions(sources, Boolean(present))
   if (options.key) definitions.push({ origin: '--key', table: tableWithKey(name, options.key), settings: {} })
   if (present) definitions.unshift({ origin: 'the existing table', table: createInputOf(present), settings: {} })
   const [first] = definitions
@@ -75,7 +136,17 @@ async function targetOf(endpoint: Endpoint, name: string, sources: Source[], opt
   const { hasInsights, lateIndexes } = first
   const finalTable = { ...table, TableName: name }
   const initial = lateIndexes ? withoutIndexes(finalTable, lateIndexes) : finalTable
-  return { table: initial, finalTable, settings, hasInsights, lateIndexes, exists: Boolean(present), sources }
+  return { table: initial, finalTable, settings, hasInsights, lateIndexes, exists: Boolean(present), sources, notes }
+}
+
+/** A new table gets its first definition. */
+function unusedDefinitions(sources: Source[], exists: boolean): string[] {
+  const [first, ...rest] = exists ? [] : sources.filter(source => source.definition)
+  return rest
+    .filter(({ definition }) => !isDeepStrictEqual(definition, first!.definition))
+    .map(
+      ({ path, table }) => `${path}: Its definition of ${table} is skipped, because ${first!.path} has an earlier one.`,
+    )
 }
 
 function namesOf(sources: Source[]): string[] {

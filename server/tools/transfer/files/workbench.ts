@@ -7,7 +7,7 @@ import type { AttributeDefinition, KeySchemaElement, ProjectionDefinition } from
 import { createInputOf, type TableDescription } from '../table-definition.ts'
 import { walkJson, windowOn } from './bytes.ts'
 import { sourceOf } from './definition-file.ts'
-import type { Source } from './source.ts'
+import { type Source, skippedMembers } from './source.ts'
 
 type Keys = Record<'PartitionKey' | 'SortKey', AttributeDefinition | AttributeDefinition[] | undefined>
 type Capacity = Pick<TableDescription, 'ProvisionedThroughput'> & {
@@ -24,6 +24,9 @@ type Model = {
 }
 
 const DEFINING = ['TableName', 'KeyAttributes', 'GlobalSecondaryIndexes', 'BillingMode', 'ProvisionedCapacitySettings']
+/** These members only serve the editor of NoSQL Workbench. */
+const EXPECTED = /^(ModelName|ModelMetadata|NonKeyAttributes|DataAccess|SampleDataFormats|FacetName|KeyAttributeAlias)$/
+const MAX_SKIPPED = 1000
 
 export function isWorkbenchModel(start: string): boolean {
   return /^\s*\{\s*"(ModelName|ModelMetadata|DataModel)"/.test(start) && /"DataModel"\s*:\s*\[/.test(start)
@@ -32,29 +35,42 @@ export function isWorkbenchModel(start: string): boolean {
 /** The file is read once for the definitions and once for each table, because they may follow the items. */
 export async function readWorkbenchModel(path: string, bytes: number, encoding?: string): Promise<Source[]> {
   const sources: Source[] = []
-  for await (const model of walkJson(windowOn(path, encoding), models)) {
+  const skipped = new Set<string>()
+  for await (const model of walkJson(windowOn(path, encoding), json => models(json, skipped))) {
     const index = sources.length
     const open = async (options: ReadOptions, onBytes: (count: number) => void) => ({
       entries: walkJson(windowOn(path, encoding, onBytes), json => itemsOf(json, index, options)),
     })
     sources.push({ ...sourceOf(path, () => definitionOf(model)), parts: [{ path, bytes, open }] })
   }
+  sources[0]?.notes?.push(...skippedMembers([...skipped]))
   return sources
 }
 
 /** Stops at each table of the model. The caller must consume it. */
-async function* tablesOf(json: JsonStream): AsyncGenerator<unknown> {
+async function* tablesOf(json: JsonStream, skip = (_name: string) => json.skip()): AsyncGenerator<unknown> {
   for await (const name of json.members())
     if (name === 'DataModel') yield* json.elements()
-    else await json.skip()
+    else await skip(name)
 }
 
-async function* models(json: JsonStream): AsyncGenerator<Model> {
-  for await (const _ of tablesOf(json)) {
+/** Adds the names of the members that are neither used nor expected to `skipped`. */
+async function* models(json: JsonStream, skipped: Set<string>): AsyncGenerator<Model> {
+  async function skip(name: string, holder?: 'table' | 'facet'): Promise<void> {
+    const isList = (await json.peek()) === '['
+    if (isList && name === 'TableFacets' && holder === 'table') {
+      for await (const _ of json.elements()) for await (const inner of json.members()) await skip(inner, 'facet')
+      return
+    }
+    const isExpected = EXPECTED.test(name) || (isList && name === 'TableData' && holder)
+    if (!isExpected && skipped.size < MAX_SKIPPED) skipped.add(structuredClone(name.slice(0, 100)))
+    await json.skip()
+  }
+  for await (const _ of tablesOf(json, skip)) {
     const members: Record<string, Json> = {}
     for await (const name of json.members())
       if (DEFINING.includes(name)) members[name] = await json.value()
-      else await json.skip()
+      else await skip(name, 'table')
     yield JSON.parse(JSON.stringify(members, (_, value) => (value instanceof JsonNumber ? Number(value.text) : value)))
   }
 }
