@@ -94,13 +94,11 @@ for (const [written, message] of NOT_NUMBERS) {
   })
 }
 
-test('sets keep their members, in any order', async t => {
-  const strings = await roundTrip({ SS: ['b', 'a', ''] })
-  t.deepEqual(strings?.SS?.sort(), ['', 'a', 'b'])
-  const numbers = await roundTrip({ NS: ['3', '1.0', '-2e1'] })
-  t.deepEqual(numbers?.NS?.sort(), ['-20', '1', '3'])
-  const binary = await roundTrip({ BS: [new Uint8Array([2]), new Uint8Array([1, 2])] })
-  t.deepEqual(binary?.BS?.map(bytes => [...bytes].join()).sort(), ['1,2', '2'])
+test('sets come back sorted', async t => {
+  t.deepEqual(await roundTrip({ SS: ['b', '🌍', 'a', '\uffff', '', 'A'] }), { SS: ['', 'A', 'a', 'b', '\uffff', '🌍'] })
+  t.deepEqual(await roundTrip({ L: [{ NS: ['10', '3', '1.0', '-2e1'] }] }), { L: [{ NS: ['-20', '1', '3', '10'] }] })
+  const [low, middle, high] = [new Uint8Array([1, 2]), new Uint8Array([2]), new Uint8Array([255])]
+  t.deepEqual(await roundTrip({ BS: [high, middle, low] }), { BS: [low, middle, high] })
 })
 
 const BAD_VALUES: [AttributeValue | object, string][] = [

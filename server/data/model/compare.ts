@@ -30,12 +30,12 @@ export function equalValues(a: AttributeValue, b: AttributeValue): boolean {
 export function compareScalars(a: AttributeValue, b: AttributeValue): number | undefined {
   if (a.S !== undefined) return b.S === undefined ? undefined : compareStrings(a.S, b.S)
   if (a.N !== undefined) return b.N === undefined ? undefined : compareNumbers(a.N, b.N)
-  if (a.B !== undefined) return b.B === undefined ? undefined : compareBinary(a.B, b.B)
+  if (a.B !== undefined) return b.B === undefined ? undefined : compareBinaries(a.B, b.B)
   return undefined
 }
 
 /** Compares by code points, which gives UTF-8 byte order without encoding the strings. */
-function compareStrings(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   if (a === b) return 0
   const shorter = Math.min(a.length, b.length)
   let i = 0
@@ -55,17 +55,17 @@ export function isLowSurrogate(text: string, position: number): boolean {
   return (text.charCodeAt(position) & 0xfc00) === 0xdc00
 }
 
-/** Decodes only up to the length of the shorter value, because a large constant may be compared with many items. */
-function compareBinary(a: string, b: string): number {
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
+/** The value of each base64 digit by its character code. Padding has the value -1. */
+const DIGITS = Int8Array.from({ length: 128 }, (_, code) => BASE64.indexOf(String.fromCharCode(code)))
+
+/** Canonical base64 ends in zero bits, so the first digit that differs gives the order of the bytes. */
+export function compareBinaries(a: string, b: string): number {
   if (a === b) return 0
   const shorter = Math.min(a.length, b.length)
-  const order = Buffer.compare(bytes(a, shorter), bytes(b, shorter))
-  return order === 0 ? a.length - b.length : order
-}
-
-/** Decodes a prefix of base64. `characters` must be a multiple of four. */
-function bytes(base64: string, characters: number): Buffer {
-  return Buffer.from(base64.slice(0, characters), 'base64')
+  let i = 0
+  while (i < shorter && a.charCodeAt(i) === b.charCodeAt(i)) i++
+  return i === shorter ? a.length - b.length : DIGITS[a.charCodeAt(i)]! - DIGITS[b.charCodeAt(i)]!
 }
 
 function equalLists(a: AttributeValue[], b: AttributeValue[]): boolean {

@@ -12,6 +12,7 @@ import type { Item } from '../../data/model/item.ts'
 import { parseJson, printItem } from '../../data/model/json.ts'
 import { indexKeyProblem } from '../../data/model/key.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
+import { withSortedSets } from '../../data/model/sets.ts'
 import { itemSize } from '../../data/model/size.ts'
 import { checkItemSize } from '../../data/model/value.ts'
 import type { Image } from '../store/rows.ts'
@@ -54,7 +55,9 @@ function evaluatePut(table: TableSchema, command: Put, current: CurrentRow): Eva
   if (!command.restored) checkIndexKeys(table, command.item, 'put')
   // Small items are spared the search for long lists.
   const json = command.size > SMALL_ITEM ? printItem(command.item) : JSON.stringify(command.item)
-  const after: StoredItem = { json, size: command.size, item: command.item }
+  const given: StoredItem = { json, size: command.size, item: command.item }
+  // A restored table is compared with its source byte by byte.
+  const after = command.restored ? given : sorted(given)
   if (!command.condition && table.indexes.length === 0 && command.returnValues !== 'ALL_OLD') {
     return blindPut(table, command.key, after, current)
   }
@@ -81,7 +84,7 @@ function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow
   const item = update
     ? applyUpdate(update, before?.item ?? command.keyItem, before !== undefined)
     : (before?.item ?? command.keyItem)
-  const after: StoredItem = { json: JSON.stringify(item), size: itemSize(item), item }
+  const after = sorted({ json: JSON.stringify(item), size: itemSize(item), item })
   checkItemSize(after.size, refusals.updateTooLarge)
   checkIndexKeys(table, item, 'update', before?.item)
   if (before && before.json === after.json) return repeated(table, command, before)
@@ -161,9 +164,15 @@ function stored(image: Image | undefined): StoredItem | undefined {
   return image && { json: image.json, size: image.size, item: parseJson<Item>(image.json) }
 }
 
+/** Sorts the sets here instead of in the request, because the stored fingerprint of a client token covers their order. */
+function sorted(given: StoredItem): StoredItem {
+  const json = withSortedSets(given.json)
+  return json === given.json ? given : stored({ json, size: given.size })!
+}
+
 function checkCondition(command: WriteCommand | CheckCommand, before: StoredItem | undefined): void {
   if (!command.condition || compileCondition(command.condition)(before?.item)) return
-  const members = command.returnOnFailure && before ? { Item: before.item } : undefined
+  const members = command.returnOnFailure && before ? { Item: sorted(before).item } : undefined
   const refusal = dynamo('ConditionalCheckFailedException', 'The conditional request failed', members)
   refusal.consumed = writeUnits(before?.size, undefined)
   throw refusal
@@ -180,7 +189,7 @@ function checkIndexKeys(table: TableSchema, item: Item, origin: 'put' | 'update'
 /** Limits the total size of an item and its local index rows. Restored items may predate this limit and are exempt. */
 function checkSizeWithRows(command: WriteCommand, size: number): void {
   if (command.kind === 'put' && command.restored) return
-  checkItemSize(size, command.kind === 'update' ? refusals.updateTooLarge : refusals.indexedItemTooLarge)
+  checkItemSize(size, command.kind === 'update' ? refusals.updateTooLarge : refusals.itemTooLarge)
 }
 
 /** Returns the attributes that `returnValues` selects, as JSON text. */

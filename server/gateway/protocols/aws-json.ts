@@ -1,5 +1,6 @@
 /** AWS's JSON protocols: `POST /`, with the operation in the header `X-Amz-Target`. */
 import { DynamoError, service } from '../../data/model/errors.ts'
+import { withSortedSets } from '../../data/model/sets.ts'
 import { endsConnection, hasBody, receiveBody } from '../http/body.ts'
 import { parseObject, parseObjectInSteps } from '../http/json.ts'
 import { SMALL_BODY_BYTES } from '../http/limits.ts'
@@ -76,7 +77,7 @@ export function jsonType({ headers }: HttpRequest): string | undefined {
 
 export function textOf(answer: Answer): string {
   if (answer === undefined) return ''
-  return answer instanceof JsonText ? answer.text : JSON.stringify(answer)
+  return answer instanceof JsonText ? withSortedSets(answer.text) : JSON.stringify(answer)
 }
 
 function refusal({ request }: Exchange, error: DynamoError): Reply {

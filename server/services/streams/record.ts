@@ -4,6 +4,7 @@ import type { StreamRecord } from '../../cluster/state/table-streams.ts'
 import { itemOfRow } from '../../data/codec/decode.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { keyOf } from '../../data/model/key.ts'
+import { withSortedSets } from '../../data/model/sets.ts'
 import { itemSize } from '../../data/model/size.ts'
 import { schemaOf } from '../../data/model/table.ts'
 import type { ChangeRow } from '../../engine/partition/command.ts'
@@ -46,7 +47,7 @@ function bodyOf(row: ChangeRow, { stream, key, names, region }: RecordContext, w
   return (
     `{"eventID":"${names.eventId(sequence)}","eventName":"${event}","eventVersion":"1.1","eventSource":"aws:dynamodb",` +
     `"awsRegion":"${region}","dynamodb":{"ApproximateCreationDateTime":${Math.floor(time / 1000)},"Keys":${JSON.stringify(keys)},` +
-    `${images}"SequenceNumber":"${names.sequence(sequence)}","SizeBytes":${sizeOf(change, itemSize(keys))},` +
+    `${withSortedSets(images)}"SequenceNumber":"${names.sequence(sequence)}","SizeBytes":${sizeOf(change, itemSize(keys))},` +
     `"StreamViewType":"${stream.viewType}"}`
   )
 }

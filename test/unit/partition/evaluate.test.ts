@@ -154,3 +154,17 @@ test('all indexes are updated, and only changed rows consume units', t => {
   t.deepEqual(step(old, { ...old, owner: S('other') }), { table: 1, indexes: { byDate: 1, byOwner: 2, byPhase: 1 } })
   t.deepEqual(step(old, key('p', 1)), { table: 1, indexes: { byDate: 1, byOwner: 1, bySize: 1, byPhase: 1 } })
 })
+
+test('writes store sets sorted, except that a restore keeps the bytes of its source', t => {
+  const [unsorted, sorted] = [
+    { ...ONE, tags: { SS: ['b', 'a'] } },
+    { ...ONE, tags: { SS: ['a', 'b'] } },
+  ]
+  t.deepEqual(after(run(put(unsorted))), sorted)
+  t.deepEqual(after(run(Object.assign(put(unsorted), { restored: true }))), unsorted)
+  const add = update(key('p', 1), {
+    UpdateExpression: 'ADD tags :s',
+    ExpressionAttributeValues: { ':s': { SS: ['A'] } },
+  })
+  t.deepEqual(after(run(add, unsorted))!.tags, { SS: ['A', 'a', 'b'] })
+})
