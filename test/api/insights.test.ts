@@ -49,6 +49,17 @@ test('a table starts without insights; they go on, change their mode, and off', 
   t.true(off.LastUpdateDateTime! >= on.LastUpdateDateTime!)
 })
 
+test('the names of rules have at most 128 characters', async t => {
+  const [TableName, IndexName] = ['t'.repeat(255), 'i'.repeat(255)]
+  await makeTable(db, { name: TableName, key: 'pk:S', global: { [IndexName]: { key: 'g:S' } } })
+  for (const subject of [{ TableName }, { TableName, IndexName }]) {
+    await db.updateContributorInsights({ ...subject, ContributorInsightsAction: 'ENABLE' })
+    const [rule] = (await db.describeContributorInsights(subject)).ContributorInsightsRuleList!
+    t.true(rule!.length <= 128, rule)
+    await db.updateContributorInsights({ ...subject, ContributorInsightsAction: 'DISABLE' })
+  }
+})
+
 test('the list has what is enabled, a table before its indexes, in pages', async t => {
   const names = [await table(), await table()]
   const enable = (TableName: string, IndexName?: string) =>

@@ -104,6 +104,8 @@ test('a policy given to CreateTable is deleted with the table', async t => {
 
 const arns: [arn: string, message: string][] = [
   ['just-a-name', `${MALFORMED}ARNs must start with 'arn:': just-a-name`],
+  [`arn:aws:iam::${ACCOUNT}:role/reader`, `${MALFORMED}Invalid resource Arn: arn:aws:iam::${ACCOUNT}:role/reader`],
+  ['arn:aws:s3:::bucket', `${MALFORMED}Provided Arn is not a DynamoDB resource arn: arn:aws:s3:::bucket`],
   [
     `arn:aws:dynamodb:eu-west-1:${ACCOUNT}:table/${TABLE}`,
     `${MALFORMED}Invalid resource Arn: arn:aws:dynamodb:eu-west-1:${ACCOUNT}:table/${TABLE}`,

@@ -168,6 +168,13 @@ test('settings are described as they were sent, in pages, and are deleted with t
   await scaling.deregisterScalableTarget(id)
   t.deepEqual((await scaling.describeScheduledActions(id)).ScheduledActions, [])
   await t.throwsAsync(scaling.deregisterScalableTarget(id), { name: 'ObjectNotFoundException' })
+  await t.throwsAsync(scaling.listTagsForResource({ ResourceARN }), {
+    name: 'ResourceNotFoundException',
+    message: 'Scalable Target not found',
+  })
+  await t.throwsAsync(scaling.describeScalableTargets(id), {
+    message: 'Scalable dimension cannot be provided without resource IDs.',
+  })
   await t.throwsAsync(scaling.putScalingPolicy({ ...id, ...trackingOf(70) }), { name: 'ObjectNotFoundException' })
 })
 

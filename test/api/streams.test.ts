@@ -189,11 +189,8 @@ test('iterators of all types', async t => {
       ShardIteratorType: ShardIteratorType as 'LATEST',
       SequenceNumber,
     })
-  t.regex(
-    await refusal(iterator('AT_SEQUENCE_NUMBER', '0'.repeat(21))),
-    /^TrimmedDataAccessException: The operation attempted to read past/,
-  )
-  t.regex(await refusal(iterator('AT_SEQUENCE_NUMBER', '9'.repeat(40))), /^ValidationException: /)
+  for (const outside of ['0'.repeat(21), '9'.repeat(40)])
+    t.is(await invalid(iterator('AT_SEQUENCE_NUMBER', outside)), 'Invalid SequenceNumber for the shard')
   t.regex(await refusal(iterator('AT_SEQUENCE_NUMBER')), /^ValidationException: /)
   t.regex(await refusal(iterator('LATEST', numbers[0])), /^ValidationException: /)
   t.regex(await refusal(iterator('AT_SEQUENCE_NUMBER', 'x'.repeat(30))), /^ValidationException: /)
@@ -214,6 +211,18 @@ test('iterators of all types', async t => {
   )
 })
 
+test('a stream has tags of its own', async t => {
+  const tag = (Key: string) => ({ Key, Value: 'v' })
+  const T = await makeTable(db, { key: 'pk:S', more: { ...withStream(), Tags: [tag('table')] } })
+  const ResourceArn = await arnOf(T)
+  const tagsOf = async (arn: string) => (await db.listTagsOfResource({ ResourceArn: arn })).Tags
+  t.deepEqual(await tagsOf(ResourceArn), [])
+  await db.tagResource({ ResourceArn, Tags: [tag('a'), tag('b')] })
+  await db.untagResource({ ResourceArn, TagKeys: ['a', 'table'] })
+  t.deepEqual([await tagsOf(ResourceArn), await tagsOf(ARN + T)], [[tag('b')], [tag('table')]])
+  t.regex(await refusal(tagsOf(`${ARN}${T}/stream/2020-01-01T00:00:00.000`)), /^ResourceNotFoundException/)
+})
+
 test('unknown streams and shards are refused', async t => {
   const { T, arn } = await streamed()
   const wrong = [
@@ -232,7 +241,14 @@ test('unknown streams and shards are refused', async t => {
     await refusal(streams.getShardIterator({ StreamArn: arn, ShardId, ShardIteratorType: 'LATEST' })),
     'ResourceNotFoundException: Requested resource not found: Shard does not exist',
   )
-  t.regex(await invalid(streams.listStreams({ Limit: 101 })), /Value at 'limit'.*less than or equal to 100/)
+  t.is(
+    await refusal(streams.getShardIterator({ StreamArn: wrong[3], ShardId, ShardIteratorType: 'LATEST' })),
+    'ResourceNotFoundException: Requested resource not found: Stream does not exist',
+  )
+  t.is(
+    await invalid(streams.listStreams({ Limit: 101 })),
+    `${INVALID_PARAMETER}Limit cannot be greater than the maximum allowed size: 100`,
+  )
   t.regex(await invalid(streams.describeStream({ StreamArn: arn, Limit: 101 })), /less than or equal to 100/)
   t.regex(await invalid(streams.getRecords({ ShardIterator: 'x', Limit: 1001 })), /less than or equal to 1000/)
   t.regex(await invalid(streams.describeStream({ StreamArn: 'short' })), /greater than or equal to 37/)

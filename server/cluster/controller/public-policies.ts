@@ -1,7 +1,7 @@
 /** Reports public resource policies. The API refuses them, but those that an earlier version stored stay in force. */
 
 import { qualifiedName } from '../../data/model/account.ts'
-import type { ResourcePolicy, TableRecord } from '../../data/model/table.ts'
+import { hasStreamLabel, type ResourcePolicy, type TableRecord } from '../../data/model/table.ts'
 import { isPublicPolicy } from '../../data/policy/public-access.ts'
 import type { Problem } from '../state/problems/problem.ts'
 
@@ -9,16 +9,12 @@ export function publicPolicyProblems(tables: Iterable<TableRecord | undefined>):
   return [...new Set(tables)].flatMap(table => {
     if (!table || table.status === 'DELETING') return []
     const name = qualifiedName(table)
-    const streams = Object.entries(table.streamPolicies ?? {}).filter(([label]) => hasStream(table, label))
+    const streams = Object.entries(table.streamPolicies ?? {}).filter(([label]) => hasStreamLabel(table, label))
     return [
       ...problemOf(name, name, table.resourcePolicy),
       ...streams.flatMap(([label, policy]) => problemOf(name, `stream ${label} of ${name}`, policy)),
     ]
   })
-}
-
-function hasStream({ latestStreamLabel, pastStreams = [] }: TableRecord, label: string): boolean {
-  return label === latestStreamLabel || pastStreams.some(past => past.label === label)
 }
 
 function problemOf(table: string, holder: string, policy: ResourcePolicy | undefined): Problem[] {

@@ -3,7 +3,7 @@
  * epoch milliseconds. The field names are stored and must not change.
  */
 
-import type { ScalarType } from './item.ts'
+import { getOwn, type ScalarType } from './item.ts'
 import { isGlobal, type ReplicationGroup, regionFenceOf } from './replication-group.ts'
 import type {
   DistanceFunction,
@@ -197,6 +197,8 @@ export type TableRecord = {
   /** Disabled streams, oldest first. Expired ones are removed when the next stream is disabled. */
   pastStreams?: PastStream[]
   tags: Tag[]
+  /** The tags of the table's streams, by label. */
+  streamTags?: { [label: string]: Tag[] }
   /** This is present while recovery is enabled. `id` identifies the archive, and `days` is the recovery period. `earlier` has the archives from before a disaster. */
   pointInTimeRecovery?: { id: string; since: number; days: number; earlier?: string[] }
   /** The source of the items, until the restore or import is complete. */
@@ -242,6 +244,16 @@ export type TableRecord = {
 
 /** A table that is global, or has been. It keeps its last group when it becomes regional again. */
 export type GlobalTable = TableRecord & { group: ReplicationGroup }
+
+/** Tells whether the label is that of the table's latest stream or of a disabled one. */
+export function hasStreamLabel({ latestStreamLabel, pastStreams = [] }: TableRecord, label: string): boolean {
+  return label === latestStreamLabel || pastStreams.some(past => past.label === label)
+}
+
+/** Returns the tags of the stream with this label or, without one, those of the table. */
+export function tagsOf(table: TableRecord, label: string | undefined): Tag[] {
+  return label === undefined ? table.tags : (getOwn(table.streamTags ?? {}, label) ?? [])
+}
 
 /** Returns the global indexes that the API calls global secondary indexes. */
 export function secondaryIndexesOf({ globalIndexes }: Pick<TableRecord, 'globalIndexes'>): GlobalIndexRecord[] {

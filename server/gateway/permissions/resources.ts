@@ -3,7 +3,7 @@ import { tableSchema } from '../../data/expression/table-schema.ts'
 import { parseArn, tableArn } from '../../data/model/arn.ts'
 import { getOwn } from '../../data/model/item.ts'
 import type { KeySchema } from '../../data/model/schema.ts'
-import type { TableRecord } from '../../data/model/table.ts'
+import { hasStreamLabel, type TableRecord, tagsOf } from '../../data/model/table.ts'
 import type { Resource } from '../access/permission.ts'
 import { DEFAULT_ACCOUNT } from '../access/records.ts'
 
@@ -45,15 +45,18 @@ export class Resources {
     return { ...resource, arn: `${resource.arn}/index/${indexName}`, key: index?.key }
   }
 
-  /** A stream has the tags of its table and a policy of its own. Any other ARN is resolved as a table's. */
+  /**
+   * A stream has a policy of its own. Conditions see the tags of its table, and its own tags with other keys. Any other
+   * ARN is resolved as a table's.
+   */
   stream(arn: string): Resource {
     const [, , kind, label = ''] = arn.split('/', 4)
     if (kind !== 'stream') return this.table(arn)
     const table = this.#find(arn)
     // The stream of a deleted table must not inherit the tags of a new table with the same name.
-    const isOwn = table?.latestStreamLabel === label || table?.pastStreams?.some(past => past.label === label)
-    if (!table || !isOwn) return this.plain(arn)
-    return { ...this.plain(arn), tags: table.tags, policy: getOwn(table.streamPolicies ?? {}, label)?.document }
+    if (!table || !hasStreamLabel(table, label)) return this.plain(arn)
+    const tags = [...table.tags, ...tagsOf(table, label)]
+    return { ...this.plain(arn), tags, policy: getOwn(table.streamPolicies ?? {}, label)?.document }
   }
 
   /** Resolves something that has neither tags nor a policy, such as a backup or a table that is yet to be created. */

@@ -18,12 +18,15 @@ type Paging = { MaxResults?: number; NextToken?: string }
 
 const TOKEN_PREFIX = 'after '
 
-/** Returns the digests of the selected targets, or undefined if all are selected. Errors: ValidationException. */
-export function selection(filter: Filter, { account }: ScalingCall): string[] | undefined {
+/**
+ * Returns the digests of the selected targets, or undefined if all are selected. Errors: ValidationException.
+ * @param resources how the operation's messages name its filter by resource
+ */
+export function selection(filter: Filter, { account }: ScalingCall, resources = 'a resource ID'): string[] | undefined {
   const { ServiceNamespace, ResourceId, ResourceIds = ResourceId ? [ResourceId] : [], ScalableDimension } = filter
   if (ServiceNamespace !== 'dynamodb') throw unsupported()
   if (ResourceIds.length === 0 && ScalableDimension)
-    throw validation('Scalable dimension cannot be provided without a resource ID.')
+    throw validation(`Scalable dimension cannot be provided without ${resources}.`)
   if (ResourceIds.length === 0) return undefined
   return ResourceIds.flatMap(resource => targetsOfResource(resource, account))
     .filter(id => ScalableDimension === undefined || wireId(id).ScalableDimension === ScalableDimension)

@@ -1,10 +1,10 @@
 /** The operations on the tags of scalable targets. */
 
-import { validation } from '../../../data/model/errors.ts'
+import { service, validation } from '../../../data/model/errors.ts'
 import type { Tag } from '../../../data/model/table.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { list, map, required, string, structure } from '../../../gateway/shape/shape.ts'
-import type { ScalableTarget } from '../records.ts'
+import { type ScalableTarget, targetArn } from '../records.ts'
 import type { ScalingCall } from './operation.ts'
 import { changeTarget, findByArn, tagList } from './operation.ts'
 import { onTarget } from './permissions.ts'
@@ -57,8 +57,9 @@ export const listTagsForResource = operation({
 
 async function tagged(arn: string, call: ScalingCall): Promise<ScalableTarget> {
   const target = await findByArn(arn, call)
-  if (!target) throw validation('Access Denied')
-  return target
+  if (target) return target
+  if (arn.startsWith(targetArn(call, ''))) throw service('ResourceNotFoundException', 'Scalable Target not found')
+  throw validation('Access Denied')
 }
 
 /** Errors: ValidationException. */

@@ -95,7 +95,7 @@ export const describeScalableTargets = operation({
   input: structure({ ...listingMembers, ResourceIds: names }),
   permissions: on(anyResource),
   async handle(input, call: ScalingCall) {
-    const { page, NextToken } = pageOf(await call.store.targets(selection(input, call)), sortKey, input)
+    const { page, NextToken } = pageOf(await call.store.targets(selection(input, call, 'resource IDs')), sortKey, input)
     const ScalableTargets = page.map(target => ({
       ...wireId(target),
       MinCapacity: target.min,

@@ -10,6 +10,9 @@ export type InsightsSubject = TableRecord | GlobalIndexRecord
 
 const DEFAULT_MODE: InsightsMode = 'ACCESSED_AND_THROTTLED_KEYS'
 
+/** A rule's name may have 128 characters, which leaves this many each for the table and the index. */
+const NAME_PART = 40
+
 /** Returns the named global index, or the table if there is no name. @throws ResourceNotFoundException */
 export function insightsSubject(table: TableRecord, indexName: string | undefined): InsightsSubject {
   if (indexName === undefined) return table
@@ -45,7 +48,10 @@ export function checkEnableable(table: TableRecord, subject: InsightsSubject): v
 export function ruleNames(table: TableRecord, subject: InsightsSubject): string[] | undefined {
   const { contributorInsights: insights } = subject
   if (!insights?.enabled) return undefined
-  const name = subject === table ? table.name : `${table.name}-${subject.name}`
+  const name =
+    subject === table
+      ? table.name.slice(0, 2 * NAME_PART + 1)
+      : `${table.name.slice(0, NAME_PART)}-${subject.name.slice(0, NAME_PART)}`
   const hasSortKey = subject.keySchema.some(element => element.KeyType === 'RANGE')
   const kinds = insights.mode === 'THROTTLED_KEYS' ? ['T'] : ['C', 'T']
   const layouts = hasSortKey ? ['PK', 'SK'] : ['PK']

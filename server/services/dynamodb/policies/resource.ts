@@ -32,7 +32,8 @@ export function findHolder(call: Call, resourceArn: string): PolicyHolder {
 function parseHolder(call: Call, resourceArn: string): { tableName: string; label: string | undefined } {
   if (!resourceArn.startsWith('arn:')) throw invalidParameter(`ARNs must start with 'arn:': ${resourceArn}`)
   const arn = parseArn(resourceArn)
-  if (resourceArn.split(':')[2] !== 'dynamodb')
+  const [, , service, , account] = resourceArn.split(':')
+  if (service !== 'dynamodb' && !account)
     throw invalidParameter(`Provided Arn is not a DynamoDB resource arn: ${resourceArn}`)
   if (!arn || arn.region !== call.region) throw invalidParameter(`Invalid resource Arn: ${resourceArn}`)
   if (INDEX.test(arn.resource)) {

@@ -1,4 +1,5 @@
 import { validation } from '../../../data/model/errors.ts'
+import { tagsOf } from '../../../data/model/table.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { on } from '../../../gateway/permissions/declare.ts'
 import { string, structure } from '../../../gateway/shape/shape.ts'
@@ -11,9 +12,11 @@ export const listTagsOfResource = operation({
   input: structure({ ResourceArn: taggedArn, NextToken: string() }),
   permissions: on(taggedResource, 'shared'),
   handle({ ResourceArn, NextToken }, call) {
-    const { tags } = findTagged(call, ResourceArn)
+    const { table, label } = findTagged(call, ResourceArn)
     const after = NextToken === undefined ? undefined : keyOf(NextToken)
-    const rest = tags.filter(tag => after === undefined || tag.Key > after).sort((a, b) => (a.Key < b.Key ? -1 : 1))
+    const rest = tagsOf(table, label)
+      .filter(tag => after === undefined || tag.Key > after)
+      .sort((a, b) => (a.Key < b.Key ? -1 : 1))
     return { Tags: rest }
   },
 })

@@ -2,8 +2,7 @@ import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { tags } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
-import { checkExists } from './in-use.ts'
-import { checkTags, findTagged, mergeTags, taggedArn, tagPermissions } from './tags.ts'
+import { changeTags, checkTags, mergeTags, taggedArn, tagPermissions } from './tags.ts'
 
 export const tagResource = operation({
   name: 'TagResource',
@@ -13,11 +12,7 @@ export const tagResource = operation({
   async handle({ ResourceArn, Tags }, call) {
     if (Tags.length === 0) throw validation('Atleast one Tag needs to be provided as Input.')
     checkTags(Tags)
-    const { name } = findTagged(call, ResourceArn)
-    await call.database.tables.change(name, current => {
-      checkExists(current)
-      return { ...current, tags: mergeTags(current.tags, Tags) }
-    })
+    await changeTags(call, ResourceArn, present => mergeTags(present, Tags))
     return undefined
   },
 })

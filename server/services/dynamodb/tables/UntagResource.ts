@@ -1,8 +1,7 @@
 import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { list, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { checkExists } from './in-use.ts'
-import { findTagged, taggedArn, tagPermissions } from './tags.ts'
+import { changeTags, taggedArn, tagPermissions } from './tags.ts'
 
 /** Unknown keys are ignored. */
 export const untagResource = operation({
@@ -16,11 +15,7 @@ export const untagResource = operation({
   async handle({ ResourceArn, TagKeys }, call) {
     if (TagKeys.length === 0) throw validation('Atleast one Tag Key needs to be provided as Input.')
     const gone = new Set(TagKeys)
-    const { name } = findTagged(call, ResourceArn)
-    await call.database.tables.change(name, current => {
-      checkExists(current)
-      return { ...current, tags: current.tags.filter(tag => !gone.has(tag.Key)) }
-    })
+    await changeTags(call, ResourceArn, present => present.filter(tag => !gone.has(tag.Key)))
     return undefined
   },
 })

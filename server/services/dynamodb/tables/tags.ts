@@ -1,8 +1,8 @@
 /** Resolves the resource of tag operations, and validates and merges its tags. */
 
 import { checkAccount, parseArn, tableOfResource } from '../../../data/model/arn.ts'
-import { invalidParameter, resourceNotFound, validation } from '../../../data/model/errors.ts'
-import type { TableRecord, Tag } from '../../../data/model/table.ts'
+import { type DynamoError, invalidParameter, resourceNotFound, validation } from '../../../data/model/errors.ts'
+import { hasStreamLabel, type TableRecord, type Tag, tagsOf } from '../../../data/model/table.ts'
 import type { Permission, Resource } from '../../../gateway/access/permission.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { requestTags } from '../../../gateway/permissions/declare.ts'
@@ -10,6 +10,7 @@ import type { Resources } from '../../../gateway/permissions/resources.ts'
 import { resourceArn } from '../../../gateway/shape/common.ts'
 import { required } from '../../../gateway/shape/shape.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
+import { checkExists } from './in-use.ts'
 import { duplicate } from './keys.ts'
 
 export const taggedArn = required(resourceArn, 'Invalid TableArn')
@@ -26,19 +27,38 @@ export function checkTaggedKind(resourceArn: string): void {
   }
 }
 
-/** Returns the table in any status. @throws ValidationException, AccessDeniedException, ResourceNotFoundException */
-export function findTagged(call: Call, resourceArn: string): TableRecord {
+/**
+ * Returns the table in any status, and the label if the ARN names one of its streams.
+ * @throws ValidationException, AccessDeniedException, ResourceNotFoundException
+ */
+export function findTagged(call: Call, resourceArn: string): { table: TableRecord; label: string | undefined } {
   checkTaggedKind(resourceArn)
   const arn = parseArn(resourceArn)
-  const name = arn && tableOfResource(arn.resource)
+  const [, given, , label] = arn?.resource.split('/') ?? []
+  const name = arn && tableOfResource(`table/${given}`)
   if (name === undefined || arn?.region !== call.region) {
     throw validation(`Invalid TableArn: Invalid ResourceArn provided as input ${resourceArn}`)
   }
   checkAccount(call, arn)
   const table = call.database.tables.find(name)
-  if (!table)
-    throw maybeStale(name, resourceNotFound(`Requested resource not found: ResourceArn: ${resourceArn} not found`))
-  return table
+  if (!table || (label !== undefined && !hasStreamLabel(table, label))) throw maybeStale(name, notFound(resourceArn))
+  return { table, label }
+}
+
+/** Changes the tags of a table or stream. It throws the errors of `findTagged`. */
+export async function changeTags(call: Call, resourceArn: string, change: (tags: Tag[]) => Tag[]): Promise<void> {
+  const { table, label } = findTagged(call, resourceArn)
+  await call.database.tables.change(table.name, current => {
+    checkExists(current)
+    if (label === undefined) return { ...current, tags: change(current.tags) }
+    if (!hasStreamLabel(current, label)) throw notFound(resourceArn)
+    const kept = Object.entries(current.streamTags ?? {}).filter(([other]) => hasStreamLabel(current, other))
+    return { ...current, streamTags: Object.fromEntries([...kept, [label, change(tagsOf(current, label))]]) }
+  })
+}
+
+function notFound(resourceArn: string): DynamoError {
+  return resourceNotFound(`Requested resource not found: ResourceArn: ${resourceArn} not found`)
 }
 
 const MAX_TAGS = 50
@@ -65,10 +85,10 @@ export function mergeTags(tags: Tag[], added: Tag[]): Tag[] {
   return [...values].map(([Key, Value]) => ({ Key, Value }))
 }
 
-/** Tag operations on a stream act on the tags of its table. DynamoDB checks the kind of ARN before the permission. */
+/** DynamoDB checks the kind of ARN before the permission. */
 export function taggedResource({ ResourceArn }: { ResourceArn: string }, resources: Resources): Resource {
   checkTaggedKind(ResourceArn)
-  return resources.table(ResourceArn.split('/', 2).join('/'))
+  return resources.stream(ResourceArn)
 }
 
 export function tagPermissions(

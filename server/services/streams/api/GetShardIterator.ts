@@ -14,7 +14,7 @@ import {
 import { iteratorText } from '../iterator.ts'
 import { seekTime } from '../seek.ts'
 import { sequenceAt } from '../shards.ts'
-import { findShard, findStream, INVALID_ARN, shardId, shardNotFound } from './find.ts'
+import { findShard, findStream, INVALID_ARN, shardId, shardNotFound, streamNotFound } from './find.ts'
 
 /** The message of TrimmedDataAccessException. */
 export const TRIMMED = 'The operation attempted to read past the oldest stream record in a shard.'
@@ -47,7 +47,7 @@ export const getShardIterator = operation({
     const isNumbered = kind === 'AT_SEQUENCE_NUMBER' || kind === 'AFTER_SEQUENCE_NUMBER'
     if (isNumbered && SequenceNumber === undefined) throw invalidParameter('SequenceNumber cannot be null')
     const time = requestedTime(request, call.database.now())
-    const { stream, partition } = await findShard(call, findStream(call, arn), ShardId)
+    const { stream, partition } = await findShard(call, findStream(call, arn, streamNotFound), ShardId)
     const state = await call.streams.shard(stream, partition)
     if (!state) throw shardNotFound()
 
@@ -79,12 +79,12 @@ function unexpected(member: keyof Input): Error {
   return invalidParameter(`${member} should not be passed for this iterator type`)
 }
 
-/** @throws TrimmedDataAccessException, or ValidationException for a number beyond the end of the shard */
+/** @throws TrimmedDataAccessException, or ValidationException for a number outside the shard */
 function numberedPlace(partition: string, state: ShardState, kind: Kind, text: string): bigint {
   if (!/^\d+$/.test(text)) throw validation(`Invalid SequenceNumber: ${text}`)
   const { since, until, trimmed, next } = state
   const place = sequenceAt(partition, text, kind === 'AFTER_SEQUENCE_NUMBER')
-  if (place < since || place <= trimmed) throw dynamo('TrimmedDataAccessException', TRIMMED)
-  if (place > (until ?? next)) throw validation(`Invalid SequenceNumber: ${text}`)
+  if (place < since || place > (until ?? next)) throw validation('Invalid SequenceNumber for the shard')
+  if (place <= trimmed) throw dynamo('TrimmedDataAccessException', TRIMMED)
   return place
 }

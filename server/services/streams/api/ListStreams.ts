@@ -1,3 +1,4 @@
+import { invalidParameter } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { integer, string, structure, unquoted } from '../../../gateway/shape/shape.ts'
 import { arnOf, parseStreamArn, streamArn } from './find.ts'
@@ -10,13 +11,14 @@ export const listStreams = operation({
   kind: 'control',
   input: structure({
     TableName: unquoted(string({ min: 3, max: 255, pattern: '[a-zA-Z0-9_.-]+' })),
-    Limit: unquoted(integer({ min: 1, max: PAGE })),
+    Limit: unquoted(integer({ min: 1 })),
     ExclusiveStartStreamArn: streamArn,
   }),
   permissions: ({ TableName = '*' }, resources, action) => [
     { action, resource: resources.plain(`${TableName}/stream/*`) },
   ],
   handle({ TableName, Limit = PAGE, ExclusiveStartStreamArn = '' }, call) {
+    if (Limit > PAGE) throw invalidParameter(`Limit cannot be greater than the maximum allowed size: ${PAGE}`)
     if (ExclusiveStartStreamArn !== '') parseStreamArn(ExclusiveStartStreamArn)
     const streams = call.streams.list(TableName).map(stream => ({
       StreamArn: arnOf(call, stream),

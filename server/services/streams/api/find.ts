@@ -24,11 +24,11 @@ export function parseStreamArn(arn: string): { region: string; account: string; 
 }
 
 /** @throws ValidationException for a malformed ARN, ResourceNotFoundException */
-export function findStream(call: Call, arn: string): StreamRecord {
+export function findStream(call: Call, arn: string, missing = notFound): StreamRecord {
   const { region, account, table, label } = parseStreamArn(arn)
-  if (region !== call.region || account !== call.account) throw notFound(arn)
+  if (region !== call.region || account !== call.account) throw missing(arn)
   const stream = call.streams.find(table, label)
-  if (!stream) throw maybeStale(table, notFound(arn))
+  if (!stream) throw maybeStale(table, missing(arn))
   touch(call, stream)
   return stream
 }
@@ -55,6 +55,10 @@ export async function findShard(
 
 export function notFound(arn: string): DynamoError {
   return resourceNotFound(`Requested resource not found: Stream: ${arn} not found`)
+}
+
+export function streamNotFound(): DynamoError {
+  return resourceNotFound('Requested resource not found: Stream does not exist')
 }
 
 export function shardNotFound(): DynamoError {
