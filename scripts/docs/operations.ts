@@ -113,7 +113,7 @@ export const OPERATIONS: OperationRow[] = [
     state: 'works',
     limits: 'DynamoDB JSON, CSV and Ion text; gzip, zstd or plain; 2.5 MB of text per Ion item',
     differences:
-      'A JSON or Ion item must not span lines. The Ion reader does not support long strings, symbol tables, underscores in numbers, or annotations other than those of sets.',
+      'A JSON or Ion item must not span lines. The Ion reader does not support long strings, symbol tables, underscores in numbers, or annotations other than those of sets. Unlike DynamoDB, it accepts Ion integers, such as `1` for `1.`.',
   },
   { name: 'ListBackups', state: 'works', limits: '100 per page' },
   { name: 'ListBulkOperations', state: 'works', limits: '25 per page; 90 days' },
@@ -161,7 +161,7 @@ export const OPERATIONS: OperationRow[] = [
     differences:
       'No record is written twice. Both tiers have the same speed. Permissions are checked only at the start. Unlike DynamoDB, it accepts global tables. Ion is read as in ImportTable.',
   },
-  { name: 'TagResource', state: 'works', limits: '50 tags per table', differences: IMMEDIATE },
+  { name: 'TagResource', state: 'works', limits: '50 tags per table or stream', differences: IMMEDIATE },
   { name: 'TransactGetItems', state: 'works', limits: '100 items, 4 MB' },
   { name: 'TransactWriteItems', state: 'works', limits: '100 actions, 4 MB' },
   { name: 'UntagResource', state: 'works', differences: IMMEDIATE },

@@ -200,7 +200,7 @@ const REFUSED: Refused[] = [
   [
     'a key condition that is no range',
     query({ pk: hash, sk: { ComparisonOperator: 'NE', AttributeValueList: list(N(1)) } }),
-    'Attempted conditional constraint is not an indexable operation',
+    'One or more parameter values were invalid: Attempted conditional constraint is not an indexable operation',
   ],
   [
     'no hash key',

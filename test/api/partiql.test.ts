@@ -53,6 +53,10 @@ test('errors are of the classes that the SDK knows', async t => {
     'ValidationException: The provided expression refers to an attribute that does not exist in the item',
   )
   t.is(await run('SELECT'), "ValidationException: Statement wasn't well formed, can't be processed: Unexpected term")
+  t.regex(
+    await invalid(db.executeTransaction({ TransactStatements: [{ Statement: 'SELECT' }] })),
+    /^Validation failed in TransactStatements\[0\]: Statement wasn't well formed/,
+  )
   const error = await db
     .executeStatement({
       Statement: `DELETE FROM "${T}" WHERE pk = 'errors' AND sk = 1 AND x = 5`,
@@ -186,6 +190,7 @@ test('conditions test for existence and type', async t => {
     t.is(await run(`x IS ${type}`), `${i}`)
   t.is(await run('attribute_exists(x) AND x IS NOT STRING'), '2345')
   t.is(await run('attribute_not_exists(x)'), '0')
+  t.is(await run('x IS NUMERIC'), '2')
   t.is(await invalid(run('x <> MISSING')), 'MISSING must be compared using IS operator')
   t.regex(await refusal(run('attribute_exists(1)')), /^ValidationException/)
 })

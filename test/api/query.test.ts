@@ -202,7 +202,7 @@ const REFUSED: Refused[] = [
     'a function that is none for keys',
     { KeyConditionExpression: 'pk = :a AND contains(sk, :b)' },
     { ':a': 'x', ':b': 'y' },
-    'Invalid operator used in KeyConditionExpression: contains',
+    'Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression',
   ],
   [
     'an attribute beside the key',
@@ -214,7 +214,7 @@ const REFUSED: Refused[] = [
     'three conditions',
     { KeyConditionExpression: 'pk = :a AND sk > :a AND sk < :b' },
     { ':a': 'x', ':b': 'y' },
-    'KeyConditionExpressions must only contain one condition per key',
+    'Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition per key',
   ],
   [
     'an empty key',

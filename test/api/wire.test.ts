@@ -154,7 +154,7 @@ for (const [kind, body, code] of BARE) {
 const MISTYPED: [object, string][] = [
   [{ TableName: 5, Key: {} }, 'NUMBER_VALUE cannot be converted to String'],
   [{ TableName: true, Key: {} }, 'TRUE_VALUE cannot be converted to String'],
-  [{ TableName: ['T'], Key: {} }, 'Unrecognized collection type class java.lang.String'],
+  [{ TableName: ['T'], Key: {} }, ''],
   [{ TableName: {}, Key: {} }, 'Start of structure or map found where not expected'],
   [{ TableName: T, Key: 'x' }, 'Unexpected field type'],
   [{ TableName: T, Key: { pk: 'x' } }, 'Unexpected value type in payload'],
@@ -166,7 +166,7 @@ for (const [request, message] of MISTYPED) {
   test(`mistyped: ${JSON.stringify(request)}`, async t => {
     const { status, text } = await call(endpoint, 'GetItem', request)
     t.is(status, 400)
-    t.deepEqual(JSON.parse(text), { __type: `${SERVICE}SerializationException`, Message: message })
+    t.deepEqual(JSON.parse(text), { __type: `${SERVICE}SerializationException`, ...(message && { Message: message }) })
   })
 }
 
@@ -227,7 +227,7 @@ test('requests need a well-formed signature', async t => {
   t.deepEqual(await refusedAuth({}, '/?X-Amz-Algorithm=AWS4-HMAC-SHA256'), [
     400,
     'InvalidSignatureException',
-    "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
+    undefined,
   ])
 })
 

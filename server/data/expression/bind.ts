@@ -5,7 +5,7 @@ import type { Condition, KeyConditionTerm, ProjectionPaths, Update } from './bou
 import { remember } from './cache.ts'
 import { bindCondition } from './condition-binder.ts'
 import { parseCondition } from './condition-parser.ts'
-import { type Label, MAX_EXPRESSION_BYTES } from './draft.ts'
+import type { Label } from './draft.ts'
 import { keyConditionTerms } from './key-condition.ts'
 import { parseProjection } from './projection-parser.ts'
 import { checkReferences, checkUnused, openScope, resolvePath, type Scope } from './scope.ts'
@@ -44,7 +44,7 @@ const projections = remember(parseProjection)
  * @throws ValidationException
  */
 export function bindExpressions(input: ExpressionInput): BoundExpressions {
-  const scope = openScope(input.ExpressionAttributeNames, input.ExpressionAttributeValues, conditionOperands(input))
+  const scope = openScope(input.ExpressionAttributeNames, input.ExpressionAttributeValues)
   const bound: BoundExpressions = {}
   const update = input.UpdateExpression
   if (update !== undefined) bound.update = bindUpdate(scope, 'UpdateExpression', updates('UpdateExpression', update))
@@ -57,19 +57,6 @@ export function bindExpressions(input: ExpressionInput): BoundExpressions {
   checkUnused(scope)
   if (keyCondition !== undefined) bound.keyCondition = keyConditionTerms(keyCondition)
   return bound
-}
-
-/** Selects the values that only the condition of a write uses. It runs before parsing, because value errors come first. */
-function conditionOperands({
-  ConditionExpression,
-  UpdateExpression = '',
-}: ExpressionInput): ((key: string) => boolean) | undefined {
-  if (ConditionExpression === undefined) return undefined
-  let stored: Set<string> | undefined
-  return key => {
-    stored ??= new Set(UpdateExpression.slice(0, MAX_EXPRESSION_BYTES).match(/:\w+/g))
-    return !stored.has(key)
-  }
 }
 
 function condition(scope: Scope, label: Label, text: string | undefined): Condition | undefined {

@@ -11,13 +11,13 @@ import { checkReference, checkReferences, resolvePath, resolveValue, type Scope 
 import type { CallSyntax, ConditionSyntax, OperandSyntax, Parsed } from './syntax.ts'
 
 /** Collects the first error of each kind. Identical operands are reported before wrong types. */
-type Binding = { scope: Scope; inTextOrder: boolean; distinct?: string; type?: string }
+type Binding = { scope: Scope; label: Label | undefined; inTextOrder: boolean; distinct?: string; type?: string }
 
 export function bindCondition(scope: Scope, label: Label | undefined, parsed: Parsed<ConditionSyntax>): Condition {
   const inTextOrder = label === 'KeyConditionExpression' && parsed.miscount === undefined
   if (!inTextOrder) checkReferences(scope, label, parsed)
   if (parsed.miscount !== undefined) throw refusal(label, parsed.miscount)
-  const binding: Binding = { scope, inTextOrder }
+  const binding: Binding = { scope, label, inTextOrder }
   const condition = bind(binding, parsed.root)
   const message = binding.distinct ?? binding.type
   if (message !== undefined) throw refusal(label, message)
@@ -138,6 +138,8 @@ function requirePath(binding: Binding, name: string, operand: Operand): Path {
 }
 
 const TYPE_NAMES = ['S', 'SS', 'N', 'NS', 'B', 'BS', 'BOOL', 'NULL', 'L', 'M']
+/** The errors of PartiQL list the types in another order. */
+const STATEMENT_TYPE_NAMES = ['N', 'BS', 'L', 'B', 'NULL', 'M', 'S', 'SS', 'NS', 'BOOL']
 
 function requireType(binding: Binding, operand: Operand): AttributeType {
   if ('path' in operand) binding.type ??= wrongType('attribute_type', '{NS,SS,L,BS,N,M,B,BOOL,NULL,S}')
@@ -146,7 +148,8 @@ function requireType(binding: Binding, operand: Operand): AttributeType {
   } else {
     const name = operand.value.S
     if (TYPE_NAMES.includes(name)) return name as AttributeType
-    binding.type ??= `Invalid attribute type name found; type: ${name}, valid types: {${TYPE_NAMES.join(',')}}`
+    const valid = binding.label === undefined ? STATEMENT_TYPE_NAMES : TYPE_NAMES
+    binding.type ??= `Invalid attribute type name found; type: ${name}, valid types: {${valid.join(',')}}`
   }
   return 'S'
 }

@@ -6,6 +6,7 @@
  * The parser uses an explicit stack. The depth of the resulting tree is bounded by the number of operators (300) and
  * nested calls (4,096 / 5), so later stages may recurse.
  */
+import { miscountText } from '../model/error-texts.ts'
 import type { Comparator } from './bound.ts'
 import {
   closeDraft,
@@ -19,7 +20,7 @@ import {
   takeKeyword,
   takeSymbol,
 } from './draft.ts'
-import { checkFunctionName, checkFunctionUse, checkOperandCount, noteOperandCount } from './functions.ts'
+import { checkFunctionName, checkFunctionUse, checkOperandCount } from './functions.ts'
 import { readOperand } from './operand-parser.ts'
 import type { ConditionSyntax, OperandSyntax, Parsed } from './syntax.ts'
 
@@ -106,7 +107,7 @@ function reduceInList(draft: Draft, groups: Group[], group: Group, term: Term): 
     checkOperandCount(draft, group.call!, operands.length)
     return { operand: { kind: 'call', name: group.call!, operands } }
   }
-  if (operands.length > MAX_CHOICES) noteOperandCount(draft, 'IN', operands.length)
+  if (operands.length > MAX_CHOICES) noteFault(draft, 'count', miscountText('IN', operands.length))
   return { condition: { kind: 'in', operand: group.left!, choices: operands } }
 }
 

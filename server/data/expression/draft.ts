@@ -13,7 +13,7 @@ export type Label =
   | 'SearchConditionExpression'
   | 'ProjectionExpression'
 
-export const MAX_EXPRESSION_BYTES = 4096
+const MAX_EXPRESSION_BYTES = 4096
 const MAX_OPERATORS = 300
 
 /** These faults do not stop the parser. It keeps the first one of each kind. */

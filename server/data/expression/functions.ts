@@ -1,4 +1,5 @@
 /** The functions of the expression language and where each is allowed. */
+import { miscountText } from '../model/error-texts.ts'
 import { type Draft, noteFault } from './draft.ts'
 import type { SetSyntax } from './syntax.ts'
 
@@ -45,13 +46,5 @@ function noteMisuse(draft: Draft, name: string): void {
 }
 
 export function checkOperandCount(draft: Draft, name: string, count: number): void {
-  if (count !== FUNCTIONS.get(name)?.operands) noteOperandCount(draft, name, count)
-}
-
-export function noteOperandCount(draft: Draft, name: string, count: number): void {
-  noteFault(
-    draft,
-    'count',
-    `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${count}`,
-  )
+  if (count !== FUNCTIONS.get(name)?.operands) noteFault(draft, 'count', miscountText(name, count))
 }

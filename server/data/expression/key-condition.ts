@@ -4,6 +4,7 @@ import { type DynamoError, invalidParameter, validation } from '../model/errors.
 import { type AttributeValue, typeOf } from '../model/item.ts'
 import type { KeyAttribute, KeySchema } from '../model/schema.ts'
 import type { Comparator, Condition, KeyConditionTerm, Operand, Path } from './bound.ts'
+import { refusal } from './draft.ts'
 
 /** The terms of a bound KeyConditionExpression, in the order of the text. */
 export function keyConditionTerms(condition: Condition): KeyConditionTerm[] {
@@ -11,7 +12,7 @@ export function keyConditionTerms(condition: Condition): KeyConditionTerm[] {
   for (const part of conjuncts(condition)) {
     const term = keyConditionTerm(part)
     if (terms.some(other => other.attribute === term.attribute)) {
-      throw validation('KeyConditionExpressions must only contain one condition per key')
+      throw invalid('KeyConditionExpressions must only contain one condition per key')
     }
     terms.push(term)
   }
@@ -25,7 +26,7 @@ function conjuncts(condition: Condition): Condition[] {
 function keyConditionTerm(condition: Condition): KeyConditionTerm {
   switch (condition.kind) {
     case 'compare': {
-      if (condition.comparator === '<>') throw invalidOperator('<>')
+      if (condition.comparator === '<>') throw invalidOperator()
       return comparisonTerm(condition.comparator, condition.left, condition.right)
     }
     case 'between': {
@@ -35,24 +36,16 @@ function keyConditionTerm(condition: Condition): KeyConditionTerm {
     case 'beginsWith':
       return leadingTerm('begins_with', [condition.operand, condition.prefix])
     default:
-      throw invalidOperator(OPERATORS[condition.kind])
+      throw invalidOperator()
   }
 }
 
-/** The names that error messages use for unsupported operators. */
-const OPERATORS = {
-  and: 'AND',
-  or: 'OR',
-  not: 'NOT',
-  in: 'IN',
-  exists: 'attribute_exists',
-  notExists: 'attribute_not_exists',
-  type: 'attribute_type',
-  contains: 'contains',
+function invalid(text: string): DynamoError {
+  return refusal('KeyConditionExpression', text)
 }
 
-function invalidOperator(operator: string): DynamoError {
-  return validation(`Invalid operator used in KeyConditionExpression: ${operator}`)
+function invalidOperator(): DynamoError {
+  return invalid('Invalid operator used in KeyConditionExpression')
 }
 
 type Ordering = Exclude<Comparator, '<>'>
@@ -76,7 +69,7 @@ function leadingTerm(operator: 'BETWEEN' | 'begins_with', operands: Operand[]): 
 /** Returns the path among the operands, and throws unless there is exactly one. */
 function onlyPath(operands: Operand[]): Path {
   if (operands.some(operand => 'size' in operand)) {
-    throw validation('KeyConditionExpressions cannot contain nested operations')
+    throw invalid('KeyConditionExpressions cannot contain nested operations')
   }
   const paths = operands.filter(operand => 'path' in operand).map(({ path }) => path)
   if (paths.length > 1) throw invalidCondition('Multiple attribute names used in one condition')
@@ -89,7 +82,7 @@ function invalidCondition(text: string): DynamoError {
 }
 
 function keyAttribute(path: Path): string {
-  if (path.length > 1) throw validation('KeyConditionExpressions cannot have conditions on nested attributes')
+  if (path.length > 1) throw invalid('KeyConditionExpressions cannot have conditions on nested attributes')
   return path[0] as string
 }
 
@@ -107,8 +100,12 @@ export function resolveKeyCondition(
   key: KeySchema,
 ): { hash: AttributeValue[]; range: RangeCondition[] } {
   const several = key.hash.length > 1 || key.range.length > 1
-  if (terms.length === 0 || (terms.length > 2 && !several)) {
-    throw validation('Conditions can be of length 1 or 2 only')
+  if (terms.length === 0) throw validation('Conditions can be of length 1 or 2 only')
+  if (terms.length > 2 && !several) {
+    throw validation(
+      `The number of query conditions (${terms.length}) exceeds the number of key attributes defined in the schema ` +
+        `(${key.hash.length + key.range.length})`,
+    )
   }
   if (several) checkEqualities(terms, key)
   const termOf = (attribute: KeyAttribute) => terms.find(term => term.attribute === attribute.name)

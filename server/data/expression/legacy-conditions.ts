@@ -89,7 +89,7 @@ export function legacyKeyCondition(conditions: Record<string, LegacyCondition>):
   const terms = entries.map(([attribute, { ComparisonOperator, AttributeValueList = [] }]) => {
     checkOperands(ComparisonOperator, AttributeValueList)
     const operator = INDEXABLE[ComparisonOperator]
-    if (operator === undefined) throw validation('Attempted conditional constraint is not an indexable operation')
+    if (operator === undefined) throw invalidParameter('Attempted conditional constraint is not an indexable operation')
     return { attribute, operator, values: AttributeValueList }
   })
   if (terms.length === 0) throw validation('Conditions can be of length 1 or 2 only')

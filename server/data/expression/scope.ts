@@ -3,7 +3,7 @@ import { inExpressionValue, refusals } from '../model/error-texts.ts'
 import { type DynamoError, validation } from '../model/errors.ts'
 import { type AttributeValue, getOwn } from '../model/item.ts'
 import { utf8Size } from '../model/size.ts'
-import { validateOperand, validateValue } from '../model/value.ts'
+import { validateContents, validateValue } from '../model/value.ts'
 import type { Path } from './bound.ts'
 import { type Label, refusal } from './draft.ts'
 import type { Parsed, PathSyntax, ValueSyntax } from './syntax.ts'
@@ -14,21 +14,18 @@ type Values = Record<string, AttributeValue>
 /** `count` is the total number of names and values. */
 export type Scope = { names: Names; values: Values; count: number; used: Set<string> }
 
-const NAME_KEY = /^#\w{1,254}$/
-const VALUE_KEY = /^:\w{1,254}$/
+const NAME_KEY = /^#\w+$/
+const VALUE_KEY = /^:\w+$/
+const MAX_KEY_BYTES = 255
 const MAX_NAME_BYTES = 65_535
 /** The limit for the total size of names, values and their placeholders. */
 const MAX_BYTES = 2 * 1024 * 1024
 
-/** Validates both maps and normalizes numbers. `isOperand` selects the values that may nest deeper than an item. */
-export function openScope(
-  names: Names | undefined,
-  values: Values | undefined,
-  isOperand: (key: string) => boolean = () => false,
-): Scope {
+/** Validates both maps and normalizes numbers. */
+export function openScope(names: Names | undefined, values: Values | undefined): Scope {
   const nameBytes = names === undefined ? 0 : checkNames(names)
   if (nameBytes > MAX_BYTES) throw refusals.placeholdersTooLarge('ExpressionAttributeNames')
-  const valueBytes = values === undefined ? 0 : checkValues(values, isOperand)
+  const valueBytes = values === undefined ? 0 : checkValues(values)
   if (nameBytes + valueBytes > MAX_BYTES) throw refusals.placeholdersTooLarge('ExpressionAttributeValues')
   const count = Object.keys(names ?? {}).length + Object.keys(values ?? {}).length
   return { names: names ?? {}, values: values ?? {}, count, used: new Set() }
@@ -36,7 +33,7 @@ export function openScope(
 
 /** Refuses invalid numbers and sets ahead of all other faults of the values, including an excess of nesting. */
 export function checkValueContents(values: Values = {}): void {
-  for (const key in values) checkValue(key, values[key]!, () => true)
+  for (const key in values) checkValue(key, values[key]!, validateContents)
 }
 
 /** @returns bytes of placeholders and names */
@@ -58,24 +55,29 @@ function invalidName(text: string, key: string): DynamoError {
 }
 
 /** @returns bytes of placeholders and values */
-function checkValues(values: Values, isOperand: (key: string) => boolean): number {
+function checkValues(values: Values): number {
   const keys = Object.keys(values)
   checkKeys('ExpressionAttributeValues', keys, VALUE_KEY)
   let size = 0
-  for (const key of keys) size += key.length + checkValue(key, values[key]!, isOperand)
+  for (const key of keys) size += key.length + checkValue(key, values[key]!, validateValue)
   return size
 }
 
 function checkKeys(map: string, keys: string[], pattern: RegExp): void {
   if (keys.length === 0) throw validation(`${map} must not be empty`)
+  const invalid = (text: string) => validation(`${map} contains invalid key: ${text}`)
   for (const key of keys) {
-    if (!pattern.test(key)) throw validation(`${map} contains invalid key: Syntax error; key: "${key}"`)
+    const size = utf8Size(key)
+    if (size > MAX_KEY_BYTES) {
+      throw invalid(`The expression attribute map contains a key that is too long; size of key: ${size}`)
+    }
+    if (!pattern.test(key)) throw invalid(`Syntax error; key: "${key}"`)
   }
 }
 
-function checkValue(key: string, value: AttributeValue, isOperand: (key: string) => boolean): number {
+function checkValue(key: string, value: AttributeValue, validate: (value: AttributeValue) => number): number {
   try {
-    return (value.M || value.L) && isOperand(key) ? validateOperand(value) : validateValue(value)
+    return validate(value)
   } catch (error) {
     throw inExpressionValue(error, key)
   }

@@ -3,7 +3,7 @@ import { refusals } from '../model/error-texts.ts'
 import { validation } from '../model/errors.ts'
 import { type AttributeValue, type Item, typeOf } from '../model/item.ts'
 import { addNumbers, subtractNumbers } from '../model/number.ts'
-import { sizeOf, utf8Size } from '../model/size.ts'
+import { sizeOf } from '../model/size.ts'
 import { checkItemSize, validateValue } from '../model/value.ts'
 import type { Path, SetValue, Update } from './bound.ts'
 import { type Edit, editItem } from './edit.ts'
@@ -49,27 +49,6 @@ export function updatedAttributes(update: Update, item: Item): Item {
 export function createsItem(update: Update | undefined): boolean {
   if (!update || update.set.length > 0 || update.add.length > 0) return true
   return update.remove.length === 0 && update.delete.length === 0
-}
-
-/** UpdateItem applies the item size limit to the names and values of its SET clauses, even if they are not stored. */
-export function checkSetClauseSize(update: Update): void {
-  let size = 0
-  const count = (bytes: number) => {
-    size += bytes
-    checkItemSize(size, refusals.updateTooLarge)
-  }
-  for (const { path, value } of update.set) {
-    const name = path.at(-1)
-    if (typeof name === 'string') count(utf8Size(name))
-    countConstants(value, count)
-  }
-}
-
-function countConstants(value: SetValue, count: (bytes: number) => void): void {
-  if ('value' in value) count(sizeOf(value.value))
-  else if ('ifNotExists' in value) countConstants(value.otherwise, count)
-  else if ('append' in value) for (const part of value.append) countConstants(part, count)
-  else if ('sign' in value) for (const part of [value.left, value.right]) countConstants(part, count)
 }
 
 function evaluate(value: SetValue, item: Item): AttributeValue {

@@ -35,8 +35,8 @@ const NULL_VALUE = 'The supplied Item contains a null AttributeValue'
 const REVERSED = 'The BETWEEN condition was provided a range where the lower bound is greater than the upper bound'
 const UNUSED_VALUES = 'ExpressionAttributeValues can only be specified when using expressions'
 const LONG_EXPRESSION = 'Expression size has exceeded the maximum allowed size;'
-const TOO_DEEP =
-  'Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit'
+const NESTING = 'Nesting Levels have exceeded supported limits'
+const TOO_DEEP = `${NESTING}: Attributes in the item have nested levels beyond supported limit`
 
 export const INVALID_START = 'The provided starting key is invalid'
 
@@ -71,7 +71,7 @@ export const refusals = {
   tooDeep: () => both(TOO_DEEP),
   tooWide: (limit: number) => validation(`The maps, sets and lists of the request have more than ${limit} members`),
   emptyName: () => both(`${INVALID}Empty attribute name`),
-  longName: (limit: number) => both(`${INVALID}An attribute name may not be longer than ${limit} bytes`),
+  longName: (limit: number) => both(`Attribute name is too large, must be less than ${limit + 1} bytes`),
   emptyStringSet: () => both(`${INVALID}An string set  may not be empty`),
   emptyNumberSet: () => both(`${INVALID}An number set  may not be empty`),
   emptyBinarySet: () => both(`${INVALID}Binary sets should not be empty`),
@@ -80,7 +80,6 @@ export const refusals = {
     both(`${INVALID}Input collection contains duplicates.`, 'Input collection contains duplicates'),
   duplicateBinaries,
   itemTooLarge: () => olderOnly('Item size has exceeded the maximum allowed size'),
-  indexedItemTooLarge: () => validation(`${INVALID}Item size has exceeded the maximum allowed size`),
   updateTooLarge: () => validation('Item size to update has exceeded the maximum allowed size'),
   responseTooLarge: () => validation('Payload in response is too large.'),
   placeholdersTooLarge: (parameter: string) => both(`${parameter} exceeds max size`),
@@ -110,6 +109,12 @@ export function violationsText(violations: string[]): string {
   return `${count} detected: ${violations.join('; ')}`
 }
 
+/** Returns the message for a wrong number of operands of a function or of IN. */
+export function miscountText(name: string, count: number): string {
+  if (name === 'IN') return `The IN operator is provided with too many operands; number of operands: ${count}`
+  return `Incorrect number of operands for operator or function; operator or function: ${name}, number of operands: ${count}`
+}
+
 /** Returns the message for a transaction of more than 4 MB. Several clients match on its text. */
 export function transactionTooLargeText(bytes: number): string {
   return `Transaction payload size cannot exceed 4MB. Payload Size: ${bytes}`
@@ -122,6 +127,11 @@ export function inExpressionValue(error: unknown, key: string): unknown {
     BARE_IN_VALUES,
     text => `ExpressionAttributeValues contains invalid value: ${text} for key ${key}`,
   )
+}
+
+/** Returns the error for an invalid parameter of a PartiQL statement. */
+export function inParameter(error: unknown): unknown {
+  return isValidation(error) && error.message === TOO_DEEP ? validation(NESTING) : error
 }
 
 /** Returns the error for an invalid value in ExclusiveStartKey. */
@@ -152,7 +162,10 @@ function textsOf(error: DynamoError): { current: string | undefined; older: stri
  * `magnitude` is the power of ten of the first digit. The current texts treat an exponent beyond 64 bits as malformed.
  * The older ones do so beyond 32 bits, and their position of the decimal point wraps around at 32 bits.
  */
-function outOfRange(magnitude: number, text = '', exponent = 0): DynamoError {
+function outOfRange(magnitude: number, text = ''): DynamoError {
+  // A double cannot tell the exponents near 64 bits apart. Twenty significant digits are beyond them in any case.
+  const [, sign = '', digits = '0'] = /e([+-]?)0*(\d{1,20})/i.exec(text) ?? []
+  const exponent = BigInt(sign + digits)
   const message = (bits: number, point: number) => {
     if (exponent >= 2 ** (bits - 1) || exponent < -(2 ** (bits - 1))) return `${NOT_NUMERIC}: ${text}`
     return point > 0 ? OVERFLOW : UNDERFLOW

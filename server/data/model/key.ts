@@ -17,8 +17,7 @@ const RANGE_TOO_LONG = `Aggregated size of all range keys has exceeded the size 
 type Flaw =
   | { kind: 'type'; attribute: KeyAttribute; actual: AttributeType }
   | { kind: 'empty'; attribute: KeyAttribute }
-  | { kind: 'hashTooLong' }
-  | { kind: 'rangeTooLong' }
+  | { kind: 'hashTooLong' | 'rangeTooLong'; attributes: KeyAttribute[]; size: number; limit: number }
 
 /**
  * Checks a `Key` parameter: exactly the key attributes of the table, of the right types and sizes.
@@ -85,6 +84,12 @@ export function indexKeyTypeProblem(index: IndexSchema, item: Item): DynamoError
   return flaw?.kind === 'type' ? putIndexError(index, flaw) : undefined
 }
 
+/** Returns the error for an index key value that a request states, if it has the wrong type or is too long. */
+export function statedIndexKeyProblem(index: IndexSchema, item: Item): DynamoError | undefined {
+  const flaw = indexFlaw(index, item)
+  return flaw && flaw.kind !== 'empty' ? putIndexError(index, flaw) : undefined
+}
+
 /** Accepts the usual short key in one pass, without counting bytes. False means that the full check must decide. */
 function isPlainlyValid(schema: KeySchema, item: Item): boolean {
   return areShort(schema.hash, item, MAX_HASH_SIZE) && areShort(schema.range, item, MAX_RANGE_SIZE)
@@ -126,18 +131,24 @@ function flawOf(schema: KeySchema, item: Item): Flaw | undefined {
     if (scalar === '') empty ??= attribute
   }
   if (empty !== undefined) return { kind: 'empty', attribute: empty }
-  if (totalSize(schema.hash, item) > MAX_HASH_SIZE) return { kind: 'hashTooLong' }
-  if (totalSize(schema.range, item) > MAX_RANGE_SIZE) return { kind: 'rangeTooLong' }
-  return undefined
+  return (
+    excessOf('hashTooLong', schema.hash, item, MAX_HASH_SIZE) ??
+    excessOf('rangeTooLong', schema.range, item, MAX_RANGE_SIZE)
+  )
 }
 
-function totalSize(attributes: KeyAttribute[], item: Item): number {
+function excessOf(
+  kind: 'hashTooLong' | 'rangeTooLong',
+  attributes: KeyAttribute[],
+  item: Item,
+  limit: number,
+): Flaw | undefined {
   let size = 0
   for (const { name } of attributes) {
     const value = getOwn(item, name)
     if (value !== undefined) size += sizeOf(value)
   }
-  return size
+  return size > limit ? { kind, attributes, size, limit } : undefined
 }
 
 function primaryKeyError(flaw: Flaw): DynamoError {
@@ -169,9 +180,11 @@ function putIndexError(index: IndexSchema, flaw: Flaw): DynamoError {
           `IndexName: ${index.name}, IndexKey: ${flaw.attribute.name}`,
       )
     case 'hashTooLong':
-      return invalidParameter(HASH_TOO_LONG)
     case 'rangeTooLong':
-      return invalidParameter(RANGE_TOO_LONG)
+      return invalidParameter(
+        `Size limit exceeded for Index Key ${flaw.attributes.map(({ name }) => name).join(', ')} ` +
+          `Actual Size: ${flaw.size} bytes Max Size: ${flaw.limit} bytes IndexName: ${index.name}`,
+      )
   }
 }
 

@@ -41,12 +41,12 @@ export function normalizeNumber(text: string): string {
   const written = text.slice(integerStart, integerEnd) + text.slice(fractionStart, fractionEnd)
   const start = skipZeros(written)
   if (start === written.length) {
-    checkMagnitude(exponent, text, exponent)
+    checkMagnitude(exponent, text)
     return '0'
   }
   const digits = written.slice(start, trimmedEnd(written))
   const point = integerEnd - integerStart - start + exponent
-  checkMagnitude(point - 1, text, exponent)
+  checkMagnitude(point - 1, text)
   return print(negative, digits, point)
 }
 
@@ -132,8 +132,8 @@ function placePoint(digits: string, point: number): string {
   return `${digits.slice(0, point)}.${digits.slice(point)}`
 }
 
-function checkMagnitude(magnitude: number, text?: string, exponent?: number): void {
-  if (magnitude > MAX_MAGNITUDE || magnitude < MIN_MAGNITUDE) throw refusals.outOfRange(magnitude, text, exponent)
+function checkMagnitude(magnitude: number, text?: string): void {
+  if (magnitude > MAX_MAGNITUDE || magnitude < MIN_MAGNITUDE) throw refusals.outOfRange(magnitude, text)
 }
 
 /** Formats `value` / 10^`places`. */

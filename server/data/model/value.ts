@@ -9,8 +9,8 @@ export const MAX_ITEM_SIZE = 409_600
 
 /** The maximum nesting depth. The value of a top-level attribute is at depth 1. */
 const MAX_DEPTH = 32
-/** A value that a write only compares may nest deeper than a stored one. This limit protects the stack. */
-export const MAX_OPERAND_DEPTH = 100
+/** Decoding cuts off deeper values, which protects the stack. */
+export const MAX_DECODED_DEPTH = 100
 const MAX_NAME_SIZE = 65_535
 
 /** Decoding puts this marker in the place of a JSON null, so that validation can report it. */
@@ -18,19 +18,18 @@ export const JSON_NULL: AttributeValue = Object.freeze({})
 
 /**
  * Validates a whole item for any write path, including its size, and normalizes its numbers.
- * @param beforeSize a check whose error ranks between those of the values and that of the size
+ * @param checksSize false if the caller checks the size later, because other errors rank before it
  * @returns the item's size in bytes
  * @throws ValidationException
  */
-export function validateItemToWrite(item: Item, beforeSize?: () => void): number {
+export function validateItemToWrite(item: Item, checksSize = true): number {
   let size: number
   try {
     size = validateItem(item)
   } catch (error) {
     throw errorForJsonNulls(item) ?? error
   }
-  beforeSize?.()
-  checkItemSize(size, refusals.itemTooLarge)
+  if (checksSize) checkItemSize(size, refusals.itemTooLarge)
   return size
 }
 
@@ -112,9 +111,9 @@ export function validateValue(value: AttributeValue, depth = 1): number {
   }
 }
 
-/** Validates a value that is compared but never stored, and returns its size. */
-export function validateOperand(value: AttributeValue): number {
-  return validateValue(value, 1 + MAX_DEPTH - MAX_OPERAND_DEPTH)
+/** Works like `validateValue`, but allows all the nesting that decoding has kept. */
+export function validateContents(value: AttributeValue): number {
+  return validateValue(value, 1 + MAX_DEPTH - MAX_DECODED_DEPTH)
 }
 
 /** Returns the type of a value, and throws unless it has exactly one. */

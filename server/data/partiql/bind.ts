@@ -5,7 +5,7 @@ import { bindCondition } from '../expression/condition-binder.ts'
 import { SETS, wrongType } from '../expression/operand-types.ts'
 import type { Scope } from '../expression/scope.ts'
 import { bindUpdate } from '../expression/update-binder.ts'
-import { reworded } from '../model/error-texts.ts'
+import { inParameter, reworded } from '../model/error-texts.ts'
 import { validation } from '../model/errors.ts'
 import { type AttributeValue, type Item, typeOf } from '../model/item.ts'
 import { validateItemToWrite, validateValue } from '../model/value.ts'
@@ -53,7 +53,11 @@ function bind(statement: Statement, parameters: AttributeValue[]): BoundStatemen
   if (parameters.length !== statement.parameters) {
     throw validation("Number of parameters in request and statement don't match.")
   }
-  for (const parameter of parameters) validateValue(parameter)
+  try {
+    for (const parameter of parameters) validateValue(parameter)
+  } catch (error) {
+    throw inParameter(error)
+  }
   const { action } = statement
   if (action.kind === 'insert') {
     const item = instantiate(action.item, parameters).M!

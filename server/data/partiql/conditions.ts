@@ -5,6 +5,7 @@
  */
 import type { Comparator } from '../expression/bound.ts'
 import type { CallSyntax, ConditionSyntax, OperandSyntax, Parsed } from '../expression/syntax.ts'
+import { miscountText } from '../model/error-texts.ts'
 import { validation } from '../model/errors.ts'
 import {
   addConstant,
@@ -21,6 +22,7 @@ import {
   unexpected,
   unrecognizedFunction,
 } from './cursor.ts'
+import { positionOf, type Token } from './lexer.ts'
 import { atList, atLiteral, readLiteral } from './literals.ts'
 import { readPath } from './paths.ts'
 
@@ -51,6 +53,7 @@ const FUNCTIONS = new Map([
 const TYPES = {
   NULL: 'NULL',
   STRING: 'S',
+  NUMERIC: 'N',
   NUMBER: 'N',
   BINARY: 'B',
   BLOB: 'B',
@@ -61,6 +64,9 @@ const TYPES = {
   STRUCT: 'M',
   TUPLE: 'M',
 }
+
+/** The types that PartiQL has and DynamoDB lacks. */
+const FOREIGN_TYPE = /^(?:INT[248]?|INTEGER|SMALLINT|FLOAT|REAL|DECIMAL|TIMESTAMP|DATE|TIME|SYMBOL|CLOB|SEXP|BAG)$/i
 
 const MAX_CHOICES = 100
 
@@ -95,6 +101,7 @@ function not(term: ConditionSyntax): ConditionSyntax {
 }
 
 function readComparison(cursor: Cursor): Term {
+  const first = peek(cursor)
   const term = readUnit(cursor)
   const comparator = peek(cursor).kind === 'symbol' ? COMPARATORS.get(peek(cursor).text) : undefined
   if (comparator !== undefined) {
@@ -103,7 +110,7 @@ function readComparison(cursor: Cursor): Term {
   }
   if (term.operand === undefined) return term
   const left = term.operand
-  if (takeWord(cursor, 'IS')) return { condition: readIs(cursor, left) }
+  if (takeWord(cursor, 'IS')) return { condition: readIs(cursor, left, first) }
   const negated = takeWord(cursor, 'NOT')
   const condition = readBetweenOrIn(cursor, left)
   if (condition === undefined && negated) throw unexpected(peek(cursor))
@@ -153,27 +160,34 @@ function readChoices(cursor: Cursor): OperandSyntax[] {
   do choices.push(readOperand(cursor))
   while (takeSymbol(cursor, ','))
   expectSymbol(cursor, end)
-  if (choices.length > MAX_CHOICES) noteMiscount(cursor, 'IN', choices.length)
+  if (choices.length > MAX_CHOICES) cursor.miscount ??= miscountText('IN', choices.length)
   return choices
 }
 
 /** Reads what follows IS. `MISSING` tests whether the attribute exists; a type name tests its value. */
-function readIs(cursor: Cursor, operand: OperandSyntax): ConditionSyntax {
+function readIs(cursor: Cursor, operand: OperandSyntax, first: Token): ConditionSyntax {
   const negated = takeWord(cursor, 'NOT')
   let condition: ConditionSyntax
   if (takeWord(cursor, 'MISSING')) {
     if (operand.kind !== 'path') throw malformed('Unexpected term')
     condition = call('attribute_not_exists', operand)
   } else {
-    const type = addConstant(cursor, { kind: 'constant', value: { S: readType(cursor) } })
+    const type = addConstant(cursor, { kind: 'constant', value: { S: readType(cursor, first) } })
     condition = call('attribute_type', operand, type)
   }
   return negated ? not(condition) : condition
 }
 
-function readType(cursor: Cursor): string {
+/** `first` is the first token of the tested operand, at which DynamoDB locates an unsupported type. */
+function readType(cursor: Cursor, first: Token): string {
   for (const [word, type] of Object.entries(TYPES)) if (takeWord(cursor, word)) return type
-  throw malformed('Expected type name')
+  const { kind, text } = peek(cursor)
+  if (kind !== 'name' || !FOREIGN_TYPE.test(text)) throw malformed('Expected type name')
+  const name = text.toLowerCase().replace(/^int(?!eger)/, 'integer')
+  throw validation(
+    `Unsupported data type for IS operator: ${name[0]!.toUpperCase()}${name.slice(1)}Type. Supported data types are ` +
+      `[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at ${positionOf(cursor.text, first)}`,
+  )
 }
 
 function call(name: string, ...operands: OperandSyntax[]): CallSyntax {
@@ -203,15 +217,9 @@ function readCall(cursor: Cursor): Term {
     expectSymbol(cursor, ')')
   }
   const name = text.toLowerCase()
-  if (operands.length !== count) noteMiscount(cursor, name, operands.length)
+  if (operands.length !== count) cursor.miscount ??= miscountText(name, operands.length)
   const syntax = call(name, ...operands)
   return name === 'size' ? { operand: syntax } : { condition: syntax }
-}
-
-function noteMiscount(cursor: Cursor, name: string, count: number): void {
-  cursor.miscount ??=
-    `Incorrect number of operands for operator or function; operator or function: ${name}, ` +
-    `number of operands: ${count}`
 }
 
 function readOperand(cursor: Cursor): OperandSyntax {

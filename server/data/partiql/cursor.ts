@@ -9,6 +9,15 @@ import type { Statement, Template } from './syntax.ts'
 /** Limits nested parentheses, functions and documents, because 8,192 characters could overflow the parser's stack. */
 const MAX_NESTING = 128
 
+/** The names by which errors call a missing symbol. */
+const SYMBOL_NAMES: Record<string, string> = {
+  '(': 'LEFT_PAREN',
+  ')': 'RIGHT_PAREN',
+  ']': 'RIGHT_BRACKET',
+  '}': 'RIGHT_CURLY',
+  '>>': 'RIGHT_DOUBLE_ANGLE_BRACKET',
+}
+
 export type Cursor = {
   text: string
   tokens: Token[]
@@ -65,7 +74,7 @@ export function takeSymbol(cursor: Cursor, symbol: string): boolean {
 }
 
 export function expectSymbol(cursor: Cursor, symbol: string): void {
-  if (!takeSymbol(cursor, symbol)) throw malformed(`Expected ${symbol}`)
+  if (!takeSymbol(cursor, symbol)) throw malformed(`Expected ${SYMBOL_NAMES[symbol] ?? symbol}`)
 }
 
 /** Tells whether the next token is this word, ignoring case. */

@@ -36,6 +36,17 @@ export function tokenize(text: string): Token[] {
   return tokens
 }
 
+const SYMBOL = /^(?:[()[\]{},.:;*/%+=<>?@|`-]|<<|>>|<>|!=|<=|>=)$/
+
+/** Finds what PartiQL's own lexer refuses: an unknown character, an unclosed quote or comment, or an empty exponent. */
+export function invalidToken(tokens: Token[]): Token | undefined {
+  return tokens.find(({ kind, text, end }, i) => {
+    if (kind === 'symbol') return !SYMBOL.test(text)
+    const next = tokens[i + 1]
+    return kind === 'number' && next?.start === end && next.kind === 'name' && /^e/i.test(next.text)
+  })
+}
+
 function skipBlank(text: string, at: number): number {
   BLANK.lastIndex = at
   BLANK.exec(text)

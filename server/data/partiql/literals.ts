@@ -1,9 +1,12 @@
 /** Parses literal values, which may contain parameters. */
 import { refusals } from '../model/error-texts.ts'
+import { validation } from '../model/errors.ts'
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
 import { normalizeNumber } from '../model/number.ts'
 import { validateValue } from '../model/value.ts'
-import { atSymbol, type Cursor, expectSymbol, malformed, nested, peek, takeSymbol, unexpected } from './cursor.ts'
+import { atSymbol, type Cursor, expectSymbol, nested, peek, takeSymbol, unexpected } from './cursor.ts'
+import { positionOf } from './lexer.ts'
+import { isIdentifier } from './paths.ts'
 import type { Template } from './syntax.ts'
 
 const OPENERS = new Set(['[', '{', '<<', '?', '-', '+'])
@@ -24,6 +27,9 @@ export function readLiteral(cursor: Cursor): Template {
 
 function readTemplate(cursor: Cursor): Template {
   const token = peek(cursor)
+  if (isIdentifier(token)) {
+    throw validation(`Unsupported data type: ${token.text} under key root at ${positionOf(cursor.text, token)}`)
+  }
   if (!atLiteral(cursor)) throw unexpected(token)
   cursor.at++
   if (token.kind === 'string') return { kind: 'constant', value: { S: token.text } }
@@ -110,7 +116,7 @@ function setOf(elements: AttributeValue[]): AttributeValue {
     const members = elements.flatMap(element => element[type] ?? [])
     if (members.length === elements.length) return { [`${type}S`]: members }
   }
-  throw malformed('Unexpected term')
+  throw validation('Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags')
 }
 
 export function atList(cursor: Cursor): boolean {

@@ -17,7 +17,7 @@ import {
   takeSymbol,
   takeWord,
 } from './cursor.ts'
-import { positionOf, type Token } from './lexer.ts'
+import { invalidToken, positionOf, type Token } from './lexer.ts'
 import { readLiteral } from './literals.ts'
 import { isIdentifier, readName, readPath } from './paths.ts'
 import type { Action, OrderTerm, Returning, Selected, Statement, StatementTarget, Where } from './syntax.ts'
@@ -30,6 +30,9 @@ const UNSUPPORTED = [
   ['DROP', 'TABLE', 'DropTable'],
   ['DROP', 'INDEX', 'DropIndex'],
 ] as const
+
+const AFTER_EXPRESSION = 'Unexpected token after expression'
+const AFTER_SEMICOLON = 'Unexpected token after semicolon. (Only one query is allowed.)'
 
 const statements = remember<undefined, Statement>((_, text) => parse(openCursor(text)))
 
@@ -51,9 +54,15 @@ export function syntaxError(text: string): { message: string; token: Token } | u
 }
 
 function parse(cursor: Cursor): Statement {
+  const invalid = invalidToken(cursor.tokens)
+  if (invalid !== undefined) {
+    cursor.examined = invalid
+    // DynamoDB's message gives no detail for lexical errors.
+    throw malformed('')
+  }
   const action = readAction(cursor)
-  takeSymbol(cursor, ';')
-  if (peek(cursor).kind !== 'end') throw malformed('Unexpected token after expression')
+  const isClosed = takeSymbol(cursor, ';')
+  if (peek(cursor).kind !== 'end') throw malformed(isClosed ? AFTER_SEMICOLON : AFTER_EXPRESSION)
   const { constants, sets, parameters } = cursor
   return { action, constants, sets, parameters }
 }
@@ -68,7 +77,9 @@ function readAction(cursor: Cursor): Action {
   for (const [verb, object, name] of UNSUPPORTED) {
     if (atWord(cursor, verb) && atWord(cursor, object, 1)) throw validation(`Unsupported operation: ${name}`)
   }
-  throw malformed('Expected data manipulation')
+  // PartiQL reads a misspelt verb as an expression, which another word cannot follow.
+  const isWordPair = isIdentifier(peek(cursor)) && ['name', 'quoted'].includes(peek(cursor, 1).kind)
+  throw malformed(isWordPair ? AFTER_EXPRESSION : 'Expected data manipulation')
 }
 
 function readSelect(cursor: Cursor): Action & { kind: 'select' } {
@@ -76,6 +87,9 @@ function readSelect(cursor: Cursor): Action & { kind: 'select' } {
   const selected = readSelection(cursor)
   if (!takeWord(cursor, 'FROM')) throw malformed('Expected FROM after SELECT list')
   const target = readTarget(cursor)
+  if (atWord(cursor, 'AS') || (isIdentifier(peek(cursor)) && !atWord(cursor, 'LIMIT'))) {
+    throw validation('Aliasing is not supported')
+  }
   return { kind: 'select', target, selected, where: readWhere(cursor), order: readOrder(cursor) }
 }
 
@@ -90,6 +104,11 @@ function readSelection(cursor: Cursor): Selected[] | undefined {
     const path = readPath(cursor).elements
     selected.push({ name: selectedName(path), path })
   } while (takeSymbol(cursor, ','))
+  const names = new Set<string>()
+  for (const { name } of selected) {
+    if (names.has(name)) throw validation(`Duplicate identifiers in select clause: ${name}`)
+    names.add(name)
+  }
   return selected
 }
 
@@ -125,13 +144,14 @@ function readTarget(cursor: Cursor): StatementTarget {
   return { table, index }
 }
 
-/** Reads the target of an INSERT or UPDATE, which cannot be an index. */
-function readWritten(cursor: Cursor): StatementTarget {
+/** Reads the target of a write, which cannot be an index. */
+function readWritten(cursor: Cursor, isInsert = false): StatementTarget {
   const token = peek(cursor)
   if (!isIdentifier(token)) throw malformed('Expected identifier for simple path')
   const target = readTarget(cursor)
   if (target.index === undefined) return target
   cursor.examined = token
+  if (!isInsert) throw validation('This operation is not supported on an index')
   throw validation(
     'FROM clause may only contain a single table name in data manipulation statements at ' +
       positionOf(cursor.text, token),
@@ -140,7 +160,7 @@ function readWritten(cursor: Cursor): StatementTarget {
 
 function readInsert(cursor: Cursor): Action {
   expectWord(cursor, 'INTO')
-  const target = readWritten(cursor)
+  const target = readWritten(cursor, true)
   if (peek(cursor).kind === 'end') throw malformed('Unexpected term')
   expectWord(cursor, 'VALUE')
   if (!atSymbol(cursor, '{')) throw malformed('Unexpected term')
@@ -162,9 +182,7 @@ function readFromStatement(cursor: Cursor): Action {
 
 function readDelete(cursor: Cursor): Action {
   expectWord(cursor, 'FROM')
-  if (!isIdentifier(peek(cursor))) throw malformed('Expected identifier for simple path')
-  const target = readTarget(cursor)
-  if (target.index !== undefined) throw validation('This operation is not supported on an index')
+  const target = readWritten(cursor)
   const where = readWhere(cursor)
   const returning = readReturning(cursor)
   if (returning && (returning.of !== 'ALL' || returning.state !== 'OLD')) {

@@ -5,7 +5,7 @@ import type { PathSyntax } from '../expression/syntax.ts'
 import { validation } from '../model/errors.ts'
 import { type Cursor, expectSymbol, malformed, peek, takeSymbol, unexpected } from './cursor.ts'
 import { isKeyword } from './keywords.ts'
-import type { Token } from './lexer.ts'
+import { positionOf, type Token } from './lexer.ts'
 
 const MAX_INDEX = 2 ** 31 - 1
 
@@ -37,13 +37,15 @@ export function readPath(cursor: Cursor): PathSyntax {
 }
 
 function readIndex(cursor: Cursor): number {
+  const sign = takeSymbol(cursor, '-') ? '-' : ''
   const token = peek(cursor)
   if (token.kind !== 'number' || !/^[0-9]+$/.test(token.text)) throw malformed('Unexpected term')
   cursor.at++
   expectSymbol(cursor, ']')
   const index = Number(token.text)
-  if (index > MAX_INDEX) {
-    throw validation(`List index is not within the allowable range; index: [${token.text}]`)
-  }
-  return index
+  if (sign === '' && index <= MAX_INDEX) return index
+  cursor.examined = token
+  throw validation(
+    `List index is not within the allowable range; index: [${sign}${token.text}] at ${positionOf(cursor.text, token)}`,
+  )
 }

@@ -2,6 +2,7 @@
 import { queryRange, type RangeCondition } from '../codec/range.ts'
 import type { Condition, KeyConditionTerm } from '../expression/bound.ts'
 import { resolveKeyCondition } from '../expression/key-condition.ts'
+import { conditionPaths } from '../expression/paths.ts'
 import { compareScalars } from '../model/compare.ts'
 import { validation } from '../model/errors.ts'
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
@@ -41,6 +42,7 @@ export function planSelect(
   maxSeeks: number = MAX_SEEKS,
 ): Plan {
   checkOrder(order, where, key)
+  checkBranches(where, key)
   const rest = conjuncts(where)
   const { name, type } = key.hash[0]!
   const named = takeHashValues(rest, key.hash[0]!)
@@ -62,6 +64,32 @@ export function planSelect(
   if (hashOrder) lookups.sort((a, b) => compareScalars(a.hash[0]!, b.hash[0]!)! * (hashOrder.descending ? -1 : 1))
   const merged = hashes.length > 1 && rangeOrder !== undefined && rangeOrder === order[0]
   return { kind: 'query', lookups, filter: conjunction(rest), merged, reverse }
+}
+
+/**
+ * Refuses an OR in which one branch reads all items of a partition key and another looks up sort keys of it. DynamoDB
+ * makes such branches separate reads, unless one of them needs a scan.
+ * @throws ValidationException
+ */
+export function checkBranches(where: Condition | undefined, { hash, range }: KeySchema): void {
+  const sortKey = range[0]?.name
+  if (where?.kind !== 'or' || sortKey === undefined) return
+  const whole = new Set<string>()
+  const partial = new Set<string>()
+  for (const branch of where.terms) {
+    const terms = conjuncts(branch)
+    const equal = takeTerm(terms, hash[0]!.name, ['='])
+    const bounds = terms.filter(term => conditionPaths(term).some(path => path[0] === sortKey))
+    if (equal === undefined || bounds.some(term => keyTerm(term, sortKey) === undefined)) return
+    const keys = bounds.length === 0 ? whole : partial
+    keys.add(JSON.stringify(equal.values))
+  }
+  if ([...whole].some(key => partial.has(key))) throw validation(OVERLAPPING)
+}
+
+/** Tells whether a term outside any mixed OR names the partition keys. */
+export function namesPartitionKeys(where: Condition | undefined, { hash }: KeySchema): boolean {
+  return conjuncts(where).some(term => choiceOf(term, hash[0]!.name)?.exact)
 }
 
 export type ItemPlan = { key: Item; rest: Condition | undefined }
@@ -153,7 +181,7 @@ export function checkOrder(order: OrderTerm[], where: Condition | undefined, key
   const names = keyAttributes(key).map(({ name }) => name)
   for (const { attribute } of order) {
     if (names.includes(attribute)) continue
-    throw validation(`Variable reference ${attribute} in ORDER BY clause must be part of the primary key`)
+    throw validation(`Attribute ${attribute} in ORDER BY clause must be part of the primary key`)
   }
   if (where === undefined) throw validation('Must have WHERE clause in the statement when using ORDER BY clause.')
 }

@@ -13,14 +13,17 @@ import {
   expectSymbol,
   malformed,
   nested,
+  peek,
   takeSymbol,
   takeWord,
   unrecognizedFunction,
 } from './cursor.ts'
+import { positionOf } from './lexer.ts'
 import { atLiteral, readLiteral } from './literals.ts'
 import { readPath } from './paths.ts'
 
 const SET_FUNCTIONS = { SET_ADD: 'ADD', SET_DELETE: 'DELETE' } as const
+const UNSUPPORTED_OPERATORS = ['*', '/', '%']
 
 /** A sum is a left-leaning tree that is walked recursively, so its length is limited. */
 const MAX_SUMMANDS = 128
@@ -48,13 +51,18 @@ function readSet(cursor: Cursor): ClauseSyntax {
 
 /** Reads `SET path = SET_ADD(path, <<..>>)`, or the same with SET_DELETE. */
 function readSetFunction(cursor: Cursor, path: PathSyntax, of: 'SET_ADD' | 'SET_DELETE'): ClauseSyntax {
+  const name = peek(cursor)
+  const miscount = () => validation(`${of} must have exactly two arguments at ${positionOf(cursor.text, name)}`)
   cursor.at += 2
+  if (atSymbol(cursor, ')')) throw miscount()
   const changed = readPath(cursor)
+  if (atSymbol(cursor, ')')) throw miscount()
   if (!samePath(changed.elements, path.elements)) {
     throw validation(`The first operand of ${of} must be the path that it is assigned to`)
   }
   expectSymbol(cursor, ',')
   const value = addConstant(cursor, readLiteral(cursor))
+  if (atSymbol(cursor, ',')) throw miscount()
   expectSymbol(cursor, ')')
   cursor.sets.push([value.name, of])
   return { section: SET_FUNCTIONS[of], path, value }
@@ -63,6 +71,8 @@ function readSetFunction(cursor: Cursor, path: PathSyntax, of: 'SET_ADD' | 'SET_
 function readData(cursor: Cursor): SetSyntax {
   let data = readSummand(cursor)
   for (let summands = 1; ; summands++) {
+    const operator = UNSUPPORTED_OPERATORS.find(symbol => atSymbol(cursor, symbol))
+    if (operator !== undefined) throw validation(`Unsupported operator in Update Expression. Operator: ${operator}`)
     const sign = takeSymbol(cursor, '+') ? '+' : takeSymbol(cursor, '-') ? '-' : undefined
     if (sign === undefined) return data
     if (summands >= MAX_SUMMANDS) throw malformed('Nested too deeply')

@@ -6,19 +6,16 @@
 import { refusals } from '../../data/model/error-texts.ts'
 import { validation } from '../../data/model/errors.ts'
 import { setOwn } from '../../data/model/item.ts'
-import { JSON_NULL, MAX_OPERAND_DEPTH } from '../../data/model/value.ts'
+import { JSON_NULL, MAX_DECODED_DEPTH } from '../../data/model/value.ts'
 import { checkPadded, normalizeBase64 } from './base64.ts'
-import { booleanOf, type JsonObject, refusedScalar, serialization, unrecognized } from './scalar.ts'
-
-const STRUCTURE = 'class com.amazonaws.dynamodb.v20120810.AttributeValue'
-const MAP = 'java.util.Map<java.lang.String, com.amazonaws.dynamodb.v20120810.AttributeValue>'
+import { booleanOf, type JsonObject, refusedScalar, serialization, unexpectedArray } from './scalar.ts'
 
 export const tooDeep = refusals.tooDeep
 
 /** Checks a map of attribute values in place. A null becomes `JSON_NULL`, which validation refuses. */
 export function convertItem(item: unknown, depth = 1): void {
   if (typeof item !== 'object') throw serialization('Unexpected field type')
-  if (Array.isArray(item)) throw unrecognized(MAP)
+  if (Array.isArray(item)) throw unexpectedArray()
   const values = item as JsonObject
   for (const name in values) {
     const value = values[name]
@@ -65,12 +62,12 @@ export function convertAttributeValue(value: unknown): void {
 /** Checks a value inside a map or list. */
 function convertElement(value: unknown, depth: number): void {
   if (typeof value !== 'object') throw serialization('Unexpected value type in payload')
-  if (Array.isArray(value)) throw unrecognized(STRUCTURE)
+  if (Array.isArray(value)) throw unexpectedArray()
   const members = value as JsonObject
   for (const type in members) {
     const member = members[type]
     // Excess depth is cut off here and refused by validation, so that errors keep the order of the request.
-    if (member === null || depth > MAX_OPERAND_DEPTH) delete members[type]
+    if (member === null || depth > MAX_DECODED_DEPTH) delete members[type]
     else convertMember(members, type, member, depth)
   }
 }
@@ -123,7 +120,7 @@ function convertSet(type: 'SS' | 'NS' | 'BS', set: unknown): void {
 }
 
 export function convertBlob(value: unknown): string {
-  if (Array.isArray(value)) throw unrecognized('class java.nio.ByteBuffer')
+  if (Array.isArray(value)) throw unexpectedArray()
   if (typeof value === 'object') throw refusedScalar(value, 'String')
   if (typeof value !== 'string') throw serialization('only base-64-encoded strings are convertible to bytes')
   return normalizeBase64(value)

@@ -1,4 +1,5 @@
 /** Shapes that several operations share, with the API model's limits. Enumerations are in their printed order. */
+import { violationsText } from '../../data/model/error-texts.ts'
 import { attributeValue, boolean, enumeration, item, list, long, map, required, string, structure } from './shape.ts'
 
 export { item } from './shape.ts'
@@ -53,6 +54,11 @@ export const select = enumeration(['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUT
 // ---- legacy parameters
 
 export const conditionalOperator = enumeration(['OR', 'AND'])
+/** `ALL` is DynamoDB's own mistake. */
+export const writeConditionalOperator = enumeration(
+  conditionalOperator.values,
+  violationsText(['Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]']),
+)
 export const comparisonOperator = enumeration([
   'IN',
   'NULL',

@@ -10,7 +10,6 @@ export type Violations = string[]
 
 const MAX_LISTED = 10
 const ARN: StringShape = { kind: 'string', min: 1, max: 1024 }
-const ATTRIBUTE_NAME: StringShape = { kind: 'string', max: 65_535 }
 
 /** Adds the violations of a structure's members. `prefix` is empty, or the structure's path and a dot. */
 export function checkMembers(shape: Structure, object: JsonObject, prefix: string, violations: Violations): void {
@@ -58,15 +57,7 @@ function check(shape: Shape, value: unknown, path: string, violations: Violation
     case 'map':
       checkCount(shape, value as JsonObject, path, violations)
       checkEntries(shape, value as JsonObject, path, violations)
-      break
-    case 'item':
-      if (hasLongName(value as JsonObject)) checkKeys(ATTRIBUTE_NAME, shape, value as JsonObject, path, violations)
   }
-}
-
-function hasLongName(item: JsonObject): boolean {
-  for (const name in item) if (name.length > ATTRIBUTE_NAME.max!) return true
-  return false
 }
 
 function checkString(shape: StringShape, value: string, path: string, violations: Violations): void {
@@ -146,7 +137,7 @@ function someValue(map: JsonObject, test: (value: unknown) => boolean): boolean 
 }
 
 function isContainer({ kind }: Shape): boolean {
-  return kind === 'structure' || kind === 'list' || kind === 'map' || kind === 'item'
+  return kind === 'structure' || kind === 'list' || kind === 'map'
 }
 
 function checkKeys(limits: StringShape, shape: Shape, map: JsonObject, path: string, violations: Violations): void {
@@ -163,7 +154,6 @@ function checkInside(shape: Shape, value: unknown, path: string, at: string | nu
   if (shape.kind === 'structure') checkMembers(shape, value as JsonObject, `${inside}.`, violations)
   else if (shape.kind === 'list') checkElements(shape, value as unknown[], inside, violations)
   else if (shape.kind === 'map') checkEntries(shape, value as JsonObject, inside, violations)
-  else if (shape.kind === 'item') checkKeys(ATTRIBUTE_NAME, shape, value as JsonObject, inside, violations)
 }
 
 function hasOwnLimits(shape: Shape): boolean {

@@ -1,7 +1,7 @@
 /** The first stage of decoding checks and converts JSON types in place. */
 import { JSON_NULL } from '../../data/model/value.ts'
 import { checkPaddedBlobs, convertAttributeValue, convertBlob, convertItem } from './attribute-value.ts'
-import { booleanOf, type JsonObject, numberOf, refusedScalar, serialization, unrecognized } from './scalar.ts'
+import { booleanOf, type JsonObject, numberOf, refusedScalar, serialization, unexpectedArray } from './scalar.ts'
 import type { ListShape, MapShape, Shape, Structure } from './shape.ts'
 
 export type { JsonObject } from './scalar.ts'
@@ -50,7 +50,7 @@ function requireContainer(shape: Container, value: unknown, element: boolean): a
   if (Array.isArray(value) === isList) return
   if (element && isGeneric(shape)) throw serialization(NOT_A_CLASS)
   if (isList) throw serialization('Start of structure or map found where not expected')
-  throw unrecognized(isGeneric(shape) ? javaType(shape) : `class ${javaType(shape)}`)
+  throw unexpectedArray()
 }
 
 function convertContainer(shape: Container, value: object): void {
@@ -84,28 +84,4 @@ function convertMap(shape: MapShape, map: JsonObject): void {
 
 function isGeneric(shape: Shape): boolean {
   return shape.kind === 'list' || shape.kind === 'map' || shape.kind === 'item'
-}
-
-/** The type as Java prints it. */
-function javaType(shape: Shape): string {
-  switch (shape.kind) {
-    case 'structure':
-      return `com.amazonaws.dynamodb.v20120810.${shape.name}`
-    case 'attributeValue':
-      return 'com.amazonaws.dynamodb.v20120810.AttributeValue'
-    case 'item':
-      return 'java.util.Map<java.lang.String, com.amazonaws.dynamodb.v20120810.AttributeValue>'
-    case 'list':
-      return `java.util.List<${javaType(shape.of)}>`
-    case 'map':
-      return `java.util.Map<java.lang.String, ${javaType(shape.of)}>`
-    case 'boolean':
-      return 'java.lang.Boolean'
-    case 'number':
-      return shape.java === 'Date' ? 'java.util.Date' : `java.lang.${shape.java}`
-    case 'blob':
-      return 'java.nio.ByteBuffer'
-    default:
-      return 'java.lang.String'
-  }
 }

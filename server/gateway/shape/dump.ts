@@ -30,7 +30,7 @@ function print(shape: Shape, value: unknown, room: number): string {
     case 'attributeValue':
       return printMembers('AttributeValue', ATTRIBUTE_VALUE, value, room)
     case 'structure':
-      return printMembers(shape.name, shape.members, value, room)
+      return printMembers(shape.name, [...shape.members, ...shape.internal.map(internal)], value, room)
     default:
       return String(value)
   }
@@ -72,13 +72,20 @@ const STRING: Shape = { kind: 'string' }
 const BLOB: Shape = { kind: 'blob' }
 const BOOLEAN: Shape = { kind: 'boolean' }
 
+/** DynamoDB also prints members that its API does not have. They are always null. */
+function internal(camel: string): Pick<Member, 'name' | 'camel' | 'shape'> {
+  return { name: '', camel, shape: STRING }
+}
+
 const ATTRIBUTE_VALUE: Pick<Member, 'name' | 'camel' | 'shape'>[] = [
   { name: 'S', camel: 's', shape: STRING },
   { name: 'N', camel: 'n', shape: STRING },
   { name: 'B', camel: 'b', shape: BLOB },
+  ...['iNT', 'dECIMAL', 'dOUBLE'].map(internal),
   { name: 'SS', camel: 'sS', shape: { kind: 'list', of: STRING } },
   { name: 'NS', camel: 'nS', shape: { kind: 'list', of: STRING } },
   { name: 'BS', camel: 'bS', shape: { kind: 'list', of: BLOB } },
+  ...['iNTSET', 'dECIMALSET', 'dOUBLESET'].map(internal),
   { name: 'M', camel: 'm', shape: { kind: 'item' } },
   { name: 'L', camel: 'l', shape: { kind: 'list', of: { kind: 'attributeValue' } } },
   { name: 'NULL', camel: 'nULL', shape: BOOLEAN },

@@ -8,14 +8,14 @@ export function serialization(message: string): DynamoError {
   return service('SerializationException', message)
 }
 
-/** Builds the error for an unexpected array. `type` is the expected Java type. */
-export function unrecognized(type: string): DynamoError {
-  return serialization(`Unrecognized collection type ${type}`)
+/** DynamoDB gives no message for an array in the place of any other type. */
+export function unexpectedArray(): DynamoError {
+  return serialization('')
 }
 
 /** Builds the error for a value that cannot be converted to the Java type. */
 export function refusedScalar(value: unknown, java: JavaType): DynamoError {
-  if (Array.isArray(value)) return unrecognized(`class java.${java === 'Date' ? 'util' : 'lang'}.${java}`)
+  if (Array.isArray(value)) return unexpectedArray()
   if (typeof value === 'object') return serialization('Start of structure or map found where not expected')
   return serialization(`${token(value)} cannot be converted to ${java}`)
 }

@@ -64,6 +64,7 @@ export type Structure<T = { [name: string]: unknown }> = Typed<T> & {
   members: Member[]
   byName: Map<string, Member>
   alone: Member | undefined
+  internal: string[]
 }
 
 export type Shape =
@@ -177,6 +178,8 @@ export type StructureOptions<M extends Members> = {
   order?: (keyof M & string)[]
   /** A member whose violation hides those of all others. */
   alone?: keyof M & string
+  /** Members that DynamoDB prints in error texts, always as null, although its API does not have them. */
+  internal?: string[]
 }
 
 export function structure<const M extends Members>(
@@ -191,6 +194,7 @@ export function structure<const M extends Members>(
     members: [...byName.values()],
     byName,
     alone: options.alone === undefined ? undefined : byName.get(options.alone),
+    internal: options.internal ?? [],
   }
 }
 

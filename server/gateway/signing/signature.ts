@@ -59,7 +59,8 @@ export function readSignature(headers: Headers, url: string): Signature {
   if (query === undefined)
     return fromSdkHeader(authorization ?? '', headers) ?? fromHeader(authorization ?? '', headers)
   if (authorization === undefined) return fromQuery(query)
-  throw invalidSignature("Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.")
+  // DynamoDB gives no message for a request that is signed in both ways.
+  throw invalidSignature('')
 }
 
 export function checkHostIsSigned({ scope }: Signature): void {

@@ -18,6 +18,7 @@ import type { TablePair } from './table-pairs.ts'
 import type { Path } from './text.ts'
 import type { WritePair } from './writes.ts'
 
+const INVALID = 'One or more parameter values were invalid: '
 const REPORT = { ReturnConsumedCapacity: 'INDEXES' }
 
 /** The outcome of a pair is `done` or an error code. */
@@ -135,10 +136,10 @@ async function readPages(send: Send, operation: string, request: object, Limit: 
 function expectedRefusal({ index, shape, tested }: SelectPair, native: Refusal | undefined): Refusal | undefined {
   const refusal = native && inStatementWords(native)
   if (shape !== 'none' || index?.carried === undefined) return refusal
-  if (refusal !== undefined && !refusal.message.startsWith('Global secondary index')) return refusal
+  if (refusal !== undefined && !refusal.message.startsWith(`${INVALID}Global secondary index`)) return refusal
   const carried = new Set(['pk', 'sk', ...index.carried, ...index.key.map(({ name }) => name)])
   if (tested.every(name => carried.has(name))) return refusal
-  const message = `Secondary index ${index.name} does not project one or more filter attributes: [`
+  const message = `${INVALID}Secondary index ${index.name} does not project one or more filter attributes: [`
   return { code: 'ValidationException', message, item: undefined }
 }
 

@@ -47,8 +47,7 @@ export function expectEqual(what: string, actual: unknown, expected: unknown): v
 }
 
 /** Errors about expressions have these prefixes, and errors about statements do not. */
-const DRESSING =
-  /^(?:1 validation error detected: )?(?:Invalid \w+Expression: )?(?:One or more parameter values were invalid: (?=Global secondary index|Secondary index))?/
+const DRESSING = /^(?:1 validation error detected: )?(?:Invalid \w+Expression: )?/
 
 /** The refusal of a native request, in the words of statements. */
 export function inStatementWords({ code, message, item }: Refusal): Refusal {

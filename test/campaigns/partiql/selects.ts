@@ -44,7 +44,7 @@ export type SelectPair = {
   tested: string[]
   /** The condition does not mention the partition key, so the plan must be a scan. */
   scanned: boolean
-  /** The condition has an OR on a single key attribute, which is refused if its branches overlap. */
+  /** The condition has an OR on key attributes, which is refused if its branches overlap. */
   mayOverlap?: boolean
   paths: Path[] | undefined
   order: Order[]
@@ -86,10 +86,17 @@ function scanPair(random: Random, tables: TablePair, index: Index | undefined): 
     alone: false,
     tested: condition ? namesIn(condition) : [],
     scanned: !condition || !namesIn(condition).includes((index ?? tables).key[0]!.name),
-    mayOverlap: condition && hasKeyAlternatives(condition, (index ?? tables).key),
+    mayOverlap: condition && mayOverlap(condition, (index ?? tables).key),
     paths,
     order: [],
   }
+}
+
+function mayOverlap(condition: Condition, key: Attribute[]): boolean {
+  const mentions = (term: Condition, at: number) => namesIn(term).some(name => name === key[at]?.name)
+  const hasKeyBranches =
+    condition.kind === 'or' && condition.terms.every(term => mentions(term, 0)) && mentions(condition, 1)
+  return hasKeyBranches || hasKeyAlternatives(condition, key)
 }
 
 function hasKeyAlternatives(condition: Condition, key: Attribute[]): boolean {
@@ -130,7 +137,9 @@ function selection(random: Random, tables: TablePair, index: Index | undefined):
   // The keys are selected too, so that the order can be checked.
   const keys = [...new Set([...tables.key, ...(index?.key ?? [])].map(({ name }) => name))]
   const paths = random.some(0, 3, () => (random.chance(0.7) ? carriedPath(random, index) : anyPath(random)))
-  return [...keys.map((name): Path => [name]), ...paths.filter(path => !keys.includes(lastName(path)))]
+  // Two paths with the same name in the result are refused.
+  const named = new Map(paths.map(path => [JSON.stringify(path.slice(path.lastIndexOf(lastName(path)))), path]))
+  return [...keys.map((name): Path => [name]), ...[...named.values()].filter(path => !keys.includes(lastName(path)))]
 }
 
 /** Projects whole attributes. The comparison extracts nested paths. */

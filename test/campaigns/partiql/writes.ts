@@ -102,6 +102,11 @@ function exists(condition: Condition | undefined): Condition {
   return condition === undefined ? there : { kind: 'and', terms: [there, condition] }
 }
 
+/** A DELETE of a missing item always succeeds. */
+function orMissing(condition: Condition): Condition {
+  return { kind: 'or', terms: [{ kind: 'missing', path: ['pk'], not: false }, condition] }
+}
+
 function deletePair(random: Random, tables: TablePair, free: boolean): WritePair {
   const { key, condition, terms } = wherePair(random, tables)
   const w = writer(random)
@@ -114,7 +119,7 @@ function deletePair(random: Random, tables: TablePair, free: boolean): WritePair
   const request = {
     TableName: tables.native,
     Key: key,
-    ConditionExpression: condition && inExpression(p, condition),
+    ConditionExpression: condition && inExpression(p, orMissing(condition)),
     ReturnValues: returning ? 'ALL_OLD' : undefined,
     ...placeholderMembers(p),
   }

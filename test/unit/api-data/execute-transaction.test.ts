@@ -167,7 +167,7 @@ test('invalid transactions are refused', async t => {
     await refused(w, `DELETE FROM X WHERE pk = 'a'`),
     'TransactionCanceledException: Transaction cancelled, please refer cancellation reasons for specific reasons [ResourceNotFound]',
   )
-  t.regex(await refused(w, 'DELETE T'), /^Statement wasn't well formed/)
+  t.regex(await refused(w, 'DELETE T'), /^Validation failed in TransactStatements\[0\]: Statement wasn't well formed/)
   t.regex(await refused(w), /'transactStatements' failed to satisfy constraint: Member must have length greater than/)
   const big = { S: 'x'.repeat(300_000) }
   const inserts = Array.from({ length: 15 }, (_, i) => ({

@@ -25,6 +25,7 @@ const ITEM = { TableName, Key }
 const ONE = '1 validation error detected: '
 const INVALID = 'One or more parameter values were invalid: '
 const LIMIT = 409_600
+const UPDATE_TOO_LARGE = 'Item size to update has exceeded the maximum allowed size'
 
 const users = () =>
   handlersOn(table(TableName, 'pk', { global: { byMail: { key: 'mail' } } }), table('Orders', 'pk sk:N'))
@@ -52,26 +53,31 @@ function plainNumberSize(text: string): number {
   return 1 + text.length - unsigned.length + sum(groups.map(digits => Math.ceil(digits.length / 2)))
 }
 
+/** The key outweighs the overhead of an update expression, so that the limit of the item applies first. */
+const LONG_KEY = 'k'.repeat(50)
+
 /** Returns one request for each way to write the item `{ pk, a, b }`. */
 function writesOf(a: AttributeValue, b: AttributeValue): [Operation, object][] {
+  const Key = { pk: S(LONG_KEY) }
   const put = { TableName, Item: { ...Key, a, b } }
-  const set = { ...update('SET a = :a, b = :b'), ExpressionAttributeValues: { ':a': a, ':b': b } }
+  const set = { ...update('SET a = :a, b = :b'), Key, ExpressionAttributeValues: { ':a': a, ':b': b } }
+  const insert = "INSERT INTO Users VALUE {'pk': ?, 'a': ?, 'b': ?}"
   return [
-    [executeStatement, { Statement: "INSERT INTO Users VALUE {'pk': 'i', 'a': ?, 'b': ?}", Parameters: [a, b] }],
+    [executeStatement, { Statement: insert, Parameters: [S(LONG_KEY.toUpperCase()), a, b] }],
     [putItem, put],
     [updateItem, set],
-    [updateItem, { ...ITEM, AttributeUpdates: { a: { Value: a }, b: { Value: b } } }],
+    [updateItem, { TableName, Key, AttributeUpdates: { a: { Value: a }, b: { Value: b } } }],
     [batchWriteItem, puts(put.Item)],
     [transactWriteItems, actions({ Put: put })],
     [transactWriteItems, actions({ Update: set })],
-    [executeStatement, { Statement: "UPDATE Users SET a = ? SET b = ? WHERE pk = 'k'", Parameters: [a, b] }],
+    [executeStatement, { Statement: 'UPDATE Users SET a = ? SET b = ? WHERE pk = ?', Parameters: [a, b, Key.pk] }],
   ]
 }
 
 test('every write path accepts 409,600 bytes and refuses one more', async t => {
   const property = fc.asyncProperty(fc.array(value, { minLength: 5 }), async L => {
     const { refusal } = users()
-    const padding = 'x'.repeat(LIMIT - 'pkkab'.length - plainSize({ L }))
+    const padding = 'x'.repeat(LIMIT - `pk${LONG_KEY}ab`.length - plainSize({ L }))
     for (const write of writesOf({ L }, S(padding))) t.is(await refusal(...write), 'none')
     for (const write of writesOf({ L }, S(`${padding}x`))) {
       t.regex(await refusal(...write), /^Item size (to update )?has exceeded|\[ValidationError\]$/)
@@ -80,12 +86,54 @@ test('every write path accepts 409,600 bytes and refuses one more', async t => {
   await fc.assert(property, { seed: 1, numRuns: 20 })
 })
 
-test('the SET clauses have the item size limit even if their values are not stored', async t => {
+test('an update expression has a size limit of its own, even if its values are not stored', async t => {
   const { run, refusal } = users()
-  await run(updateItem, update('SET c = :v', S('small')))
-  const keep = (bytes: number) => refusal(updateItem, update('SET c = if_not_exists(c, :v)', S('x'.repeat(bytes))))
-  t.is(await keep(LIMIT - 1), 'none')
-  t.is(await keep(LIMIT), 'Item size to update has exceeded the maximum allowed size')
+  const overheads = { 'SET c = :v': 23, 'SET c = :v REMOVE tmp': 27, 'SET c = if_not_exists(c, :v)': 78 }
+  for (const [text, overhead] of Object.entries(overheads)) {
+    const sized = (bytes: number) => update(text, S('x'.repeat(bytes - overhead)))
+    t.is(await refusal(updateItem, sized(LIMIT)), 'none', text)
+    t.is(await refusal(updateItem, sized(LIMIT + 1)), UPDATE_TOO_LARGE, text)
+    const Update = { ...sized(LIMIT + 1), ConditionExpression: 'attribute_exists(nothing)' }
+    t.is(await refusal(transactWriteItems, actions({ Update })), UPDATE_TOO_LARGE, text)
+  }
+  await run(updateItem, { ...ITEM, AttributeUpdates: { c: { Value: S('x'.repeat(LIMIT - 'pkkc'.length)) } } })
+  t.regex(await refusal(transactWriteItems, actions({ Update: update('SET d = :v', N(1)) })), /\[ValidationError\]$/)
+})
+
+test('an index key that is too long is reported with its name and index', async t => {
+  const { refusal } = users()
+  const mail = S('x'.repeat(2049))
+  const text = `${INVALID}Size limit exceeded for Index Key mail Actual Size: 2049 bytes Max Size: 2048 bytes IndexName: byMail`
+  t.is(await refusal(putItem, { TableName, Item: { ...Key, mail } }), text)
+  t.is(await refusal(batchWriteItem, puts({ ...Key, mail })), text)
+  t.is(await refusal(updateItem, update('SET mail = :v', mail)), text)
+})
+
+test('names and placeholders that are too long are not repeated in the error', async t => {
+  const { refusal } = users()
+  t.is(
+    await refusal(putItem, { TableName, Item: { ...Key, ['n'.repeat(65_536)]: N(1) } }),
+    `${ONE}Attribute name is too large, must be less than 65536 bytes`,
+  )
+  t.regex(
+    await refusal(deleteItem, { TableName, Key: { ['n'.repeat(65_536)]: N(1) } }),
+    /must be less than 65536 bytes$/,
+  )
+  for (const [map, value] of Object.entries({ ExpressionAttributeNames: 'a', ExpressionAttributeValues: N(1) })) {
+    t.is(
+      await refusal(scan, { TableName, FilterExpression: 'a = b', [map]: { ['!'.repeat(256)]: value } }),
+      `${map} contains invalid key: The expression attribute map contains a key that is too long; size of key: 256`,
+    )
+  }
+})
+
+test('writes have their own text for an unknown ConditionalOperator', async t => {
+  for (const write of [putItem, updateItem, deleteItem]) {
+    t.is(
+      await users().refusal(write, { ...ITEM, Item: Key, ConditionalOperator: 'XOR' }),
+      `${ONE}Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]`,
+    )
+  }
 })
 
 test('list_append can build the longest list that fits', async t => {
@@ -104,14 +152,11 @@ test('an update that only removes does not create an item', async t => {
   t.deepEqual(await run(getItem, ITEM), { Item: { ...Key, a: N(1) } })
 })
 
-test('a value may nest deeper than 32 levels only if it is not stored', async t => {
-  const { refusal } = users()
-  const send = (text: string, levels: number) =>
-    refusal(updateItem, { ...update(text, nested(levels)), ConditionExpression: 'a = :v' })
-  t.regex(await send('REMOVE b', 32), /^ConditionalCheckFailed/)
-  t.regex(await send('REMOVE b', 99), /^ConditionalCheckFailed/)
-  t.regex(await send('REMOVE b', 100), /Nesting Levels/)
-  t.regex(await send('SET b = :v', 32), /Nesting Levels/)
+test('a value that is only compared has the nesting limit too', async t => {
+  const send = (levels: number) =>
+    users().refusal(updateItem, { ...update('REMOVE b', nested(levels)), ConditionExpression: 'a = :v' })
+  t.regex(await send(31), /^ConditionalCheckFailed/)
+  t.regex(await send(32), /Nesting Levels/)
 })
 
 test('list_append cannot be nested', async t => {
@@ -137,6 +182,11 @@ test('each operation words an invalid value in its own way', async t => {
       N('1e2147483647'),
       'Number overflow. Attempting to store a number with magnitude larger than supported range',
       'Number underflow. Attempting to store a number with magnitude smaller than supported range',
+    ],
+    [
+      N('1E9223372036854775807'),
+      'Number overflow. Attempting to store a number with magnitude larger than supported range',
+      'The parameter cannot be converted to a numeric value: 1E9223372036854775807',
     ],
   ]
   for (const [pk, current, older] of cases) {

@@ -243,7 +243,7 @@ test('the order of checks', async t => {
   )
   t.is(
     await ask(query({ KeyConditionExpression: '#u = :u OR #u = :u', TableName: 'Nowhere' })),
-    'Invalid operator used in KeyConditionExpression: OR',
+    'Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression',
   )
   t.is(await ask(query({ TableName: 'Nowhere' })), 'ResourceNotFoundException: Requested resource not found')
   t.is(

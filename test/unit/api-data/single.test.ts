@@ -106,7 +106,7 @@ test('PutItem: the order of checks', async t => {
     await put({ Item: huge, ReturnValues: 'ALL_NEW', ConditionExpression: '' }),
     '1 validation error detected: ReturnValues can only be ALL_OLD or NONE',
   )
-  t.is(await put({ Item: huge, ConditionExpression: '' }), 'Item size has exceeded the maximum allowed size')
+  t.regex(await put({ Item: huge }), /^ResourceNotFoundException/)
   t.is(
     await put({ Item: {}, ConditionExpression: '' }),
     '1 validation error detected: Invalid ConditionExpression: The expression can not be empty;',

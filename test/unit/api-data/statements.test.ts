@@ -86,11 +86,14 @@ test('indexes: what they can and cannot answer', async t => {
     await refused(w, `SELECT * FROM R.byG WHERE g = 'g'`, { ConsistentRead: true }),
     'Strongly consistent read is not supported on Global Secondary Indexes',
   )
-  t.is(await refused(w, `SELECT x, y.z FROM R.byG WHERE g = 'g'`), 'Global secondary index byG does not project [x, y]')
+  t.is(
+    await refused(w, `SELECT x, y.z FROM R.byG WHERE g = 'g'`),
+    'One or more parameter values were invalid: Global secondary index byG does not project [x, y]',
+  )
   for (const index of ['byG', 'byN']) {
     t.is(
       await refused(w, `SELECT * FROM R.${index} WHERE pk = 'a' AND x = 'y'`),
-      `Secondary index ${index} does not project one or more filter attributes: [x]`,
+      `One or more parameter values were invalid: Secondary index ${index} does not project one or more filter attributes: [x]`,
     )
   }
   t.is(await refused(w, 'SELECT * FROM R.new'), 'Cannot read from backfilling global secondary index: new')
@@ -304,4 +307,40 @@ test('PartiQL has its own errors for paths into keys and for unpadded binaries',
     await refused(w, 'SELECT * FROM T WHERE b = ?', { Parameters: [{ L: [{ B: 'YQ' }] }] }),
     /multiple of 4 bytes but found: 2$/,
   )
+})
+
+test('a DELETE of a missing item succeeds whatever its condition says', async t => {
+  const w = await filled()
+  const remove = (sk: number) => refused(w, `DELETE FROM R WHERE pk = 'a' AND sk = ${sk} AND x = 'other'`)
+  t.is(await remove(9), 'none')
+  t.regex(await remove(1), /^ConditionalCheckFailedException/)
+})
+
+test('an OR cannot read a partition key both whole and by sort key', async t => {
+  const w = await filled()
+  const select = (other: string) => `SELECT * FROM R WHERE (pk = 'a' AND sk = 1) OR ${other}`
+  t.regex(await refused(w, select(`pk = 'a'`)), /^Overlapping conditions/)
+  t.regex((await batch(w, [select(`pk = 'a'`)])).Responses[0].Error.Message, /^Overlapping conditions/)
+  t.is((await run(w, select(`pk = 'b'`))).Items.length, 5)
+  t.is((await run(w, select(`pk = 'a' OR x = 'y'`))).Items.length, 8)
+})
+
+test('a local index refuses a filter on unprojected attributes only beside a key condition', async t => {
+  const w = await filled()
+  t.is(
+    await refused(w, `SELECT * FROM R.byN WHERE pk = 'a' AND x = 'y'`),
+    'One or more parameter values were invalid: Secondary index byN does not project one or more filter attributes: [x]',
+  )
+  t.deepEqual((await run(w, `SELECT * FROM R.byN WHERE (pk = 'a' AND x = 'y') OR (pk = 'b' AND x = 'y')`)).Items, [])
+})
+
+test('an invalid statement of a batch names its table only if it has reached its item', async t => {
+  const { Responses } = await batch(await filled(), [
+    `UPDATE R SET x = x + 1 WHERE pk = 'a' AND sk = 1`,
+    `UPDATE R SET x = 1 WHERE pk = 'a'`,
+  ])
+  t.like(Responses, [
+    { TableName: 'R', Error: { Code: 'ValidationError' } },
+    { TableName: undefined, Error: { Code: 'ValidationError' } },
+  ])
 })

@@ -2,7 +2,7 @@
 
 import test from 'ava'
 import { DynamoError } from '../../../server/data/model/errors.ts'
-import { validateOperand } from '../../../server/data/model/value.ts'
+import { validateContents } from '../../../server/data/model/value.ts'
 import { convertImportedItem } from '../../../server/gateway/shape/attribute-value.ts'
 import { decodedLength } from '../../../server/gateway/shape/base64.ts'
 import { attributesToGet } from '../../../server/gateway/shape/common.ts'
@@ -51,7 +51,7 @@ test('extreme nesting is refused without a stack overflow', t => {
     ['{"M":{"a":', '}}'],
   ] as const)
     t.is(
-      t.throws(() => validateOperand(decode(shape, JSON.parse(nested(500_000, open, close))).Item!.a!)).message,
+      t.throws(() => validateContents(decode(shape, JSON.parse(nested(500_000, open, close))).Item!.a!)).message,
       'Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit',
     )
 })

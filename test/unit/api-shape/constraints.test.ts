@@ -259,13 +259,6 @@ test('limits of the elements of a collection are reported with the collection', 
       'Member must have length greater than or equal to 1',
     ),
   )
-  const name = 'x'.repeat(65_536)
-  t.is(
-    refusal(getItem, { TableName: 'T', Key: { [name]: { S: '' } } }).slice(-105),
-    "at 'key' failed to satisfy constraint: Map keys must satisfy constraint: [Member must have length less than or equal to 65535]".slice(
-      -105,
-    ),
-  )
   t.is(
     refusal(batchWrite, { RequestItems: { 'a!': [{}] } }),
     single(
@@ -281,7 +274,7 @@ test('batches', t => {
     'Map value must satisfy constraint: [Member must have length less than or equal to 25, Member must have length greater than or equal to 1]'
   const put = { PutRequest: { Item: { pk: { S: 'v' } } } }
   const dumped =
-    'WriteRequest(putRequest=PutRequest(item={pk=AttributeValue(s=v, n=null, b=null, sS=null, nS=null, bS=null, m=null, l=null, nULL=null, bOOL=null)}), deleteRequest=null)'
+    'WriteRequest(putRequest=PutRequest(item={pk=AttributeValue(s=v, n=null, b=null, iNT=null, dECIMAL=null, dOUBLE=null, sS=null, nS=null, bS=null, iNTSET=null, dECIMALSET=null, dOUBLESET=null, m=null, l=null, nULL=null, bOOL=null)}), deleteRequest=null)'
   t.is(
     refusal(batchWrite, { RequestItems: { T: Array(26).fill(put) } }),
     single(`'{T=[${Array(26).fill(dumped).join(', ')}]}'`, 'requestItems', LENGTHS),

@@ -46,7 +46,6 @@ const shape = structure({
 })
 
 const START = 'Start of structure or map found where not expected'
-const VALUE = 'com.amazonaws.dynamodb.v20120810.AttributeValue'
 const NOT_A_CLASS =
   /^class sun\.reflect\.generics\.reflectiveObjects\.ParameterizedTypeImpl cannot be cast to class java\.lang\.Class/
 
@@ -62,11 +61,11 @@ const ROWS: [input: object, message: string | RegExp][] = [
   [{ Ratio: '1' }, 'STRING_VALUE cannot be converted to Double'],
   [{ Flag: 'maybe' }, 'Unexpected token received from parser'],
   [{ Flag: '' }, 'Unexpected token received from parser'],
-  [{ Text: [] }, 'Unrecognized collection type class java.lang.String'],
-  [{ Flag: [] }, 'Unrecognized collection type class java.lang.Boolean'],
-  [{ Count: [1] }, 'Unrecognized collection type class java.lang.Integer'],
-  [{ Size: [] }, 'Unrecognized collection type class java.lang.Long'],
-  [{ Bytes: [] }, 'Unrecognized collection type class java.nio.ByteBuffer'],
+  [{ Text: [] }, ''],
+  [{ Flag: [] }, ''],
+  [{ Count: [1] }, ''],
+  [{ Size: [] }, ''],
+  [{ Bytes: [] }, ''],
   [{ Text: {} }, START],
   [{ Flag: {} }, START],
   [{ Count: {} }, START],
@@ -81,16 +80,13 @@ const ROWS: [input: object, message: string | RegExp][] = [
   [{ KeySchema: ['x'] }, 'Unexpected value type in payload'],
   [{ Expected: { a: 1 } }, 'Unexpected value type in payload'],
   [{ Item: { a: 'x' } }, 'Unexpected value type in payload'],
-  [{ Projection: [] }, 'Unrecognized collection type class com.amazonaws.dynamodb.v20120810.Projection'],
-  [{ KeySchema: [[]] }, 'Unrecognized collection type class com.amazonaws.dynamodb.v20120810.KeySchemaElement'],
-  [{ Value: [] }, `Unrecognized collection type class ${VALUE}`],
-  [{ Item: { a: [] } }, `Unrecognized collection type class ${VALUE}`],
-  [{ Item: [] }, `Unrecognized collection type java.util.Map<java.lang.String, ${VALUE}>`],
-  [
-    { Expected: [] },
-    'Unrecognized collection type java.util.Map<java.lang.String, com.amazonaws.dynamodb.v20120810.ExpectedAttributeValue>',
-  ],
-  [{ Names: [] }, 'Unrecognized collection type java.util.Map<java.lang.String, java.lang.String>'],
+  [{ Projection: [] }, ''],
+  [{ KeySchema: [[]] }, ''],
+  [{ Value: [] }, ''],
+  [{ Item: { a: [] } }, ''],
+  [{ Item: [] }, ''],
+  [{ Expected: [] }, ''],
+  [{ Names: [] }, ''],
   [{ Bytes: 1 }, 'only base-64-encoded strings are convertible to bytes'],
   [{ Bytes: true }, 'only base-64-encoded strings are convertible to bytes'],
   [{ Bytes: 'ab!' }, 'Base64 encoded length is expected a multiple of 4 bytes but found: 3'],
@@ -104,7 +100,7 @@ const ROWS: [input: object, message: string | RegExp][] = [
   [{ Item: { a: { S: 1 } } }, 'NUMBER_VALUE cannot be converted to String'],
   [{ Item: { a: { N: 1 } } }, 'NUMBER_VALUE cannot be converted to String'],
   [{ Item: { a: { S: {} } } }, START],
-  [{ Item: { a: { S: [] } } }, 'Unrecognized collection type class java.lang.String'],
+  [{ Item: { a: { S: [] } } }, ''],
   [{ Item: { a: { B: 'A' } } }, 'Buffer is too short for base64 encoding'],
   [{ Item: { a: { B: 5 } } }, 'only base-64-encoded strings are convertible to bytes'],
   [{ Item: { a: { BOOL: 'x' } } }, 'Unexpected token received from parser'],
@@ -117,7 +113,7 @@ const ROWS: [input: object, message: string | RegExp][] = [
   [{ Item: { a: { L: 'x' } } }, 'Unexpected field type'],
   [{ Item: { a: { L: ['x'] } } }, 'Unexpected value type in payload'],
   [{ Item: { a: { M: 'x' } } }, 'Unexpected field type'],
-  [{ Item: { a: { M: [] } } }, `Unrecognized collection type java.util.Map<java.lang.String, ${VALUE}>`],
+  [{ Item: { a: { M: [] } } }, ''],
   [{ Item: { a: { M: { b: 'x' } } } }, 'Unexpected value type in payload'],
 ]
 

@@ -119,13 +119,7 @@ const REFUSED: [name: string, headers: Headers, url: string, code: string, messa
   ],
   ['nothing', {}, '/', ...MISSING],
   ['another scheme', { authorization: 'Basic abc' }, '/', ...MISSING],
-  [
-    'both forms',
-    header(CREDENTIAL, SIGNED, SIGNATURE),
-    url(),
-    'InvalidSignatureException',
-    "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
-  ],
+  ['both forms', header(CREDENTIAL, SIGNED, SIGNATURE), url(), 'InvalidSignatureException', ''],
   [
     'a header with nothing in it',
     { authorization: 'AWS4-HMAC-SHA256' },

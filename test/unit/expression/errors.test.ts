@@ -53,7 +53,10 @@ refuses('ConditionExpression', [
   ['contains(a)', wrongCount('contains', 1)],
   ['attribute_exists(a, b)', wrongCount('attribute_exists', 2)],
   ['size(a, b) = :n', wrongCount('size', 2)],
-  [`a IN (${Array.from({ length: 101 }, () => ':s').join()})`, wrongCount('IN', 101)],
+  [
+    `a IN (${Array.from({ length: 101 }, () => ':s').join()})`,
+    'The IN operator is provided with too many operands; number of operands: 101',
+  ],
   ['a < :bool', wrongType('<', 'BOOL')],
   [':l >= a', wrongType('>=', 'L')],
   ['a BETWEEN :ss AND :s', wrongType('BETWEEN', 'SS')],

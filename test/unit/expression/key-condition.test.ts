@@ -23,16 +23,17 @@ function terms(text: string): KeyConditionTerm[] {
   return bindOne({ KeyConditionExpression: text }).keyCondition!
 }
 
+const INVALID_OPERATOR = 'Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression'
 const refused: [string, string][] = [
-  ['pk = :s OR sk = :n', 'Invalid operator used in KeyConditionExpression: OR'],
-  ['NOT pk = :s', 'Invalid operator used in KeyConditionExpression: NOT'],
-  ['pk IN (:s)', 'Invalid operator used in KeyConditionExpression: IN'],
-  ['pk <> :s', 'Invalid operator used in KeyConditionExpression: <>'],
-  ['attribute_exists(pk)', 'Invalid operator used in KeyConditionExpression: attribute_exists'],
-  ['attribute_not_exists(pk)', 'Invalid operator used in KeyConditionExpression: attribute_not_exists'],
-  ['attribute_type(pk, :typeN)', 'Invalid operator used in KeyConditionExpression: attribute_type'],
-  ['pk = :s AND contains(sk, :s)', 'Invalid operator used in KeyConditionExpression: contains'],
-  ['size(pk) = :n', 'KeyConditionExpressions cannot contain nested operations'],
+  ['pk = :s OR sk = :n', INVALID_OPERATOR],
+  ['NOT pk = :s', INVALID_OPERATOR],
+  ['pk IN (:s)', INVALID_OPERATOR],
+  ['pk <> :s', INVALID_OPERATOR],
+  ['attribute_exists(pk)', INVALID_OPERATOR],
+  ['attribute_not_exists(pk)', INVALID_OPERATOR],
+  ['attribute_type(pk, :typeN)', INVALID_OPERATOR],
+  ['pk = :s AND contains(sk, :s)', INVALID_OPERATOR],
+  ['size(pk) = :n', 'Invalid KeyConditionExpression: KeyConditionExpressions cannot contain nested operations'],
   [
     ':s BETWEEN pk AND :s',
     'Invalid condition in KeyConditionExpression: BETWEEN operator must have the key attribute as its first operand',
@@ -47,8 +48,11 @@ const refused: [string, string][] = [
     'Invalid condition in KeyConditionExpression: Multiple attribute names used in one condition',
   ],
   [':s = :n', 'Invalid condition in KeyConditionExpression: No key attribute specified'],
-  ['pk.a = :s', 'KeyConditionExpressions cannot have conditions on nested attributes'],
-  ['pk = :s AND pk = :n', 'KeyConditionExpressions must only contain one condition per key'],
+  ['pk.a = :s', 'Invalid KeyConditionExpression: KeyConditionExpressions cannot have conditions on nested attributes'],
+  [
+    'pk = :s AND pk = :n',
+    'Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition per key',
+  ],
 ]
 
 for (const [text, message] of refused) {
@@ -101,7 +105,11 @@ const unresolved: [string, KeySchema, string][] = [
   ['pk = :s AND a = :s', HASH_ONLY, 'Query key condition not supported'],
   ['pk > :s', COMPOSITE, 'Query key condition not supported'],
   ['pk > :s AND sk = :n', COMPOSITE, 'Query key condition not supported'],
-  ['pk = :s AND sk = :n AND a = :n', COMPOSITE, 'Conditions can be of length 1 or 2 only'],
+  [
+    'pk = :s AND sk = :n AND a = :n',
+    COMPOSITE,
+    'The number of query conditions (3) exceeds the number of key attributes defined in the schema (2)',
+  ],
   [
     'pk = :n',
     COMPOSITE,

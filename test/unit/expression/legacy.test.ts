@@ -194,12 +194,12 @@ test('KeyConditions', t => {
   for (const ComparisonOperator of ['NE', 'CONTAINS', 'NOT_CONTAINS', 'IN'] as const) {
     t.is(
       refusalOf(() => legacyKeyCondition({ pk: { ComparisonOperator, AttributeValueList: [S] } })),
-      'Attempted conditional constraint is not an indexable operation',
+      'One or more parameter values were invalid: Attempted conditional constraint is not an indexable operation',
     )
   }
   t.is(
     refusalOf(() => legacyKeyCondition({ pk: { ComparisonOperator: 'NULL' } })),
-    'Attempted conditional constraint is not an indexable operation',
+    'One or more parameter values were invalid: Attempted conditional constraint is not an indexable operation',
   )
   t.is(
     refusalOf(() => legacyKeyCondition({})),

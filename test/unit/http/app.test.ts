@@ -122,7 +122,7 @@ test('the query form of a signature', async t => {
     'X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=a%2Fb%2Fc%2Fd%2Fe&X-Amz-Date=20000101T000000Z&X-Amz-SignedHeaders=host&X-Amz-Signature=0'
   const reply = await harness.send('Empty', { path: `/?${query}`, headers: { Authorization: undefined } })
   t.is(reply.status, 200)
-  t.regex((await harness.send('Empty', { path: `/?${query}` })).body.toString(), /Found both/)
+  t.regex((await harness.send('Empty', { path: `/?${query}` })).body.toString(), /InvalidSignatureException"}$/)
 })
 
 test('a page takes its input from the URL, and is signed like any request', async t => {
@@ -216,7 +216,7 @@ test('extremely deep nesting is refused before parsing', async t => {
     t.is(await send(body), `{"__type":"${SERVICE}SerializationException"}`)
   t.regex(await send(`{"Text":${nested(7_000_000)}}`), /Nesting Levels have exceeded supported limits/)
   t.regex(await send(` {"a\\"":${'{"b":'.repeat(2_000_000)}`), /Nesting Levels have exceeded supported limits/)
-  t.regex(await send(`{"Text":${nested(10_000)}}`), /Unrecognized collection type/)
+  t.regex(await send(`{"Text":${nested(10_000)}}`), /SerializationException"}$/)
   t.is(await send(`{"Text":"x","Unknown":${nested(10_000)}}`), '{"Text":"x"}')
 })
 

@@ -124,8 +124,18 @@ const UNFIT: [title: string, change: Item, put: string, update: string][] = [
     `${NOT_VALID}A value specified for a secondary index key is not supported. ${EMPTY_BINARY} IndexName: byOwner, IndexKey: r2`,
     `${NOT_VALID}The update expression attempted to update a secondary index key to a value that is not supported. ${EMPTY_BINARY}`,
   ],
-  ['too long hashes', { h1: { S: 'a'.repeat(1025) }, h2: { S: 'b'.repeat(1024) } }, HASH_TOO_LONG, SIZE_UPDATE],
-  ['too long ranges', { r2: { B: bytes(1023) } }, RANGE_TOO_LONG, SIZE_UPDATE],
+  [
+    'too long hashes',
+    { h1: { S: 'a'.repeat(1025) }, h2: { S: 'b'.repeat(1024) } },
+    `${INVALID}Size limit exceeded for Index Key h1, h2 Actual Size: 2049 bytes Max Size: 2048 bytes IndexName: byOwner`,
+    SIZE_UPDATE,
+  ],
+  [
+    'too long ranges',
+    { r2: { B: bytes(1023) } },
+    `${INVALID}Size limit exceeded for Index Key r1, r2 Actual Size: 1025 bytes Max Size: 1024 bytes IndexName: byOwner`,
+    SIZE_UPDATE,
+  ],
 ]
 
 for (const [title, change, put, update] of UNFIT) {

@@ -78,7 +78,7 @@ test('empty strings, binaries, lists and maps are legal', t => {
 
 test('attribute names have 1 to 65,535 bytes', t => {
   t.is(validateItem({ ['é'.repeat(32_767)]: { NULL: true } }), 65_535)
-  const message = `${INVALID}An attribute name may not be longer than 65535 bytes`
+  const message = 'Attribute name is too large, must be less than 65536 bytes'
   t.throws(() => validateItem({ ['é'.repeat(32_768)]: { NULL: true } }), { message })
   t.throws(() => validateItem({ '': { NULL: true } }), { message: `${INVALID}Empty attribute name` })
 })

@@ -126,6 +126,12 @@ test('names that need quotes', t => {
 test('statements that are not well formed', t => {
   const details: Record<string, string> = {
     'SELECTT * FROMM T': 'Expected data manipulation',
+    'UPDTE T SET a = 1': 'Unexpected token after expression',
+    'SELECT * FROM T; SELECT * FROM T': 'Unexpected token after semicolon. (Only one query is allowed.)',
+    "INSERT INTO T VALUE {'a': 1": 'Expected RIGHT_CURLY',
+    "SELECT * FROM T WHERE a = 'open": '',
+    'SELECT * FROM T WHERE a = 2e': '',
+    'SELECT * FROM T WHERE a # 1': '',
     'UPDATE T WHERE pk = 1': 'Expected data manipulation',
     "UPDATE 'T' SET a = 1": 'Expected identifier for simple path',
     'DELETE FROM 5': 'Expected identifier for simple path',
@@ -133,21 +139,19 @@ test('statements that are not well formed', t => {
     'SELECT * FROM T WHERE a =': 'Unexpected term',
     'SELECT * FROM T WHERE a': 'Unexpected term',
     'SELECT * FROM T WHERE a = 1 AND b': 'Unexpected term',
-    'SELECT * FROM T WHERE (a = 1': 'Expected )',
+    'SELECT * FROM T WHERE (a = 1': 'Expected RIGHT_PAREN',
     'SELECT * FROM T WHERE a IN []': 'Unexpected term',
     'SELECT * FROM T WHERE a IN 1': 'Unexpected term',
     'SELECT * FROM T WHERE a IS 1': 'Expected type name',
     'SELECT DISTINCT a FROM T': '',
     'SELECT * FROM T WHERE (a = 1) = b': 'Unexpected term',
     'SELECT * FROM T LIMIT 5': 'Unexpected token after expression',
-    'SELECT * FROM T x': 'Unexpected token after expression',
     'SELECT a.1 FROM T': 'Expected FROM after SELECT list',
     'INSERT INTO T': 'Unexpected term',
     'SELECT a[b] FROM T': 'Unexpected term',
     'INSERT INTO T VALUE 5': 'Unexpected term',
     "INSERT INTO T VALUE {'a' 1}": 'Expected :',
     'INSERT INTO T VALUE {a: 1}': 'Unexpected term',
-    "INSERT INTO T VALUE {'a': <<1, 'b'>>}": 'Unexpected term',
     "UPDATE T SET a = 1 WHERE pk = 'a' RETURNING SOME OLD *": 'Expected ALL',
   }
   for (const [text, detail] of Object.entries(details)) t.is(refusal(text), MALFORMED + detail, text)
@@ -160,7 +164,25 @@ test('invalid statements get the error texts of DynamoDB', t => {
     'SELECT * FROM T.""': 'Path component cannot be an empty string',
     "INSERT INTO T.I VALUE {'a': 1}":
       'FROM clause may only contain a single table name in data manipulation statements at 1:13:1',
-    'UPDATE\n "T"."I" SET a = 1':
+    'UPDATE T.I SET a = 1': 'This operation is not supported on an index',
+    'SELECT * FROM T x': 'Aliasing is not supported',
+    'SELECT * FROM T AS x': 'Aliasing is not supported',
+    'SELECT home.city, office.city FROM T': 'Duplicate identifiers in select clause: city',
+    'SELECT city, home.city FROM T': 'Duplicate identifiers in select clause: city',
+    'UPDATE T SET n = n * 2': 'Unsupported operator in Update Expression. Operator: *',
+    'UPDATE T SET n = 1 + n / 2': 'Unsupported operator in Update Expression. Operator: /',
+    'UPDATE T SET l[-2] = 1': 'List index is not within the allowable range; index: [-2] at 1:17:1',
+    'UPDATE T SET s = set_add(s, <<1>>, <<2>>)': 'SET_ADD must have exactly two arguments at 1:18:7',
+    'UPDATE T SET s = set_delete(s)': 'SET_DELETE must have exactly two arguments at 1:18:10',
+    "INSERT INTO T VALUE {'a': <<1, 'b'>>}":
+      'Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags',
+    "INSERT INTO T VALUE {'a': word}": 'Unsupported data type: word under key root at 1:27:4',
+    'SELECT * FROM T WHERE age IS FLOAT':
+      'Unsupported data type for IS operator: FloatType. Supported data types are ' +
+      '[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at 1:23:3',
+    "SELECT * FROM T WHERE attribute_type(a, 'X')":
+      'Invalid attribute type name found; type: X, valid types: {N,BS,L,B,NULL,M,S,SS,NS,BOOL}',
+    'INSERT INTO\n "T"."I" VALUE {}':
       'FROM clause may only contain a single table name in data manipulation statements at 2:2:3',
     'DELETE FROM T.I': 'This operation is not supported on an index',
     "DELETE FROM T WHERE pk = 'a' RETURNING MODIFIED OLD *":
@@ -189,7 +211,7 @@ test('invalid statements get the error texts of DynamoDB', t => {
   const choices = Array.from({ length: 101 }, (_, i) => i).join()
   t.is(
     refusal(`SELECT * FROM T WHERE a IN [${choices}]`),
-    'Incorrect number of operands for operator or function; operator or function: IN, number of operands: 101',
+    'The IN operator is provided with too many operands; number of operands: 101',
   )
 })
 
@@ -197,6 +219,8 @@ test('the number and the values of parameters are checked', t => {
   const mismatch = "Number of parameters in request and statement don't match."
   t.is(refusal('SELECT * FROM T WHERE a = ?'), mismatch)
   t.is(refusal('SELECT * FROM T', S('a')), mismatch)
+  const deep = JSON.parse(`${'{"L":['.repeat(32)}{"S":""}${']}'.repeat(32)}`)
+  t.is(refusal('SELECT * FROM T WHERE a = ?', deep), 'Nesting Levels have exceeded supported limits')
   t.is(refusal('SELECT * FROM T WHERE a = ?', N('x')), 'The parameter cannot be converted to a numeric value: x')
   t.is(
     refusal('SELECT * FROM T WHERE a = <<?, ?>>', S('x'), S('x')),

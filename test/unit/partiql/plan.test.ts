@@ -78,7 +78,7 @@ test('the order of items', t => {
     refused(`WHERE sk = 'a' ORDER BY sk`),
     'Must have at least one non-optional hash key condition in WHERE clause when using ORDER BY clause.',
   )
-  t.is(refused(`WHERE pk = 'a' ORDER BY x`), 'Variable reference x in ORDER BY clause must be part of the primary key')
+  t.is(refused(`WHERE pk = 'a' ORDER BY x`), 'Attribute x in ORDER BY clause must be part of the primary key')
 })
 
 test('named sort keys are looked up in order, unless they are too many or are no keys', t => {

@@ -41,7 +41,7 @@ const NOTHING_REQUESTED = 'The requestItems parameter is required for BatchWrite
 
 const writeRequest = structure(
   {
-    PutRequest: structure({ Item: required(item) }, { name: 'PutRequest' }),
+    PutRequest: structure({ Item: required(item) }, { name: 'PutRequest', internal: ['workloadProfileName'] }),
     DeleteRequest: structure({ Key: required(key) }, { name: 'DeleteRequest' }),
   },
   { name: 'WriteRequest' },

@@ -10,7 +10,6 @@ import { validateKeyItem } from '../../../data/model/key.ts'
 import { validateItem } from '../../../data/model/value.ts'
 import { operation } from '../../../gateway/operation.ts'
 import {
-  conditionalOperator,
   expected,
   expressionNames,
   expressionValues,
@@ -20,6 +19,7 @@ import {
   returnItemCollectionMetrics,
   returnValues,
   returnValuesOnConditionCheckFailure,
+  writeConditionalOperator,
 } from '../../../gateway/shape/common.ts'
 import { type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
@@ -33,7 +33,7 @@ const shape = structure({
   ReturnValues: returnValues,
   ReturnItemCollectionMetrics: returnItemCollectionMetrics,
   Key: required(key),
-  ConditionalOperator: conditionalOperator,
+  ConditionalOperator: writeConditionalOperator,
   Expected: expected,
   ConditionExpression: string(),
   ExpressionAttributeNames: expressionNames,

@@ -5,12 +5,11 @@ import type { Condition } from '../../../data/expression/bound.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
-import { reworded, violationsText } from '../../../data/model/error-texts.ts'
+import { refusals, reworded, violationsText } from '../../../data/model/error-texts.ts'
 import { validateItemKey } from '../../../data/model/key.ts'
-import { validateItemToWrite } from '../../../data/model/value.ts'
+import { checkItemSize, validateItemToWrite } from '../../../data/model/value.ts'
 import { operation } from '../../../gateway/operation.ts'
 import {
-  conditionalOperator,
   expected,
   expressionNames,
   expressionValues,
@@ -20,6 +19,7 @@ import {
   returnItemCollectionMetrics,
   returnValues,
   returnValuesOnConditionCheckFailure,
+  writeConditionalOperator,
 } from '../../../gateway/shape/common.ts'
 import { enumeration, type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
@@ -37,7 +37,7 @@ const shape = structure(
     ReturnConsumedCapacity: returnConsumedCapacity,
     TableName: required(itemTableName),
     Item: required(item),
-    ConditionalOperator: conditionalOperator,
+    ConditionalOperator: writeConditionalOperator,
     Expected: expected,
     ReturnValues: enumeration(returnValues.values, INVALID_RETURN_VALUES),
     ReturnItemCollectionMetrics: returnItemCollectionMetrics,
@@ -58,6 +58,7 @@ export const putItem = operation({
   async handle(input, call) {
     const { size, condition } = reworded('PutItem', () => validate(input))
     const table = findForData(call, input.TableName)
+    checkItemSize(size, refusals.itemTooLarge)
     const schema = tableSchema(table)
     validateItemKey(schema.key, input.Item)
     if (condition !== undefined) checkPaths(schema, conditionPaths(condition))
@@ -78,6 +79,7 @@ export const putItem = operation({
 function validate(input: Infer<typeof shape>): { size: number; condition: Condition | undefined } {
   const unconditional = isUnconditional(input)
   if (!unconditional) checkExpressionUse(input, EXPRESSION_USE.PutItem)
-  const size = validateItemToWrite(input.Item, () => checkReturnValues(input.ReturnValues))
+  const size = validateItemToWrite(input.Item, false)
+  checkReturnValues(input.ReturnValues)
   return { size, condition: unconditional ? undefined : bindWrite(input).condition }
 }

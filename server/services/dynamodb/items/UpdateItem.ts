@@ -5,7 +5,7 @@ import type { BoundExpressions } from '../../../data/expression/bind.ts'
 import { type LegacyUpdate, legacyUpdate } from '../../../data/expression/legacy.ts'
 import { checkUpdateTargets, conditionPaths, updatePaths } from '../../../data/expression/paths.ts'
 import { checkPaths, type DataSchema, tableSchema } from '../../../data/expression/table-schema.ts'
-import { checkSetClauseSize } from '../../../data/expression/update.ts'
+import { checkUpdateSize } from '../../../data/expression/update-size.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
 import { reworded } from '../../../data/model/error-texts.ts'
 import { validateKeyItem } from '../../../data/model/key.ts'
@@ -13,7 +13,6 @@ import { validateItem } from '../../../data/model/value.ts'
 import { operation } from '../../../gateway/operation.ts'
 import {
   attributeUpdates,
-  conditionalOperator,
   expected,
   expressionNames,
   expressionValues,
@@ -23,6 +22,7 @@ import {
   returnValues,
   returnValuesOnConditionCheckFailure,
   updateTableName,
+  writeConditionalOperator,
 } from '../../../gateway/shape/common.ts'
 import { type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { findForData } from '../tables/find.ts'
@@ -37,7 +37,7 @@ const shape = structure({
   ReturnItemCollectionMetrics: returnItemCollectionMetrics,
   ReturnValues: returnValues,
   Key: required(key),
-  ConditionalOperator: conditionalOperator,
+  ConditionalOperator: writeConditionalOperator,
   Expected: expected,
   AttributeUpdates: attributeUpdates,
   UpdateExpression: string(),
@@ -60,7 +60,7 @@ export const updateItem = operation({
     validateKeyItem(schema.key, input.Key)
     checkAgainstKeys(schema, bound)
     if (bound.update) {
-      checkSetClauseSize(bound.update)
+      checkUpdateSize(bound.update)
       checkUpdatedIndexKeys(table, bound.update)
     }
     const outcome = await call.database.items.write(table, {

@@ -3,7 +3,7 @@
 import type { Update } from '../../../data/expression/bound.ts'
 import { tableSchema } from '../../../data/expression/table-schema.ts'
 import { type Item, setOwn } from '../../../data/model/item.ts'
-import { indexKeyTypeProblem } from '../../../data/model/key.ts'
+import { statedIndexKeyProblem } from '../../../data/model/key.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
 
@@ -16,20 +16,20 @@ export function assignedLiterals(update: Update | undefined): Item {
   return literals
 }
 
-/** @throws ValidationException if SET, ADD or DELETE applies a literal of the wrong type to an index key */
+/** @throws ValidationException if SET, ADD or DELETE applies a literal to an index key that does not fit it */
 export function checkUpdatedIndexKeys(table: TableRecord, update: Update): void {
   if (tableSchema(table).indexes.length === 0) return
   const literals = assignedLiterals(update)
   for (const { path, value } of [...update.add, ...update.delete]) {
     if (path.length === 1) setOwn(literals, path[0] as string, value)
   }
-  checkIndexKeyTypes(table, literals)
+  checkStatedIndexKeys(table, literals)
 }
 
-/** @throws ValidationException if an attribute is an index key and has the wrong type */
-export function checkIndexKeyTypes(table: TableRecord, attributes: Item): void {
+/** @throws ValidationException if an attribute is an index key and has the wrong type or is too long */
+export function checkStatedIndexKeys(table: TableRecord, attributes: Item): void {
   for (const index of tableSchema(table).indexes) {
-    const problem = indexKeyTypeProblem(index, attributes)
+    const problem = statedIndexKeyProblem(index, attributes)
     // The index may have been deleted since the table was cached.
     if (problem) throw maybeStale(table.name, problem)
   }

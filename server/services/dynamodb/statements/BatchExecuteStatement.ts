@@ -109,7 +109,9 @@ async function answerEntry(
   bound: BoundStatement | DynamoError,
 ): Promise<Answered> {
   const table = bound instanceof DynamoError ? undefined : bound.target.table
-  if (task instanceof DynamoError) return { text: failure(task, table) }
+  // An invalid statement names its table only if it has reached its item.
+  if (task instanceof DynamoError)
+    return { text: failure(task, task.code === 'ValidationException' ? undefined : table) }
   try {
     return await perform(call, task, entry.ConsistentRead === true)
   } catch (error) {
@@ -149,7 +151,7 @@ function failure(error: DynamoError, table: string | undefined): string {
   const Code = CODES[error.code] ?? error.code.replace(/Exception$/, '')
   const Item = error.members?.Item as Item | undefined
   return JSON.stringify({
-    TableName: Code === 'ValidationError' || Code === 'ResourceNotFound' ? undefined : table,
+    TableName: Code === 'ResourceNotFound' ? undefined : table,
     Error: { Code, Message: error.message, Item },
   })
 }

@@ -7,9 +7,10 @@ import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { canceledFor } from '../../../data/model/cancellation.ts'
 import { refusals } from '../../../data/model/error-texts.ts'
-import { validation } from '../../../data/model/errors.ts'
+import { DynamoError, validation } from '../../../data/model/errors.ts'
 import { sizeOf } from '../../../data/model/size.ts'
 import { type BoundStatement, bindStatement, type Exists, type Select, type Write } from '../../../data/partiql/bind.ts'
+import { syntaxError } from '../../../data/partiql/parser.ts'
 import { planItem } from '../../../data/partiql/plan.ts'
 import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { type Call, type JsonText, operation } from '../../../gateway/operation.ts'
@@ -54,7 +55,7 @@ export const executeTransaction = operation({
   work: input => statementWork(input.TransactStatements, 'read'),
   permissions: transactStatements,
   async handle(input, call) {
-    const bounds = input.TransactStatements.map(entry => bindStatement(entry.Statement, entry.Parameters))
+    const bounds = input.TransactStatements.map(bindEntry)
     for (const [i, bound] of bounds.entries()) checkStatement(bound, i)
     const reads = bounds.filter(bound => bound.kind === 'select')
     if (reads.length > 0 && reads.length < bounds.length) {
@@ -66,6 +67,15 @@ export const executeTransaction = operation({
     return reads.length > 0 ? answerReads(call, reads, input) : answerWrites(call, bounds as (Write | Exists)[], input)
   },
 })
+
+/** A syntax error names the statement that has it. */
+function bindEntry({ Statement, Parameters }: Entry, number: number): BoundStatement {
+  try {
+    return bindStatement(Statement, Parameters)
+  } catch (error) {
+    throw error instanceof DynamoError && syntaxError(Statement) ? invalidStatement(number, error.message) : error
+  }
+}
 
 function checkStatement(bound: BoundStatement, number: number): void {
   if ('returning' in bound && bound.returning !== undefined) {

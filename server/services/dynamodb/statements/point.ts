@@ -4,7 +4,7 @@ import { tableSchema } from '../../../data/expression/table-schema.ts'
 import { validateKeyItem } from '../../../data/model/key.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
-import { planItem } from '../../../data/partiql/plan.ts'
+import { checkBranches, planItem } from '../../../data/partiql/plan.ts'
 import type { Image } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { type RowView, viewedTexts } from '../items/page.ts'
@@ -20,10 +20,13 @@ export type PointRead = { table: TableRecord; key: Buffer; view: RowView }
 export function pointReadOf(call: Call, select: Select, consistent: boolean): PointRead | undefined {
   const table = findForData(call, select.target.table)
   const schema = tableSchema(table)
-  const item = select.target.index === undefined ? planItem(select.where, schema.key) : undefined
+  // The faults that ExecuteStatement would report come before the lack of a whole key.
+  const source = selectedSource(table, select.target.index, consistent)
+  checkBranches(select.where, source.key)
+  const item = source.index === undefined ? planItem(select.where, schema.key) : undefined
   if (item === undefined) return undefined
   validateKeyItem(schema.key, item.key)
-  const view = viewOf(selectedSource(table, undefined, consistent), select, item.rest, consistent)
+  const view = viewOf(source, select, item.rest, consistent)
   return { table, key: rowKey(schema.key, item.key), view }
 }
 

@@ -85,7 +85,7 @@ async function walkPlan(
   after: Place | undefined,
 ): Promise<Walked> {
   const plan = planPage(select, source, after)
-  const view = viewOf(source, select, plan.filter, consistent, plan.kind === 'scan')
+  const view = viewOf(source, select, plan.filter, consistent)
   if (plan.kind === 'scan') {
     return walk(call.database, view, { ranges: [hashRange(0, 2 ** 32)], reverse: false, limit, after })
   }

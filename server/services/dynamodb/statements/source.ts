@@ -4,9 +4,10 @@ import type { Condition, Path } from '../../../data/expression/bound.ts'
 import { compileCondition } from '../../../data/expression/condition.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
-import { validation } from '../../../data/model/errors.ts'
+import { invalidParameter, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
+import { namesPartitionKeys } from '../../../data/partiql/plan.ts'
 import { compileSelection } from '../../../data/partiql/selection.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import type { RowView } from '../items/page.ts'
@@ -31,34 +32,28 @@ export function selectedSource(table: TableRecord, indexName: string | undefined
 }
 
 /** @param filter the part of the WHERE clause that the key lookup does not cover */
-export function viewOf(
-  source: Source,
-  select: Select,
-  filter: Condition | undefined,
-  consistent: boolean,
-  isScan = false,
-): RowView {
+export function viewOf(source: Source, select: Select, filter: Condition | undefined, consistent: boolean): RowView {
   const paths = select.selected?.map(({ path }) => path)
   if (select.where !== undefined) checkStatementPaths(source.schema, conditionPaths(select.where))
   if (paths !== undefined) checkStatementPaths(source.schema, paths)
   return {
     source,
     consistent,
-    filter: filter && compileFilter(source, filter, isScan),
+    filter: filter && compileFilter(source, select, filter),
     fetch: needsItems(source, paths ?? []),
     projection: select.selected && compileSelection(select.selected),
   }
 }
 
-/** A scan of a local index treats unprojected attributes as missing. Every other read refuses to filter on them. */
-function compileFilter({ index, carried }: Source, filter: Condition, isScan: boolean): RowView['filter'] {
+/** Without a key condition, a local index treats unprojected attributes as missing. Other reads refuse to filter on them. */
+function compileFilter({ index, carried, key }: Source, { where }: Select, filter: Condition): RowView['filter'] {
   const matches = compileCondition(filter)
   const lacking = carried ? namesBeyond(carried, conditionPaths(filter)) : []
   if (lacking.length === 0) return matches
-  if (isScan && index!.kind === 'LOCAL') {
+  if (index!.kind === 'LOCAL' && !namesPartitionKeys(where, key)) {
     return item => matches(Object.fromEntries(Object.entries(item).filter(([name]) => carried!.has(name))))
   }
-  throw validation(
+  throw invalidParameter(
     `Secondary index ${index!.name} does not project one or more filter attributes: [${lacking.join(', ')}]`,
   )
 }
@@ -68,5 +63,5 @@ function needsItems({ index, carried }: Source, paths: Path[]): boolean {
   const lacking = carried ? namesBeyond(carried, paths) : []
   if (lacking.length === 0) return false
   if (index!.kind === 'LOCAL') return true
-  throw validation(`Global secondary index ${index!.name} does not project [${lacking.join(', ')}]`)
+  throw invalidParameter(`Global secondary index ${index!.name} does not project [${lacking.join(', ')}]`)
 }

@@ -87,6 +87,7 @@ export function existingItem(schema: DataSchema, where: Condition | undefined): 
   return { key, condition: rest === undefined ? exists : conjunction([exists, rest])! }
 }
 
+/** Unlike DeleteItem, DELETE succeeds for a missing item whatever its condition says. */
 function deleteOf(schema: DataSchema, { where, returning }: Delete, returnOnFailure: boolean): WriteCommand {
   const { key, rest } = itemOf(schema, where)
   if (rest !== undefined) checkStatementPaths(schema, conditionPaths(rest))
@@ -94,7 +95,7 @@ function deleteOf(schema: DataSchema, { where, returning }: Delete, returnOnFail
     kind: 'delete',
     key: rowKey(schema.key, key),
     keyItem: key,
-    condition: rest,
+    condition: rest && { kind: 'or', terms: [{ kind: 'notExists', path: [schema.keyNames[0]!] }, rest] },
     returnOnFailure,
     returnValues: returnValuesOf(returning),
   }

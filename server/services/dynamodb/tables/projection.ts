@@ -22,7 +22,7 @@ export function defineProjection({ ProjectionType, NonKeyAttributes }: Projectio
   return { ProjectionType, NonKeyAttributes }
 }
 
-/** DynamoDB describes the attributes in alphabetical order, whatever order the request had. */
+/** DynamoDB does not keep the order of the request, and promises no other. Sorting gives a stable description. */
 export function sortedProjection(projection: ProjectionDefinition): ProjectionDefinition {
   const { NonKeyAttributes } = projection
   return NonKeyAttributes ? { ...projection, NonKeyAttributes: NonKeyAttributes.toSorted() } : projection
@@ -32,7 +32,7 @@ export function checkNonKeyAttributes(indexes: LocalIndexRecord[]): void {
   const total = indexes.reduce((sum, index) => sum + (index.projection.NonKeyAttributes?.length ?? 0), 0)
   if (total > MAX_NON_KEY_ATTRIBUTES) {
     throw invalidParameter(
-      `Total number of NonKeyAttributes exceeds the per-table limit of ${MAX_NON_KEY_ATTRIBUTES} projected attributes`,
+      `Number of projected attributes in all indexes exceeds limit of ${MAX_NON_KEY_ATTRIBUTES}, number of projected attributes:${total}`,
     )
   }
 }

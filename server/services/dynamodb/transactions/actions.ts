@@ -4,13 +4,14 @@ import { rowKey } from '../../../data/codec/key.ts'
 import { type BoundExpressions, bindExpressions, type ExpressionInput } from '../../../data/expression/bind.ts'
 import { checkUpdateTargets, conditionPaths, updatePaths } from '../../../data/expression/paths.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
+import { checkUpdateSize } from '../../../data/expression/update-size.ts'
 import { reworded } from '../../../data/model/error-texts.ts'
 import { type DynamoError, validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { emptyIndexKeyProblem, validateItemKey, validateKeyItem } from '../../../data/model/key.ts'
 import { itemSize } from '../../../data/model/size.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
-import { validateItem, validateItemToWrite, validateOperand } from '../../../data/model/value.ts'
+import { validateItem, validateItemToWrite, validateValue } from '../../../data/model/value.ts'
 import {
   batchTableName,
   expressionNames,
@@ -20,7 +21,7 @@ import {
   returnValuesOnConditionCheckFailure,
 } from '../../../gateway/shape/common.ts'
 import { type Infer, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { assignedLiterals, checkIndexKeyTypes, checkUpdatedIndexKeys } from '../items/index-keys.ts'
+import { assignedLiterals, checkStatedIndexKeys, checkUpdatedIndexKeys } from '../items/index-keys.ts'
 
 const common = {
   ExpressionAttributeNames: expressionNames,
@@ -89,6 +90,7 @@ function bind(kind: BoundAction['kind'], action: Action): BoundAction {
   const item = (action.Item ?? action.Key)!
   const size = kind === 'Put' ? validateItemToWrite(item) : validateItem(item)
   const bound = expressionsOf(action)
+  if (bound.update !== undefined) checkUpdateSize(bound.update)
   const values = action.ExpressionAttributeValues
   const texts = (action.ConditionExpression?.length ?? 0) + (action.UpdateExpression?.length ?? 0)
   return {
@@ -105,7 +107,7 @@ function bind(kind: BoundAction['kind'], action: Action): BoundAction {
 /** Unlike a single write, an action may have names and values without an expression. */
 function expressionsOf(action: Action): BoundExpressions {
   if (action.ConditionExpression !== undefined || action.UpdateExpression !== undefined) return bindExpressions(action)
-  for (const value of Object.values(action.ExpressionAttributeValues ?? {})) validateOperand(value)
+  for (const value of Object.values(action.ExpressionAttributeValues ?? {})) validateValue(value)
   return {}
 }
 
@@ -130,7 +132,7 @@ export function commandOf(action: BoundAction, table: TableRecord): TransactActi
     checkPaths(schema, updatePaths(bound.update))
   }
   if (bound.condition !== undefined) checkPaths(schema, conditionPaths(bound.condition))
-  if (kind === 'Put') checkIndexKeyTypes(table, item)
+  if (kind === 'Put') checkStatedIndexKeys(table, item)
   if (bound.update !== undefined) checkUpdatedIndexKeys(table, bound.update)
   const guard = { key: rowKey(schema.key, item), condition: bound.condition, returnOnFailure }
   switch (kind) {
