@@ -118,17 +118,15 @@ async function createAll(): Promise<void> {
     `Creating, writing and reading ${count} tables: ${secondsSince(begin)} s (by fifth: ${durations.join(', ')}).`,
   )
   console.log(`${retries} requests were repeated.`)
-  if (mostOpen > 0) console.log(`A storage node had up to ${mostOpen} partition files open meanwhile.`)
+  if (mostOpen > 0) console.log(`A storage node had up to ${mostOpen} stores open meanwhile.`)
 }
 
 async function awaitRest(): Promise<void> {
   const begin = performance.now()
   const isOpen = () => pidsOf('storage').some(pid => openPartitions(pid) > 0)
   const pace = { limitMs: Number(values['rest-seconds']) * 1000, pauseMs: 1000 }
-  await waitFor('all partition files are closed', isOpen, open => !open, pace).catch(allowTimeout)
-  console.log(
-    `${isOpen() ? 'Files were still open' : 'All partition files were closed'} after ${secondsSince(begin)} s.`,
-  )
+  await waitFor('all stores are closed', isOpen, open => !open, pace).catch(allowTimeout)
+  console.log(`${isOpen() ? 'Files were still open' : 'All stores were closed'} after ${secondsSince(begin)} s.`)
 }
 
 async function measureIdle(): Promise<void> {
@@ -141,7 +139,7 @@ async function measureIdle(): Promise<void> {
   console.log(`Idle: ${shares.reduce((a, b) => a + b).toFixed(1)} % of a core (${byRole}).`)
   for (const { role, name, pid } of cluster.processes()) {
     const files =
-      role === 'storage' ? `, ${descriptorsOf(pid!).length} descriptors, ${openPartitions(pid!)} partition files` : ''
+      role === 'storage' ? `, ${descriptorsOf(pid!).length} descriptors, ${openPartitions(pid!)} stores` : ''
     console.log(`${name}: ${megabytes(pid!, 'VmRSS')} MB, peak ${megabytes(pid!, 'VmHWM')} MB${files}.`)
   }
 }

@@ -22,7 +22,7 @@ export async function readAll(folder: string): Promise<void> {
   }
 }
 
-/** Locks the partition files of a folder in memory until this process ends. It needs vmtouch, and usually root. */
+/** Locks the stores of a folder in memory until this process ends. It needs vmtouch, and usually root. */
 export function lockAll(folder: string): void {
   const pidFile = join(folder, 'vmtouch.pid')
   const files = globSync(join(folder, '**', '*.{sst,blob,db}'))

@@ -122,7 +122,7 @@ function partitions({
     gauge('tavola_partitions_unled', 'Partitions on this node without a leader. Their items are unavailable.', unled),
     gauge(
       'tavola_partitions_stopped',
-      'Replicas that have stopped because their file is damaged or disagrees with the log.',
+      'Replicas that have stopped because their store is damaged or disagrees with the log.',
       () => stopped().length,
     ),
     maxGauge(
@@ -150,7 +150,7 @@ function partitions({
     },
     {
       name: 'tavola_checkpoint_seconds',
-      help: 'Time to make a partition file durable.',
+      help: 'Time to make a store durable.',
       kind: 'histogram',
       read: () => [{ value: checkpoints.checkpoints }],
     },

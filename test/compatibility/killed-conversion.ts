@@ -1,7 +1,7 @@
 /** Runs Tavola, and kills it at the step of a conversion that the variable `STEP` names. */
 
 import { systemFiles } from '../../server/base/filesystem.ts'
-import { PartitionFiles } from '../../server/cluster/storage-node/partition-files.ts'
+import { PartitionStores } from '../../server/cluster/storage-node/partition-stores.ts'
 import { Converter } from '../../server/engine/store/conversion/converter.ts'
 
 type Method = (...parameters: unknown[]) => Promise<unknown>
@@ -22,7 +22,7 @@ const STEPS = {
   copying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0 && share < 0.75),
   verifying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0.75 && share < 1),
   verified: () => killAfter(Converter.prototype, 'step', ({ share }) => share === 1),
-  installed: () => killAfter(PartitionFiles.prototype, 'install'),
+  installed: () => killAfter(PartitionStores.prototype, 'install'),
   deleting: () => killAfter(systemFiles, 'remove', (_, path) => path.endsWith('.db-shm')),
 }
 

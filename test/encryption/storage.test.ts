@@ -1,4 +1,4 @@
-/** Ciphertexts, encrypted log entries and encrypted partition files. */
+/** Ciphertexts, encrypted log entries and encrypted stores. */
 
 import test from 'ava'
 import { replicaProgress } from '../../server/cluster/controller/encryption/progress.ts'

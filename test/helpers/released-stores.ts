@@ -1,4 +1,4 @@
-/** Writes partition files with the code of the released versions, which is taken from the git history. */
+/** Writes stores with the code of the released versions, which is taken from the git history. */
 import { pathToFileURL } from 'node:url'
 import type { LoggedEntry } from '../../server/ports/log/log.ts'
 import { ofCommit } from '../campaigns/upgrade/builds.ts'

@@ -3,10 +3,10 @@
 import type { Encryption } from '../../server/cluster/recovery/copies.ts'
 import type { JournalFile } from '../../server/cluster/recovery/copy-journal.ts'
 import { recover } from '../../server/cluster/recovery/recover.ts'
-import { FILE_MADE, parsePartition, partitionKey } from '../../server/cluster/state/records.ts'
+import { parsePartition, partitionKey, STORE_MADE } from '../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { KeyWrapper } from '../../server/ports/encryption/wrapping.ts'
-import { CREATED_FILES, FENCES, TABLES } from '../../server/ports/metadata/keys.ts'
+import { CREATED_STORES, FENCES, TABLES } from '../../server/ports/metadata/keys.ts'
 import { Process } from './environment/process.ts'
 import { askerOf } from './environment/rpc.ts'
 import type { History } from './history.ts'
@@ -72,7 +72,7 @@ export function strike(
   time.after(at, () => {
     trace.note(`disaster: ${loses.join(' and ')}`)
     // A log that no file belongs to yet would simply be created again.
-    const isMade = (name: string) => metadata.list(CREATED_FILES + name).some(({ value }) => value === FILE_MADE)
+    const isMade = (name: string) => metadata.list(CREATED_STORES + name).some(({ value }) => value === STORE_MADE)
     if (loses.includes('logs')) logs.lose([...logs.logs.keys()].filter(isMade))
     // The copies of the metadata can lack the marks of the last moments.
     logs.isForgotten = name => {

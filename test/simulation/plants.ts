@@ -162,7 +162,7 @@ export const PLANTS: Record<string, Plant> = {
   },
   'trim-undurable': {
     does: 'the log is trimmed before the files have it (INV-R6)',
-    caughtBy: /is not led.*this replica needs a newer file, and no other replica/,
+    caughtBy: /is not led.*this replica needs a newer store, and no other replica/,
     firstSeed: 42,
     plant() {
       const { get } = Object.getOwnPropertyDescriptor(ReplicaCheckpoint.prototype, 'durable')!
@@ -185,7 +185,7 @@ export const PLANTS: Record<string, Plant> = {
   },
   'skip-the-sync': {
     does: 'a checkpoint commits, but does not sync (INV-R6)',
-    caughtBy: /is not led.*this replica needs a newer file, and no other replica/,
+    caughtBy: /is not led.*this replica needs a newer store, and no other replica/,
     firstSeed: 18,
     often: 'power cut',
     plant: () => instead(Store.prototype, 'checkpoint', () => Store.prototype.commit),

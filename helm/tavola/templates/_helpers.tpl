@@ -331,7 +331,7 @@ resources:
 {{- /* The probes of a Tavola process. The argument is the name of its port. */ -}}
 {{- define "tavola.probes" -}}
 {{- $port := eq . "https" | ternary "https, scheme: HTTPS" . -}}
-# Opening many partition files can take minutes.
+# Opening many stores can take minutes.
 startupProbe: { httpGet: { path: /healthz, port: {{ $port }} }, periodSeconds: 2, failureThreshold: 150, timeoutSeconds: 5 }
 livenessProbe: { httpGet: { path: /healthz, port: {{ $port }} }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
 readinessProbe: { httpGet: { path: /readyz, port: {{ $port }} }, periodSeconds: 3, failureThreshold: 2, timeoutSeconds: 5 }

@@ -14,7 +14,7 @@ export type PartitionSurvey = RecordedPartition & {
   replicas: Map<string, ReplicaFacts>
   /** The replica from which the partition continues, unless none is open. */
   best: OpenReplica | undefined
-  /** The nodes whose files have another history than `best`. */
+  /** The nodes whose stores have another history than `best`. */
   dissenters: string[]
   /** Why `best` may lack entries of a lost log. */
   doubts: string[]
@@ -105,10 +105,10 @@ function doubtAbout(
   hasCrashed: boolean,
 ): string | undefined {
   if (!facts) return `${node} does not answer`
-  if (dissenters.includes(node)) return `${node} has another history, whose files are set aside`
+  if (dissenters.includes(node)) return `${node} has another history, whose stores are set aside`
   const isIntact = facts.state === 'open' ? !facts.hasRolledBack : facts.state === 'empty' && facts.isNew
-  if (!isIntact) return `${node} lacks intact files`
-  // A crash takes a file's last entries. The file has them again if it has followed its log since.
+  if (!isIntact) return `${node} lacks intact stores`
+  // A crash takes a store's last entries. The store has them again if it has followed its log since.
   const isDetached = facts.state !== 'open' || facts.isDetached
   return isDetached && hasCrashed ? `${node} has crashed` : undefined
 }

@@ -71,7 +71,7 @@ function plannedTable(surveyed: SurveyedTable, repairs: Repairs): PlannedTable {
   if (incomplete > 0) losses.push(`parts of ${incomplete} transactions`)
   if (fate.kind === 'rebuilt' && table.globalIndexes.length > 0) losses.push('its global indexes are rebuilt')
   const nodes = new Set(partitions.flatMap(({ best, isLost }) => (isLost && best ? best.node : [])))
-  return { name, source: `files on ${[...nodes].sort().join(', ')}`, missing: losses.join('; ') }
+  return { name, source: `stores on ${[...nodes].sort().join(', ')}`, missing: losses.join('; ') }
 }
 
 /** A table fails if one of its records changes meanwhile. The next round then examines what is left. */

@@ -57,7 +57,7 @@ export async function renewTable(
   for (const survey of lost.filter(({ record }) => kept.has(record.id))) {
     const { record, best } = survey
     const base = baseOf(survey, partitions, archived[record.id])
-    invariant(!best || keepsFile(best.node, survey, base), 'INV-D3: the new log does not continue its source')
+    invariant(!best || keepsStore(best.node, survey, base), 'INV-D3: the new log does not continue its source')
     const part = repairs.parts.get(record.id)
     const repair = part && { ...part, sequenceBase: next?.partitions.find(({ id }) => id === record.id)?.base }
     const log: NewLog = { name: records.renewedLogName(record, base, repair), base, repair }
@@ -101,7 +101,7 @@ function addRemoval(
 ): void {
   draft.deletes.push(records.partitionKey(record.id))
   if (table.status === 'CREATING') return
-  // A node drops the log of a partition that is gone, and keeps a file that has this mark or none (INV-H2).
+  // A node drops the log of a partition that is gone, and keeps a store that has this mark or none (INV-H2).
   for (const node of records.holdersOf(record)) {
     const mark = records.madeKey(record.id, node)
     if (survivors.has(node)) draft.puts.set(mark, records.replacedMark(clock.now()))
@@ -156,17 +156,17 @@ function addRenewal(draft: Draft, survey: PartitionSurvey, { name, base }: NewLo
   const [preferred = source] = answering
   if (answering.length > 1) draft.puts.set(records.nextKey(record.id), dissenters.length > 0 ? source : preferred)
   draft.guards.push({ key, version }, { key: records.leaderKey(record.id), version: 0 })
-  // A file without its mark is set aside before it is replaced.
+  // A store without its mark is set aside before it is replaced.
   for (const node of records.holdersOf(record))
-    if (!keepsFile(node, survey, base)) draft.deletes.push(records.madeKey(record.id, node))
+    if (!keepsStore(node, survey, base)) draft.deletes.push(records.madeKey(record.id, node))
 }
 
 function answeringNodes({ record, replicas }: PartitionSurvey): string[] {
   return record.replicas.filter(node => replicas.has(node))
 }
 
-/** Whether a node's file can follow a log that begins after `base`. */
-function keepsFile(node: string, { replicas, dissenters }: PartitionSurvey, base: Position): boolean {
+/** Whether a node's store can follow a log that begins after `base`. */
+function keepsStore(node: string, { replicas, dissenters }: PartitionSurvey, base: Position): boolean {
   const facts = replicas.get(node)
   return facts?.state === 'open' && facts.position >= base && !dissenters.includes(node)
 }

@@ -126,7 +126,7 @@ function notesOn(silent: string[], withheld: number, strays: string[]): string[]
   const notes: string[] = []
   if (silent.length > 0) notes.push('Changes of tables and policies that only the silent nodes have seen are undone.')
   if (withheld > 0) notes.push(`${withheld} records come back without their secrets, or not at all. ${WITHOUT_KEY}`)
-  if (strays.length > 0) notes.push(`${strays.length} partition files belong to no table: ${strays.join(', ')}.`)
+  if (strays.length > 0) notes.push(`${strays.length} stores belong to no table: ${strays.join(', ')}.`)
   return notes
 }
 
@@ -142,7 +142,7 @@ function plannedTable(
   const name = qualifiedName(table)
   if (holders.some(left => left.length === 0) && table.status !== 'CREATING')
     return { name, source: nodes.join(', ') || 'none', missing: 'whole partitions: restore a backup' }
-  const source = `files on ${nodes.join(', ')}`
+  const source = `stores on ${nodes.join(', ')}`
   if (records.every(record => logs.has(logOf(record))))
     return { name, source: `${source}, and the logs`, missing: NOTHING }
   const hasAllEntries = records.every(({ replicas }) =>

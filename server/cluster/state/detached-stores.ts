@@ -18,7 +18,7 @@ export type NodeSpace = { room: number; volumeBytes: number }
 
 /** Every method may be repeated. Errors: WorkLost; NotLeading if the node is unreachable or not able; those of its disk. */
 export type DetachedStores = {
-  /** It has no `space` if the node keeps no files. */
+  /** It has no `space` if the node keeps no stores. */
   measure(request: object): Promise<{ space?: NodeSpace }>
 
   /**

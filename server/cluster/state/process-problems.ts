@@ -26,15 +26,15 @@ export type ProcessProblem = {
 
 type ProcessRecord = { problems: ProcessProblem[]; expiresAt: number }
 
-/** Each operation on a partition file has its own object. */
-export type FileSync = { kind: 'sync' | 'checkpoint' }
+/** Each operation on a store has its own object. */
+export type StoreSync = { kind: 'sync' | 'checkpoint' }
 
 /** `name` is unique among the running processes. */
 export type Observed = {
   name: string
   node?: string
   appends?: AppendMeter
-  files?: { waitsFor: FileSync | undefined }
+  files?: { waitsFor: StoreSync | undefined }
 }
 
 type Deps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }
@@ -49,10 +49,10 @@ const SLOW_SECONDS = 0.25
 const SLOW_CHECKS = 5
 /** After this many checks without an append, nothing is known about the log. */
 const IDLE_CHECKS = 5
-/** A file operation is slow if it outlasts this many checks. Unlike a duration, the count ignores a suspended process. */
-const SLOW_FILE_CHECKS = { sync: 2, checkpoint: 10 }
+/** A store operation is slow if it outlasts this many checks. Unlike a duration, the count ignores a suspended process. */
+const SLOW_STORE_CHECKS = { sync: 2, checkpoint: 10 }
 /** A slow operation is reported for this long, which bridges the time until the next checkpoint. */
-const SLOW_FILE_REPORT_MS = 90_000
+const SLOW_STORE_REPORT_MS = 90_000
 
 export class ProcessMonitor {
   readonly #deps: Deps
@@ -61,8 +61,8 @@ export class ProcessMonitor {
   #counted = { all: 0, slow: 0 }
   #slowChecks = 0
   #idleChecks = 0
-  #fileSync: { operation: FileSync | undefined; checks: number } = { operation: undefined, checks: 0 }
-  #slowFile: (FileSync & { seenAt: number }) | undefined
+  #storeSync: { operation: StoreSync | undefined; checks: number } = { operation: undefined, checks: 0 }
+  #slowStore: (StoreSync & { seenAt: number }) | undefined
   #reported: ProcessProblem[] = []
 
   constructor(deps: Deps, process: Observed) {
@@ -87,7 +87,7 @@ export class ProcessMonitor {
   async #check(): Promise<void> {
     const { metadata, clock, logger } = this.#deps
     const { name, node } = this.#process
-    const problems = [this.#starvation(), this.#slowLog(), this.#slowFiles()].flatMap((found): ProcessProblem[] =>
+    const problems = [this.#starvation(), this.#slowLog(), this.#slowStores()].flatMap((found): ProcessProblem[] =>
       found ? [{ ...found, level: 'risk', nodes: node === undefined ? [] : [node] }] : [],
     )
     if (problems.length === 0 && this.#reported.length === 0) return
@@ -111,19 +111,19 @@ export class ProcessMonitor {
     }
   }
 
-  #slowFiles() {
+  #slowStores() {
     const { name, files } = this.#process
     const now = this.#deps.clock.monotonic()
     const operation = files?.waitsFor
-    const checks = operation === this.#fileSync.operation ? this.#fileSync.checks + 1 : 0
-    this.#fileSync = { operation, checks }
-    if (operation && checks >= SLOW_FILE_CHECKS[operation.kind]) this.#slowFile = { ...operation, seenAt: now }
-    if (!this.#slowFile || now - this.#slowFile.seenAt > SLOW_FILE_REPORT_MS) return undefined
-    const { kind } = this.#slowFile
-    const seconds = (SLOW_FILE_CHECKS[kind] * CHECK_MS) / 1000
+    const checks = operation === this.#storeSync.operation ? this.#storeSync.checks + 1 : 0
+    this.#storeSync = { operation, checks }
+    if (operation && checks >= SLOW_STORE_CHECKS[operation.kind]) this.#slowStore = { ...operation, seenAt: now }
+    if (!this.#slowStore || now - this.#slowStore.seenAt > SLOW_STORE_REPORT_MS) return undefined
+    const { kind } = this.#slowStore
+    const seconds = (SLOW_STORE_CHECKS[kind] * CHECK_MS) / 1000
     return {
       reason: 'FileSyncSlow' as const,
-      what: `the disk of ${name} is slow: a ${kind} of a partition file has taken more than ${seconds} s`,
+      what: `the disk of ${name} is slow: a ${kind} of a store has taken more than ${seconds} s`,
       doing: 'check its volume for competing load, IOPS limits and hardware errors; the log keeps the writes meanwhile',
     }
   }

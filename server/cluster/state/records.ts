@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import type { HandedOver } from '../../engine/replica/seal.ts'
 import {
-  CREATED_FILES,
+  CREATED_STORES,
   DELETED_TABLES,
   DOWN_NODES,
   DRAINS,
@@ -74,7 +74,7 @@ export type MoveReason = 'repair' | 'drain' | 'placement' | 'replicas' | 'zones'
 
 /** A move adds a replica, removes one, or replaces one with another. */
 export type Move = {
-  /** The node that copies a replica's file and follows the log. It joins `replicas` when it has caught up. */
+  /** The node that copies a replica's store and follows the log. It joins `replicas` when it has caught up. */
   joining?: string
   /** The node that is removed from `replicas` as soon as enough others are healthy. */
   leaving?: string
@@ -124,11 +124,11 @@ export type LeaderRecord = {
   isReady?: true
 }
 
-/** The values of a key under `CREATED_FILES` before and after the file is created. */
-export const FILE_BEGUN = '{"begun":true}'
-export const FILE_MADE = '{}'
+/** The values of a key under `CREATED_STORES` before and after the store is created. */
+export const STORE_BEGUN = '{"begun":true}'
+export const STORE_MADE = '{}'
 
-/** Returns the mark of a file whose partition a recovery has replaced. Such a file is renamed instead of deleted. */
+/** Returns the mark of a store whose partition a recovery has replaced. Such a store is renamed instead of deleted. */
 export function replacedMark(time: number): string {
   return JSON.stringify({ replacedAt: time })
 }
@@ -211,7 +211,7 @@ export function nodeDownKey(node: string): string {
 
 /** Without a node, the result is the prefix of all nodes' keys, and also the key that single-node versions wrote. */
 export function madeKey(id: string, node?: string): string {
-  return node === undefined ? CREATED_FILES + id : `${CREATED_FILES}${id}/${node}`
+  return node === undefined ? CREATED_STORES + id : `${CREATED_STORES}${id}/${node}`
 }
 
 /** Parses a partition record. Records written by single-node versions have `node` instead of `replicas`. */
@@ -235,7 +235,7 @@ export function formatOf({ format = 4 }: NodeRecord): number {
   return format
 }
 
-/** Returns the nodes that have the partition's file or are copying it. */
+/** Returns the nodes that have the partition's store or are copying it. */
 export function holdersOf({ replicas, move }: Pick<PartitionRecord, 'replicas' | 'move'>): string[] {
   return move?.joining === undefined ? replicas : [...replicas, move.joining]
 }

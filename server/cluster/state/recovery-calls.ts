@@ -21,21 +21,21 @@ export type MetadataCopy = Installation & {
 
 export type NodeFacts = {
   copy?: MetadataCopy
-  /** The partitions that have a file on the node. */
+  /** The partitions that have a store on the node. */
   files: string[]
   /** The names of all logs. It is absent if their service does not answer. */
   logs?: string[]
-  /** A process of the node has ended without closing its files, and not all have met their logs since. */
+  /** A process of the node has ended without closing its stores, and not all have met their logs since. */
   hasCrashed: boolean
 }
 
-/** `isDetached` means that the file has not followed a complete log since the process started. */
+/** `isDetached` means that the store has not followed a complete log since the process started. */
 export type OpenFacts = { state: 'open'; lacksLog: boolean; isDetached: boolean; hasRolledBack: boolean } & Salvage
 
 export type ReplicaFacts =
-  /** `stopped` means that the file cannot be trusted. */
+  /** `stopped` means that the store cannot be trusted. */
   | { state: 'opening' | 'stopped' }
-  /** The node has no data of the partition. With `isNew`, it has not lost a file, but has not applied an entry yet. */
+  /** The node has no data of the partition. With `isNew`, it has not lost a store, but has not applied an entry yet. */
   | { state: 'empty'; isNew?: boolean }
   | OpenFacts
 
@@ -44,7 +44,7 @@ export type NewLog = { name: string; base: Position; repair?: Repair }
 export interface ReplicaRecovery {
   /** With `holds`, a replica without a log stays out of elections for some minutes, so that its position is final. */
   inspect(partition: string, holds: boolean): Promise<ReplicaFacts>
-  /** Creates a log and fills it from the replica's file. Returns false if it must be called again. */
+  /** Creates a log and fills it from the replica's store. Returns false if it must be called again. */
   renew(partition: string, log: NewLog): Promise<boolean>
   /** See `Salvager` for this method and the next. */
   recentWrites(partition: string): Promise<RecentWrites>

@@ -13,7 +13,7 @@ const ANSWER_MS = 2000
 export type ReplicaReport = {
   partition: string
   /**
-   * `opening` means that the file is being opened or copied. `stale` means that the node cannot reach the log.
+   * `opening` means that the store is being opened or copied. `stale` means that the node cannot reach the log.
    * `stopped` means that the replica has failed, and `reason` says why.
    */
   state: 'opening' | 'following' | 'stale' | 'leading' | 'stopped'
@@ -21,9 +21,9 @@ export type ReplicaReport = {
   applied: Position
   /** The last log position that the node knows. */
   end: Position
-  /** The size of the replica's file. */
+  /** The size of the replica's store. */
   bytes: number
-  /** The bytes received so far while another replica's file is copied. */
+  /** The bytes received so far while another replica's store is copied. */
   received?: number
   /** The free bytes on the node's disk. It is undefined in memory mode. */
   room?: number
@@ -47,7 +47,7 @@ export type ReplicaReport = {
   /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */
   doubt?: string
   encryption?: EncryptionProgress
-  /** This is present while the file has an old layout. */
+  /** This is present while the store has an old layout. */
   conversion?: ConversionReport
   /** The long background jobs on this replica. Versions up to 0.4 report none. */
   jobs?: Omit<TaskReport, 'partition'>[]

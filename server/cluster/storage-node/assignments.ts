@@ -67,8 +67,8 @@ export class Assignments implements Iterable<HostedPartition> {
   /** Closes a partition and ignores its record from then on. Returns false if it cannot move now. */
   async release(id: string): Promise<boolean> {
     const hosted = this.#hosted.get(id)
-    // The checkpoint shortens the time for which the file is closed.
-    // If it fails, the log keeps the entries, and closing the file meets the same error.
+    // The checkpoint shortens the time for which the store is closed.
+    // If it fails, the log keeps the entries, and closing the store meets the same error.
     if (hosted?.isMovable) await hosted.replica!.checkpoint().catch(() => {})
     if (this.#busy.has(id) || this.#hosted.get(id) !== hosted || hosted?.isMovable === false) return false
     this.#setOwned(id, false)
@@ -84,14 +84,14 @@ export class Assignments implements Iterable<HostedPartition> {
       this.#setOwned(id, true)
       this.#busy.add(id)
     }
-    await this.#retry(() => this.#deps.files.removeCopies(new Set(ids)))
+    await this.#retry(() => this.#deps.stores.removeCopies(new Set(ids)))
     for (const id of ids) await this.#retry(() => this.#adopt(id))
   }
 
   async close(): Promise<void> {
     this.#closing = true
     const closings = [...this.#hosted.values()].map(hosted => hosted.close())
-    // The other files are still closed if one fails.
+    // The other stores are still closed if one fails.
     await Promise.allSettled(closings)
     await Promise.all(closings)
   }
@@ -120,12 +120,12 @@ export class Assignments implements Iterable<HostedPartition> {
 
   /** The partition may have left the node while no process owned it. */
   async #adopt(id: string): Promise<void> {
-    const { metadata, files, node } = this.#deps
+    const { metadata, stores, node } = this.#deps
     this.#missed.delete(id)
     const entry = await metadata.get(partitionKey(id))
     const record = entry && parsePartition(entry.value)
     const isHeld = record && holdersOf(record).includes(node)
-    if (!isHeld && !(await files.isAbsent(id))) await removePartition(id, undefined, !entry, this.#deps)
+    if (!isHeld && !(await stores.isAbsent(id))) await removePartition(id, undefined, !entry, this.#deps)
     if (this.#missed.has(id)) return this.#adopt(id)
     this.#busy.delete(id)
     if (entry) this.#adoptedAt.set(id, entry.version)
@@ -142,7 +142,7 @@ export class Assignments implements Iterable<HostedPartition> {
     hosted.assign(record)
   }
 
-  /** Changes during the removal are handled after it, so that a new file never meets the deletion of the old one. */
+  /** Changes during the removal are handled after it, so that a new store never meets the deletion of the old one. */
   async #drop(id: string, isGone: boolean): Promise<void> {
     this.#busy.add(id)
     await this.#hosted.get(id)!.drop(isGone)

@@ -1,4 +1,4 @@
-/** The background task that makes the node's files durable and trims their logs. */
+/** The background task that makes the node's stores durable and trims their logs. */
 
 import type { Clock } from '../../base/clock.ts'
 import { DURATIONS, Histogram } from '../../base/histogram.ts'
@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { LogStore } from '../../ports/log/log.ts'
-import type { FileSync } from '../state/process-problems.ts'
+import type { StoreSync } from '../state/process-problems.ts'
 
 const INTERVAL_MS = 1000
 /** Changes are committed this often, which bounds what the log tail loses when the process ends. */
@@ -31,7 +31,7 @@ export class CheckpointScheduler extends Periodic {
   readonly checkpoints = new Histogram(DURATIONS)
   failedCheckpoints = 0
   /** The disk operation that the scheduler is waiting for. */
-  waitsFor: FileSync | undefined
+  waitsFor: StoreSync | undefined
   readonly #replicas: () => Replica[]
   readonly #logs: LogStore
   readonly #clock: Clock
@@ -81,10 +81,7 @@ export class CheckpointScheduler extends Periodic {
       await replica.checkpoints.flush()
     } catch (error) {
       if (this.#isExplained(replica, error)) return
-      this.#logger.warn(
-        { err: error, partition: replica.partition },
-        'writing a partition file failed; it will be tried again',
-      )
+      this.#logger.warn({ err: error, partition: replica.partition }, 'writing a store failed; it will be tried again')
     }
   }
 

@@ -12,7 +12,7 @@ import { abortable } from '../../base/signal.ts'
 import { Converter } from '../../engine/store/conversion/converter.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import type { ConversionReport } from '../state/replica-reports.ts'
-import { NoRoom, type PartitionFiles } from './partition-files.ts'
+import { NoRoom, type PartitionStores } from './partition-stores.ts'
 
 /**
  * A conversion needs this multiple of the file's size, and room for a compaction of the new files up to the limit. It may
@@ -29,7 +29,7 @@ const MAX_RETRY_MS = 600_000
 /** A conversion has failed although the old file is intact. It concerns one partition, and is tried again. */
 export class NotConverted extends Error {}
 
-export type ConversionDeps = { files: PartitionFiles; clock: Clock; logger: Logger }
+export type ConversionDeps = { stores: PartitionStores; clock: Clock; logger: Logger }
 
 type Pending = { share?: number; failure?: { error: Error; delayMs: number; retryAt: number } }
 
@@ -64,14 +64,14 @@ export class Conversion {
    * partition's; NotConverted; the signal's reason.
    */
   async run(partition: string, signal: AbortSignal): Promise<void> {
-    const { files, clock } = this.#deps
-    if (!(await files.hasSqliteFile(partition))) return void this.#pending.delete(partition)
+    const { stores, clock } = this.#deps
+    if (!(await stores.hasSqliteFile(partition))) return void this.#pending.delete(partition)
     const pending = this.#pending.get(partition) ?? {}
     if (!this.#pending.has(partition))
       signal.addEventListener('abort', () => this.#pending.delete(partition), { once: true })
     this.#pending.set(partition, pending)
     if (pending.failure && pending.failure.retryAt > clock.monotonic()) throw pending.failure.error
-    await files.measure([partition])
+    await stores.measure([partition])
     const [entered, left] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     void this.#inTurn(() => {
       entered.resolve()
@@ -91,13 +91,13 @@ export class Conversion {
   }
 
   async #convert(partition: string, pending: Pending, signal: AbortSignal): Promise<void> {
-    const { files, clock, logger } = this.#deps
-    const from = files.sqlitePath(partition)
+    const { stores, clock, logger } = this.#deps
+    const from = stores.sqlitePath(partition)
     const old = await this.#converter.inspect(from, partition)
     if (await this.#keepsStore(partition, old)) return
-    const bytes = (await files.fileSystem.size(from))! + ((await files.fileSystem.size(`${from}-wal`)) ?? 0)
+    const bytes = (await stores.fileSystem.size(from))! + ((await stores.fileSystem.size(`${from}-wal`)) ?? 0)
     await this.#checkRoom(Math.ceil(SPACE.files * bytes + Math.min(SPACE.compaction * bytes, MAX_COMPACTION_BYTES)))
-    const job = { partition, from, to: files.converting(partition) }
+    const job = { partition, from, to: stores.converting(partition) }
     const start = clock.monotonic()
     try {
       for (let loggedAt = start; ; ) {
@@ -112,11 +112,11 @@ export class Conversion {
         const percent = Math.floor(100 * step.share)
         logger.info({ partition, bytes, percent, remaining: this.remaining }, 'converting a partition file')
       }
-      await files.install(job.to, files.path(partition))
+      await stores.install(job.to, stores.path(partition))
     } finally {
-      await this.#converter.end().finally(() => files.fileSystem.remove(job.to))
+      await this.#converter.end().finally(() => stores.fileSystem.remove(job.to))
     }
-    await files.deleteStore(from)
+    await stores.deleteStore(from)
     const ms = Math.round(clock.monotonic() - start)
     logger.info({ partition, bytes, ms, remaining: this.remaining - 1 }, 'a partition file was converted')
   }
@@ -126,24 +126,24 @@ export class Conversion {
    * run on this folder again. The further one is used, and the other is kept unless it adds nothing.
    */
   async #keepsStore(partition: string, old: AppliedState): Promise<boolean> {
-    const { files, clock, logger } = this.#deps
-    const [path, from] = [files.path(partition), files.sqlitePath(partition)]
-    if (!(await files.fileSystem.exists(path))) return false
-    const own = await files.inspect(path, partition)
+    const { stores, clock, logger } = this.#deps
+    const [path, from] = [stores.path(partition), stores.sqlitePath(partition)]
+    if (!(await stores.fileSystem.exists(path))) return false
+    const own = await stores.inspect(path, partition)
     if (old.position === 0 || (own.position === old.position && own.chain === old.chain)) {
       // The store's name must be durable before the file goes.
-      await files.syncFolder()
-      await files.deleteStore(from)
+      await stores.syncFolder()
+      await stores.deleteStore(from)
       return true
     }
     const isAhead = own.position > old.position
-    const kept = await files.rename(isAhead ? from : path, `.replaced-${clock.now()}`)
+    const kept = await stores.rename(isAhead ? from : path, `.replaced-${clock.now()}`)
     logger.warn({ partition, path: kept }, 'two versions have left files of this partition; the older one is kept here')
     return isAhead
   }
 
   async #checkRoom(needed: number): Promise<void> {
-    const { size, free } = await this.#deps.files.space()!
+    const { size, free } = await this.#deps.stores.space()!
     if (free - reserveOf(size) / 2 < needed)
       throw new NoRoom(
         `the disk has too little room to convert a partition file${needed ? `, which needs ${needed} bytes` : ''}`,

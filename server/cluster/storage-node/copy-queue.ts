@@ -1,4 +1,4 @@
-/** Limits the number and rate of file copies to this node, so that copies finish early and requests are not starved. */
+/** Limits the number and rate of store copies to this node, so that copies finish early and requests are not starved. */
 
 import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
@@ -45,7 +45,7 @@ export class CopyQueue {
     return abortable(signal, entered.promise).then(work).finally(left.resolve)
   }
 
-  /** Streams the partition's file from `node`. Call `end` when the copy is open or has failed. */
+  /** Streams the partition's store from `node`. Call `end` when the copy is open or has failed. */
   async *from(node: string, partition: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const there = await abortable(signal, this.#nodeClient.standings(node, [partition]))
     this.#needed.set(partition, there.get(partition)?.applied ?? 0)

@@ -3,7 +3,7 @@
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import type { DiskHealth } from './disk-health.ts'
-import type { IdleFiles } from './idle-files.ts'
+import type { IdleStores } from './idle-stores.ts'
 import type { OpenReplicaDeps } from './open-replica.ts'
 import type { Turns } from './turns.ts'
 
@@ -14,11 +14,11 @@ export type HostedDeps = OpenReplicaDeps & {
   leaseKeeper: LeaseKeeper
   /** It is set in an additional process of a node, which hosts only the partitions that it adopts. */
   childNumber?: number
-  /** Whether a process of this node has ended without closing its files. */
+  /** Whether a process of this node has ended without closing its stores. */
   hasCrashed?: () => boolean
   disk: DiskHealth
   turns: Turns
-  idleFiles: Pick<IdleFiles, 'makeRoom'>
+  idleStores: Pick<IdleStores, 'makeRoom'>
   /** Returns the number of partitions in this process. */
   partitionCount(): number
   /** Logs a failure of the partition. */

@@ -18,7 +18,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Detached, DetachedStores, InSession } from '../state/detached-stores.ts'
 import { Freezer, type FreezerDeps } from './freezer.ts'
-import type { DetachedKind } from './partition-files.ts'
+import type { DetachedKind } from './partition-stores.ts'
 
 export type DetachedHostDeps = FreezerDeps & {
   /** The program of the thread, which offers `StoreMethods`. */
@@ -80,9 +80,9 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   }
 
   measure: DetachedStores['measure'] = async () => {
-    const { files } = this.#deps
-    await files.measure([])
-    const { room, volumeBytes } = files
+    const { stores } = this.#deps
+    await stores.measure([])
+    const { room, volumeBytes } = stores
     return room === undefined || !volumeBytes ? {} : { space: { room, volumeBytes } }
   }
 
@@ -101,7 +101,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   }
 
   load: DetachedStores['load'] = async ({ bytes, mayRepeat, ...store }) => {
-    await this.#deps.files.checkRoom()
+    await this.#deps.stores.checkRoom()
     return this.#build(store, ref => this.#thread.call('load', ref, { bytes, mayRepeat }))
   }
 
@@ -119,13 +119,13 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   }
 
   async #complete(store: Detached, totals: Totals): Promise<object> {
-    const { files } = this.#deps
+    const { stores } = this.#deps
     const [building, built] = [this.#pathOf(store, 'building'), this.#pathOf(store, 'built')]
-    if (await files.fileSystem.exists(built)) return files.syncFolder().then(() => ({}))
+    if (await stores.fileSystem.exists(built)) return stores.syncFolder().then(() => ({}))
     await this.#build(store, ref => this.#thread.call('complete', ref, totals))
     await this.#close(building, true)
     this.#sessions.delete(building)
-    await files.install(building, built)
+    await stores.install(building, built)
     return {}
   }
 
@@ -148,7 +148,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
 
   /** The thread would create a missing store. */
   async #existing(store: Detached, kind: DetachedKind): Promise<StoreRef> {
-    if (await this.#deps.files.fileSystem.exists(this.#pathOf(store, kind))) return this.#refOf(store, kind)
+    if (await this.#deps.stores.fileSystem.exists(this.#pathOf(store, kind))) return this.#refOf(store, kind)
     throw new WorkLost(`the node no longer has its ${kind} store of the partition ${store.partition}`)
   }
 
@@ -162,7 +162,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   }
 
   #pathOf({ partition, attempt }: Detached, kind: DetachedKind): string {
-    return this.#deps.files.detached(partition, attempt, kind)
+    return this.#deps.stores.detached(partition, attempt, kind)
   }
 
   async #close(path: string, saves: boolean): Promise<void> {
@@ -173,18 +173,18 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   async #remove(path: string): Promise<void> {
     await this.#close(path, false)
     this.#sessions.delete(path)
-    await this.#deps.files.deleteStore(path)
+    await this.#deps.stores.deleteStore(path)
   }
 
   /** A frozen copy keeps replaced files alive. On a full disk it is given up, so that deletes can free space. */
   async #sweep(): Promise<void> {
-    const { files, metadata, clock } = this.#deps
+    const { stores, metadata, clock } = this.#deps
     for (const [path, { usedAt, isWritten }] of this.#opened)
       if (clock.monotonic() - usedAt > SWEEP_MS) await this.#close(path, isWritten)
     if (this.#jobs.size === 0 && clock.monotonic() > this.#searchesUntil) return
-    for (const { path, attempt, kind } of await files.listDetached()) {
+    for (const { path, attempt, kind } of await stores.listDetached()) {
       const isWanted = this.#jobs.has(attempt) || (await metadata.get(SHARED_JOBS + attempt)) !== undefined
-      if (!isWanted || (kind === 'frozen' && files.room === 0)) await this.#remove(path)
+      if (!isWanted || (kind === 'frozen' && stores.room === 0)) await this.#remove(path)
     }
   }
 }

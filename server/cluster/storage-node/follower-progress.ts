@@ -1,6 +1,6 @@
 /**
  * Tracks the followers of the partitions led here, so that the log is kept for them (INV-R6). A follower that is down
- * for longer than the grace period no longer holds the log, and copies a file when it returns. The furthest follower
+ * for longer than the grace period no longer holds the log, and copies a store when it returns. The furthest follower
  * always holds the log, because trimmed entries would otherwise exist on the leader's disk alone.
  *
  * A follower that has made all of the leader's entries durable is settled. Only a few of those are asked in each round.
@@ -76,7 +76,7 @@ export class FollowerProgress extends Periodic {
     this.#led.delete(partition)
   }
 
-  /** Returns the position that is durable in the files of all followers that still hold the log. */
+  /** Returns the position that is durable in the stores of all followers that still hold the log. */
   durable(partition: string): Position {
     return Math.min(...this.holds(partition).map(({ durable }) => durable))
   }

@@ -9,7 +9,7 @@ import { inherit, WrongClone } from '../../engine/replica/forks/child.ts'
 import type { Clones } from '../../engine/replica/forks/parent.ts'
 import { isDamage } from '../../engine/store/failure.ts'
 import type { PartitionRecord } from '../state/records.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
 /** A child or a restored partition has no store yet, and no other replica of it has one. */
 export class AwaitsClone extends Error {}
@@ -17,7 +17,7 @@ export class AwaitsClone extends Error {}
 /** A child waits this long for the parent on its own node, before it copies the store of another replica. */
 const PATIENCE_MS = 10_000
 
-export type ForkDeps = { files: PartitionFiles; clock: Clock; logger: Logger }
+export type ForkDeps = { stores: PartitionStores; clock: Clock; logger: Logger }
 
 export class Forks {
   readonly #deps: ForkDeps
@@ -40,14 +40,14 @@ export class Forks {
   }
 
   async #make(parent: string, children: string[], copy: Parameters<Clones['make']>[1]): Promise<void> {
-    const { files } = this.#deps
+    const { stores } = this.#deps
     const clone = async (child: string) => {
-      const unfinished = files.outgoing(parent)
+      const unfinished = stores.outgoing(parent)
       try {
         await copy(unfinished, child)
-        await files.fileSystem.rename(unfinished, files.clone(parent, child))
+        await stores.fileSystem.rename(unfinished, stores.clone(parent, child))
       } finally {
-        await files.fileSystem.remove(unfinished)
+        await stores.fileSystem.remove(unfinished)
       }
     }
     const clones = children.map(clone)
@@ -58,11 +58,11 @@ export class Forks {
   }
 
   async #remove(parent: string): Promise<void> {
-    const { files } = this.#deps
+    const { stores } = this.#deps
     const clones = this.#parents.get(parent)
     if (!clones) return
     await clones.made
-    for (const child of clones.children) await files.deleteStore(files.clone(parent, child))
+    for (const child of clones.children) await stores.deleteStore(stores.clone(parent, child))
     if (this.#parents.get(parent) === clones) this.#parents.delete(parent)
   }
 
@@ -71,13 +71,13 @@ export class Forks {
    * Errors: AwaitsClone; those of the disk.
    */
   async inherit({ id, schema }: PartitionRecord): Promise<boolean> {
-    const { files, clock } = this.#deps
+    const { stores, clock } = this.#deps
     const parent = schema?.filling ? schema.sources?.[0] : undefined
     if (parent === undefined) return false
-    if (await files.fileSystem.exists(files.clone(parent, id))) return this.#take(parent, id)
+    if (await stores.fileSystem.exists(stores.clone(parent, id))) return this.#take(parent, id)
     const since = this.#waiting.get(id) ?? clock.monotonic()
     this.#waiting.set(id, since)
-    if (clock.monotonic() - since < PATIENCE_MS && !(await files.isAbsent(parent))) throw new AwaitsClone()
+    if (clock.monotonic() - since < PATIENCE_MS && !(await stores.isAbsent(parent))) throw new AwaitsClone()
     return false
   }
 
@@ -88,20 +88,20 @@ export class Forks {
 
   /** The store gets the child's name only when it is complete and durable, so a crash leaves no half-made child. */
   async #take(parent: string, child: string): Promise<boolean> {
-    const { files, logger } = this.#deps
-    const incoming = files.incoming(child)!
-    await files.begin(child)
-    await files.fileSystem.rename(files.clone(parent, child), incoming)
+    const { stores, logger } = this.#deps
+    const incoming = stores.incoming(child)!
+    await stores.begin(child)
+    await stores.fileSystem.rename(stores.clone(parent, child), incoming)
     try {
-      await files.change(incoming, child, store => inherit(store, parent, child))
-      await files.install(incoming, files.path(child))
+      await stores.change(incoming, child, store => inherit(store, parent, child))
+      await stores.install(incoming, stores.path(child))
       return true
     } catch (err) {
       if (!(err instanceof WrongClone || err instanceof FatalError || isDamage(err))) throw err
       logger.warn({ err, partition: child }, 'the clone for a split is not usable; another replica is copied instead')
       return false
     } finally {
-      await files.deleteStore(incoming)
+      await stores.deleteStore(incoming)
     }
   }
 }

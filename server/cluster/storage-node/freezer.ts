@@ -5,9 +5,9 @@ import { withTimeout } from '../../base/timeout.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { Position } from '../../ports/log/log.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
-export type FreezerDeps = { files: PartitionFiles; clock: Clock; replica(partition: string): Replica | undefined }
+export type FreezerDeps = { stores: PartitionStores; clock: Clock; replica(partition: string): Replica | undefined }
 
 const CATCHING_UP = { pauseMs: 10, limitMs: 2000 }
 /** A copy waits for a flush, which can outlast a call. Its result is kept this long for the next call. */
@@ -36,20 +36,20 @@ export class Freezer {
   }
 
   async #copy(partition: string, start: Position, path: string): Promise<Position> {
-    const { files, clock } = this.#deps
+    const { stores, clock } = this.#deps
     const replica = this.#deps.replica(partition)
     if (!replica || !(await poll(clock, CATCHING_UP, () => replica.progress.applied >= start)))
       throw new NotLeading(`no replica of ${partition} has reached entry ${start} here`)
     // Without hard links, the copy would take as long as reading the rows, and as much space as the replica.
-    if (files.room === 0 || files.lacksHardLinks) throw new NotLeading('the disk has no room for a frozen copy')
-    const unfinished = files.outgoing(partition)
+    if (stores.room === 0 || stores.lacksHardLinks) throw new NotLeading('the disk has no room for a frozen copy')
+    const unfinished = stores.outgoing(partition)
     try {
       await replica.copyTo(unfinished)
-      await files.deleteStore(path)
-      await files.install(unfinished, path)
+      await stores.deleteStore(path)
+      await stores.install(unfinished, path)
       return replica.progress.applied
     } finally {
-      await files.fileSystem.remove(unfinished)
+      await stores.fileSystem.remove(unfinished)
     }
   }
 }

@@ -35,13 +35,13 @@ import { FollowerProgress, GRACE, type Grace } from './follower-progress.ts'
 import { Forks } from './forks.ts'
 import { FormatUpgrade } from './format-upgrade.ts'
 import type { HostedPartition } from './hosted-partition.ts'
-import { IdleFiles, type IdleLimits } from './idle-files.ts'
+import { type IdleLimits, IdleStores } from './idle-stores.ts'
 import { logEndRecorder } from './log-end-recorder.ts'
 import { isDivergence } from './log-history.ts'
 import { logWatch } from './log-watch.ts'
 import { failureOf } from './open-replica.ts'
 import { removeOrphans } from './orphan-cleanup.ts'
-import { PartitionFiles } from './partition-files.ts'
+import { PartitionStores } from './partition-stores.ts'
 import { reencryptionJobs } from './reencryption.ts'
 import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf, standingOf } from './replica-report.ts'
@@ -55,25 +55,25 @@ import { Turns } from './turns.ts'
 
 const CONCURRENT_TRANSFERS = 2
 const DISK_USAGE_MS = 2000
-/** A node with many open files measures them less often. */
-const USAGE_MS_PER_FILE = 20
+/** A node with many open stores measures them less often. */
+const USAGE_MS_PER_STORE = 20
 
 type OwnDeps =
   | 'scheduler'
-  | 'files'
+  | 'stores'
   | 'followers'
   | 'disk'
   | 'copies'
   | 'forks'
   | 'conversion'
   | 'turns'
-  | 'idleFiles'
+  | 'idleStores'
   | 'newFormat'
   | 'partitionCount'
   | 'reportFailure'
 
 export type HostDeps = Omit<HostedDeps, OwnDeps> & {
-  /** The folder for partition files. Undefined keeps them in memory. */
+  /** The folder for stores. Undefined keeps them in memory. */
   folder: string | undefined
   fileSystem?: FileSystem
   /** Without it, the node keeps no detached stores. */
@@ -87,7 +87,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   scrubbing?: ScrubSettings
   /** The newest format that this node reads. Only tests override it. */
   maxFormat?: number
-  /** Returns the newest format that each live node reads. Without it, files keep their format. */
+  /** Returns the newest format that each live node reads. Without it, stores keep their format. */
   formats?: () => ReadonlyMap<string, number>
   /** Returns the age of the partition's oldest unpublished change, if changes are published. */
   publishLag?(partition: string): number | undefined
@@ -105,14 +105,14 @@ export class PartitionHost {
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
   readonly conversion: Conversion
-  /** Measures files and free space in the background, so that `report` needs no disk access. */
+  /** Measures stores and free space in the background, so that `report` needs no disk access. */
   readonly diskUsage: Periodic
   readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
   readonly #publishLag: HostDeps['publishLag']
   readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
   readonly #hosted: Assignments
-  readonly #idleFiles: IdleFiles | undefined
+  readonly #idleStores: IdleStores | undefined
   readonly #ends: EndJournal
   readonly #load: ThreadLoad
   #unwatch: (() => void)[] = []
@@ -137,9 +137,9 @@ export class PartitionHost {
     this.#publishLag = publishLag
     this.#watchPartitions = watchPartitions
     const { node, metadata, nodeClient, clock, logs } = deps
-    const files = new PartitionFiles(folder, metadata, node, deps.engine, fileSystem, maxFormat)
+    const stores = new PartitionStores(folder, metadata, node, deps.engine, fileSystem, maxFormat)
     const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
-    const disk = new DiskHealth(folder, files.fileSystem, clock, deps.logger, {
+    const disk = new DiskHealth(folder, stores.fileSystem, clock, deps.logger, {
       failed: () => void handOverAll([...this.#hosted]),
       recovered: () => {
         for (const hosted of this.#hosted) hosted.trigger()
@@ -147,16 +147,16 @@ export class PartitionHost {
     })
     const copies = new CopyQueue(nodeClient, clock, copyRate)
     const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
-    this.conversion = new Conversion({ ...deps, files })
+    this.conversion = new Conversion({ ...deps, stores })
     // No other node ever reads a partition that is in memory.
     const newFormat = (holders: string[]) =>
       this.formatUpgrade && folder !== undefined
         ? Math.min(maxFormat, this.formatUpgrade.agreed(holders) ?? FIRST_FORMAT)
         : maxFormat
-    const onClosed = (partition: string) => files.measure([partition])
-    const room = () => files.room
-    const idleFiles = new IdleFiles({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
-    this.#idleFiles = folder === undefined ? undefined : idleFiles
+    const onClosed = (partition: string) => stores.measure([partition])
+    const room = () => stores.room
+    const idleStores = new IdleStores({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
+    this.#idleStores = folder === undefined ? undefined : idleStores
     this.#ends = new EndJournal(clock)
     this.#load = new ThreadLoad(clock)
     this.scheduler = new Scheduler(deps)
@@ -165,29 +165,29 @@ export class PartitionHost {
       maxFormat,
       conversion: this.conversion,
       newFormat,
-      files,
+      stores,
       followers,
       disk,
       copies,
-      forks: new Forks({ ...deps, files }),
-      resources: () => ({ busy: this.#load.busy, volumeBytes: files.volumeBytes }),
-      idleFiles,
+      forks: new Forks({ ...deps, stores }),
+      resources: () => ({ busy: this.#load.busy, volumeBytes: stores.volumeBytes }),
+      idleStores,
     }
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
-    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, files)
-    this.#detached = detached && new DetachedHost({ ...deps, ...detached, files, replica: id => this.replica(id) })
+    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores)
+    this.#detached = detached && new DetachedHost({ ...deps, ...detached, stores, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
-    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureFiles())
+    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureStores())
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
     for (const job of shrinkerJobs({ ...this.#deps, level: () => this.space.diskLevel })) this.addJob(job)
     const isCopied = (partition: string) => this.#hosted.get(partition)?.isCopied === true
     if (deps.encryption?.isEnabled)
-      for (const job of reencryptionJobs({ ...deps.encryption.settings, logs, files, isCopied })) this.addJob(job)
+      for (const job of reencryptionJobs({ ...deps.encryption.settings, logs, stores, isCopied })) this.addJob(job)
     const digest = (partition: string, question: DigestQuestion) => this.digest(partition, question)
     this.scrubber = new Scrubber({ ...deps, digest, hosted: id => this.#hosted.get(id) }, scrubbing)
     if (scrubbing.rate > 0) this.addJob(this.scrubber)
@@ -210,7 +210,7 @@ export class PartitionHost {
     const { metadata, leaseKeeper } = this.#deps
     const own = this.#deps.childNumber ? [] : await removeOrphans(this.#deps)
     // This task already runs while the partitions are being opened.
-    this.#idleFiles?.start()
+    this.#idleStores?.start()
     // Leader keys are watched first, because a partition reads its key once and then relies on the watch.
     this.#unwatch = [
       leaseKeeper.watch(lease => this.#leaseChanged(lease !== undefined)),
@@ -261,14 +261,14 @@ export class PartitionHost {
     return this.#ends.answer(this.#hosted, since)
   }
 
-  /** Returns the replicas that have stopped because their file or log is damaged. */
+  /** Returns the replicas that have stopped because their store or log is damaged. */
   stopped(): { partition: string; reason: string }[] {
     return [...this.#hosted].flatMap(({ id, stoppedBy }) =>
       stoppedBy ? { partition: id, reason: stoppedBy.message } : [],
     )
   }
 
-  /** Whether a file may lack applied entries although it has been closed without an error (INV-R9). */
+  /** Whether a store may lack applied entries although it has been closed without an error (INV-R9). */
   get hasUnsavedEntries(): boolean {
     return [...this.#hosted].some(({ log, replica }) => log.hasRolledBack || replica?.damage !== undefined)
   }
@@ -302,8 +302,8 @@ export class PartitionHost {
 
   /** Returns the state of all replicas for the controller. */
   report(): ReplicaReport[] {
-    const { files, logs } = this.#deps
-    const { room } = files
+    const { stores, logs } = this.#deps
+    const { room } = stores
     const { busy } = this.#load
     const tasks = Map.groupBy(this.scheduler.reports(), ({ partition }) => partition)
     return [...this.#hosted].map(hosted => {
@@ -311,7 +311,7 @@ export class PartitionHost {
       const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
       const conversion = this.conversion.report(hosted.id)
-      const report = reportOf(hosted, files, {
+      const report = reportOf(hosted, stores, {
         room,
         busy,
         doubt,
@@ -327,7 +327,7 @@ export class PartitionHost {
   snapshot(partition: string, format: number): AsyncIterable<Uint8Array> {
     if (format < ROCKSDB_FORMAT)
       throw new Error(
-        `${this.#deps.node} has converted its files, so a node must run version 0.4 or later to copy them`,
+        `${this.#deps.node} has converted its stores, so a node must run version 0.4 or later to copy them`,
       )
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
@@ -339,7 +339,7 @@ export class PartitionHost {
     try {
       // The leader learns here that the receiver will need the log after the copy.
       if (replica.leader) await this.#deps.followers.ask(hosted.id)
-      yield* sendSnapshot(replica, this.#deps.files)
+      yield* sendSnapshot(replica, this.#deps.stores)
     } finally {
       hosted.outgoingCopies -= 1
     }
@@ -386,7 +386,7 @@ export class PartitionHost {
     return this.#hosted.get(partition)?.arrival.finished
   }
 
-  /** Returns the applied position of each partition, which is 0 while its file is closed. */
+  /** Returns the applied position of each partition, which is 0 while its store is closed. */
   positions(): [partition: string, position: Position][] {
     return [...this.#hosted].map(({ id, replica }) => [id, replica?.progress.applied ?? 0])
   }
@@ -410,16 +410,16 @@ export class PartitionHost {
   async close(): Promise<void> {
     for (const unwatch of this.#unwatch) unwatch()
     this.#deps.disk.stop()
-    this.#idleFiles?.stop()
+    this.#idleStores?.stop()
     await this.#hosted.close()
   }
 
-  /** The file of an idle replica was measured when it was closed. */
-  async #measureFiles(): Promise<void> {
+  /** The store of an idle replica was measured when it was closed. */
+  async #measureStores(): Promise<void> {
     const open: string[] = []
     for (const { id, replica } of this.#hosted) if (!replica?.suspension.isSuspended) open.push(id)
-    await this.#deps.files.measure(open)
-    this.diskUsage.runAfter(Math.max(DISK_USAGE_MS, open.length * USAGE_MS_PER_FILE))
+    await this.#deps.stores.measure(open)
+    this.diskUsage.runAfter(Math.max(DISK_USAGE_MS, open.length * USAGE_MS_PER_STORE))
   }
 
   /** Logs a failure, unless `start` is going to throw it. */

@@ -42,7 +42,7 @@ export class HostedPartition {
   readonly id: string
   readonly log: LogState
   readonly arrival = new IncomingTransfer()
-  /** The number of copies of the file that are being sent to other nodes. */
+  /** The number of copies of the store that are being sent to other nodes. */
   outgoingCopies = 0
   readonly #deps: HostedDeps
   readonly #leadership: Leadership
@@ -92,7 +92,7 @@ export class HostedPartition {
     return this.replica?.leader
   }
 
-  /** Whether the file or log is damaged, or the two disagree. `failure` has the details. */
+  /** Whether the store or log is damaged, or the two disagree. `failure` has the details. */
   get isStopped(): boolean {
     return isStopped(this.#state)
   }
@@ -141,7 +141,7 @@ export class HostedPartition {
     return this.#record.tableId
   }
 
-  /** The nodes that have the partition's file or are copying it. */
+  /** The nodes that have the partition's store or are copying it. */
   get holders(): string[] {
     return holdersOf(this.#record)
   }
@@ -271,7 +271,7 @@ export class HostedPartition {
       const { replica } = this
       if (replica?.leader) await this.#leadership.stepDownForMove(replica, replica.leader)
     })
-    // The key is released first, so that another node takes over if closing or opening the file is slow.
+    // The key is released first, so that another node takes over if closing or opening the store is slow.
     const { lease } = leaseKeeper
     if (lease) await this.#leadership.releaseToOwnNode(lease)
     await this.close().catch(err => logger.warn({ err, partition: this.id }, 'a replica was not closed cleanly'))
@@ -297,7 +297,7 @@ export class HostedPartition {
     void this.#tasks.add(() => this.#fail(error))
   }
 
-  /** Handles an error within a task. Damage of the file explains whatever else went wrong. */
+  /** Handles an error within a task. Damage of the store explains whatever else went wrong. */
   #fail(thrown: Error): Promise<void> {
     if (thrown === this.#leaving.signal.reason) return this.#step({ kind: 'cancelled' })
     return this.#step({ kind: 'failed', failure: classify(this.replica?.damage ?? thrown) })
@@ -378,8 +378,8 @@ export class HostedPartition {
         return this.#deps.logger[action.level]({ err: action.error, partition: this.id }, action.message)
       case 'open':
         return this.#open()
-      case 'close-file':
-        return this.#closeFile(action.replica)
+      case 'close-store':
+        return this.#closeStore(action.replica)
       case 'close-unsynced':
         return this.#closeUnsynced(action.replica)
       case 'discard':
@@ -407,7 +407,7 @@ export class HostedPartition {
   }
 
   async #open(): Promise<void> {
-    const room = this.#deps.idleFiles.makeRoom()
+    const room = this.#deps.idleStores.makeRoom()
     if (room) await room
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal).catch(error => {
       if (!(error instanceof AwaitsClone)) throw error
@@ -419,17 +419,17 @@ export class HostedPartition {
     await this.#step({ kind: 'opened', replica })
   }
 
-  async #closeFile(replica: Replica): Promise<void> {
+  async #closeStore(replica: Replica): Promise<void> {
     await this.#discard(replica, 'it is rebuilt')
-    await this.#step({ kind: 'file-closed' })
+    await this.#step({ kind: 'store-closed' })
   }
 
   async #closeUnsynced(replica: Replica): Promise<void> {
-    await replica.close('its file could not be synced').finally(() => this.#step({ kind: 'file-closed' }))
+    await replica.close('its store could not be synced').finally(() => this.#step({ kind: 'store-closed' }))
     await this.#step({ kind: 'reopen' })
   }
 
-  /** Closes a replica whose file is about to be opened again or replaced. */
+  /** Closes a replica whose store is about to be opened again or replaced. */
   async #discard(replica: Replica, reason: string): Promise<void> {
     await replica.close(reason).catch(err => {
       this.log.rolledBack()
@@ -442,7 +442,7 @@ export class HostedPartition {
     await this.#step({ kind: 'log-sought' })
   }
 
-  /** Tries to rebuild a stopped replica from the leader's file. */
+  /** Tries to rebuild a stopped replica from the leader's store. */
   async #repair({ kind, error }: Failure, lease: Lease): Promise<void> {
     const { replica } = this
     const mayHalt = kind === 'diverged' && this.#deps.logs.isShared
@@ -453,7 +453,7 @@ export class HostedPartition {
     const holder = await this.#leadership.key.holder(lease)
     if (holder.kind === 'own') await this.#leadership.giveUp()
     if (holder.kind !== 'other') return
-    if (replica) await this.#closeFile(replica)
+    if (replica) await this.#closeStore(replica)
     const isRepaired = await repair(this.id, holder.node, error, this.#deps, this.#leaving.signal)
     if (isRepaired) await this.#step({ kind: 'repaired' })
   }

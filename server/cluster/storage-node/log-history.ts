@@ -42,7 +42,7 @@ export async function examineShortLog(replica: Replica, holder: Holder, deps: Ho
   await replica.log.verify()
   if (!replica.log.isShort) return
   replica.stepDown('the log has lost entries')
-  // Entries that the file no longer keeps cannot be compared. But no rightful leader is that far behind.
+  // Entries that the store no longer keeps cannot be compared. But no rightful leader is that far behind.
   if (holder.kind !== 'other' || !holder.isServing || replica.log.isRestorable) return
   const [leader] = await standingsOf(replica.partition, [holder.node], deps)
   if (leader && leader.applied <= replica.log.end)
@@ -55,9 +55,9 @@ export async function haltUnlessConfirmed(
   replica: Replica | undefined,
   deps: HostedDeps,
 ): Promise<boolean> {
-  const { node, files, metadata, logger } = deps
+  const { node, stores, metadata, logger } = deps
   const { id } = record
-  const applied = replica?.log.applied ?? (await files.applied(id))
+  const applied = replica?.log.applied ?? (await stores.applied(id))
   if (applied.position === 0 || (await isConfirmed(record, applied, deps))) return false
   const key = partitionKey(id)
   const entry = await metadata.get(key)
@@ -69,7 +69,7 @@ export async function haltUnlessConfirmed(
   if (await metadata.commit({ guards: [{ key, version: entry.version }], puts }))
     logger.error(
       { partition: id },
-      `a partition is halted and keeps all files, because ${halted}; run \`tavola recover\``,
+      `a partition is halted and keeps all stores, because ${halted}; run \`tavola recover\``,
     )
   return true
 }

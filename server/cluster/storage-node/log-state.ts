@@ -1,4 +1,4 @@
-/** What a hosted partition knows about its log. It outlasts the closing and reopening of the replica's file. */
+/** What a hosted partition knows about its log. It outlasts the closing and reopening of the replica's store. */
 
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { Position } from '../../ports/log/log.ts'
@@ -15,7 +15,7 @@ type LogStateDeps = Pick<HostedDeps, 'clock' | 'partitionCount' | 'hasCrashed'>
 
 export class LogState {
   readonly #deps: LogStateDeps
-  /** The record with which the file is opened. */
+  /** The record with which the store is opened. */
   #record: PartitionRecord
   /** The monotonic time until which recovery holds the replica. */
   #heldUntil: number | undefined
@@ -40,7 +40,7 @@ export class LogState {
     return Math.max(FIND_LOG_MS, this.#deps.partitionCount() * FIND_LOG_MS_PER_PARTITION)
   }
 
-  /** Whether the file must be opened again, because the partition has got a new log or has been halted. */
+  /** Whether the store must be opened again, because the partition has got a new log or has been halted. */
   differsFrom(record: PartitionRecord): boolean {
     return this.name !== logOf(record) || this.#record.halted !== record.halted
   }
@@ -58,7 +58,7 @@ export class LogState {
     this.#opened = { replica, position: replica.progress.applied }
   }
 
-  /** Notes that the file was closed without its last entries. */
+  /** Notes that the store was closed without its last entries. */
   rolledBack(): void {
     this.#hadRolledBack = true
   }
@@ -80,7 +80,7 @@ export class LogState {
     return this.#refusedEnd !== undefined && this.#refusedEnd === this.#opened?.replica.log.end
   }
 
-  /** Whether this process has seen the log grow. The file then has everything that it had before a crash. */
+  /** Whether this process has seen the log grow. The store then has everything that it had before a crash. */
   get hasAdvanced(): boolean {
     return (
       this.#hadAdvanced || (this.#opened !== undefined && this.#opened.replica.progress.applied > this.#opened.position)
@@ -92,7 +92,7 @@ export class LogState {
     return this.#hadRolledBack || this.#opened?.replica.hasRolledBack === true
   }
 
-  /** Whether the file may lack entries that it had applied, and that were acknowledged. */
+  /** Whether the store may lack entries that it had applied, and that were acknowledged. */
   get mayLackEntries(): boolean {
     return this.hasRolledBack || (!this.hasAdvanced && this.#deps.hasCrashed?.() === true)
   }

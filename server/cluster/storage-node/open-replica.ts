@@ -1,4 +1,4 @@
-/** Opens a node's replica from its own file, from the log, from its parent's clone, from a built store, or from a copy of another replica's file. */
+/** Opens a node's replica from its own store, from the log, from its parent's clone, from a built store, or from a copy of another replica's store. */
 
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Distance } from '../../base/network-timeouts.ts'
@@ -15,19 +15,19 @@ import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
 import { AwaitsClone, type Forks } from './forks.ts'
 import { standingsOf } from './furthest-replica.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 import { receiveSnapshot } from './snapshot-transfer.ts'
 
 export type OpenReplicaDeps = ReplicaDeps &
   Distance & {
     nodeClient: NodeClient
-    files: PartitionFiles
+    stores: PartitionStores
     followers: FollowerProgress
     copies: CopyQueue
     forks: Forks
     conversion: Conversion
     encryption?: TableKeys
-    /** Returns the format of a new file of a partition on the nodes `holders`. */
+    /** Returns the format of a new store of a partition on the nodes `holders`. */
     newFormat(holders: string[]): number
     /** Whether the partition has a known leader. */
     isLed(partition: string): boolean
@@ -37,11 +37,11 @@ export type OpenReplicaDeps = ReplicaDeps &
 const TAIL_BYTES = 64 * 1024 * 1024
 
 const NO_SOURCE =
-  'this replica needs a newer file, and no other replica can be reached to copy its file; start the other storage ' +
+  'this replica needs a newer store, and no other replica can be reached to copy its store; start the other storage ' +
   'nodes on their current volumes'
 
 /**
- * Opens a replica. A new partition starts empty; an existing one must survive in its file, its log or another replica.
+ * Opens a replica. A new partition starts empty; an existing one must survive in its store, its log or another replica.
  * Errors: AwaitsClone; FatalError if it is lost or damaged; others if the log or the other replicas are unreachable.
  */
 export async function openReplica(
@@ -58,22 +58,22 @@ export async function openReplica(
 
 async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<Replica> {
   const { id, replicas } = record
-  const { node, files, logs, followers, encryption } = deps
-  const path = files.path(id)
+  const { node, stores, logs, followers, encryption } = deps
+  const path = stores.path(id)
   const isAlone = holdersOf(record).length === 1
-  // Without the key, no file is created, copied or opened (INV-E4).
+  // Without the key, no store is created, copied or opened (INV-E4).
   const keyring = encryption && (await encryption.keyring(record.tableId))
-  // Recovery removes the mark of a file that the new log may not continue.
-  if (record.log && (await files.isForgotten(id))) {
-    const path = await files.setAside(id, deps.clock.now())
-    deps.logger.warn({ partition: id, path }, 'a file from before a recovery is replaced, and kept under this name')
+  // Recovery removes the mark of a store that the new log may not continue.
+  if (record.log && (await stores.isForgotten(id))) {
+    const path = await stores.setAside(id, deps.clock.now())
+    deps.logger.warn({ partition: id, path }, 'a store from before a recovery is replaced, and kept under this name')
   }
-  if (record.halted && (await files.isAbsent(id))) throw new LogLost(record.halted)
-  if (record.isFork && (await files.isAbsent(id))) await inherit(record, deps, signal)
-  if (record.builtBy && (await files.isAbsent(id))) await takeBuilt(record, record.builtBy, deps, signal)
-  await files.begin(id)
+  if (record.halted && (await stores.isAbsent(id))) throw new LogLost(record.halted)
+  if (record.isFork && (await stores.isAbsent(id))) await inherit(record, deps, signal)
+  if (record.builtBy && (await stores.isAbsent(id))) await takeBuilt(record, record.builtBy, deps, signal)
+  await stores.begin(id)
   if (!replicas.includes(node)) await join(record, deps, signal)
-  else if ((await files.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
+  else if ((await stores.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
     if (isAlone) throw missing(path)
     await copy(id, replicas, deps, signal)
   }
@@ -81,15 +81,15 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   const options = {
     log: record.log,
     halted: record.halted,
-    savedPosition: hasLocalLog ? await files.savedPosition(id) : 0,
-    savePosition: hasLocalLog ? (position: number) => files.savePosition(id, position) : undefined,
+    savedPosition: hasLocalLog ? await stores.savedPosition(id) : 0,
+    savePosition: hasLocalLog ? (position: number) => stores.savePosition(id, position) : undefined,
     tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
     followers: () => followers.durable(id),
     creates: deps.newFormat(holdersOf(record)),
     isLed: () => deps.isLed(id),
     clones: path === ':memory:' ? undefined : deps.forks.clonesOf(id),
     keyring:
-      keyring && (async (ofFile?: WrappedKeys) => (ofFile ? encryption!.keyring(record.tableId, ofFile) : keyring)),
+      keyring && (async (ofStore?: WrappedKeys) => (ofStore ? encryption!.keyring(record.tableId, ofStore) : keyring)),
   }
   const open = async () => {
     await deps.conversion.run(id, signal)
@@ -100,9 +100,9 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     await copy(id, replicas, deps, signal)
     return open()
   })
-  await files.mark(id, replica.space.bytes).catch(async error => {
-    // The retry opens the file again and would find it in use.
-    await replica.close('its file could not be marked as made')
+  await stores.mark(id, replica.space.bytes).catch(async error => {
+    // The retry opens the store again and would find it in use.
+    await replica.close('its store could not be marked as made')
     throw error
   })
   return replica
@@ -111,15 +111,15 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
 /** INV-G4: the log of a split's child lacks the inherited rows, so its store is never created empty. */
 async function inherit(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
   const { id, replicas, schema } = record
-  const { files, forks, logs } = deps
+  const { stores, forks, logs } = deps
   if (!(await forks.inherit(record))) {
     const isAlone = holdersOf(record).length === 1
     // The controller gives up a split whose children get no store.
     if (schema?.filling && (isAlone || !(await sourceOf(id, replicas, deps)))) throw new AwaitsClone()
-    await files.begin(id)
+    await stores.begin(id)
     // This reports a lost log, which a recovery must know of.
     await logs.open(logOf(record), 0)
-    if (isAlone) throw missing(files.path(id))
+    if (isAlone) throw missing(stores.path(id))
     await copy(id, replicas, deps, signal)
   }
   forks.forget(id)
@@ -133,36 +133,36 @@ async function takeBuilt(
   signal: AbortSignal,
 ): Promise<void> {
   const { id, replicas } = record
-  const { files, logs } = deps
-  const built = files.detached(id, attempt, 'built')
-  await files.begin(id)
-  if (await files.fileSystem.exists(built)) return files.install(built, files.path(id))
+  const { stores, logs } = deps
+  const built = stores.detached(id, attempt, 'built')
+  await stores.begin(id)
+  if (await stores.fileSystem.exists(built)) return stores.install(built, stores.path(id))
   // This also reports a lost log, which a recovery must know of.
-  const isNew = (await logs.open(logOf(record), 0)).end() === 0 && !(await files.isMissing(id))
+  const isNew = (await logs.open(logOf(record), 0)).end() === 0 && !(await stores.isMissing(id))
   if (isNew && !(await sourceOf(id, replicas, deps))) throw new AwaitsClone()
-  if (holdersOf(record).length === 1) throw missing(files.path(id))
-  await copy(id, replicas, deps, signal, (await files.isMissing(id)) ? 'warn' : 'info')
+  if (holdersOf(record).length === 1) throw missing(stores.path(id))
+  await copy(id, replicas, deps, signal, (await stores.isMissing(id)) ? 'warn' : 'info')
 }
 
 function missing(path: string): FatalError {
-  return new FatalError(`The partition file ${path} is missing. Restore the data folder from a backup.`)
+  return new FatalError(`The store ${path} is missing. Restore the data folder from a backup.`)
 }
 
 async function sourceOf(partition: string, replicas: string[], deps: OpenReplicaDeps): Promise<string | undefined> {
   return (await standingsOf(partition, replicas, deps)).find(({ isStopped }) => !isStopped)?.node
 }
 
-/** A joining replica copies a file, which is less work than replaying the whole log. */
+/** A joining replica copies a store, which is less work than replaying the whole log. */
 async function join(
   { id, replicas, log = id }: PartitionRecord,
   deps: OpenReplicaDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const { files, logs } = deps
-  if ((await files.isAbsent(id)) && (await logs.open(log, 0)).end() > 0) await copy(id, replicas, deps, signal)
+  const { stores, logs } = deps
+  if ((await stores.isAbsent(id)) && (await logs.open(log, 0)).end() > 0) await copy(id, replicas, deps, signal)
 }
 
-/** Copies the file of the furthest replica. */
+/** Copies the store of the furthest replica. */
 async function copy(
   partition: string,
   replicas: string[],
@@ -170,12 +170,12 @@ async function copy(
   signal: AbortSignal,
   level: 'info' | 'warn' = 'warn',
 ): Promise<void> {
-  const { files, copies, logger } = deps
+  const { stores, copies, logger } = deps
   await copies.turn(signal, async () => {
     const node = await sourceOf(partition, replicas, deps)
     if (!node) throw new Error(NO_SOURCE)
-    logger[level]({ partition, node }, 'this replica copies the file of another one')
-    await receiveSnapshot(partition, copies.from(node, partition, signal), files)
+    logger[level]({ partition, node }, 'this replica copies the store of another one')
+    await receiveSnapshot(partition, copies.from(node, partition, signal), stores)
   })
 }
 

@@ -1,7 +1,7 @@
 /**
- * Removes the files and logs of partitions that a node no longer holds.
+ * Removes the stores and logs of partitions that a node no longer holds.
  *
- * INV-H2  A file or a shared log is deleted only if the metadata records that it was created and no longer has the
+ * INV-H2  A store or a shared log is deleted only if the metadata records that it was created and no longer has the
  * partition. Metadata that was lost, restored from an old backup or belongs to another cluster deletes nothing.
  */
 
@@ -11,22 +11,22 @@ import type { LogStore } from '../../ports/log/log.ts'
 import { LOG_ENDS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { holdersOf, isRenewedLog, type PartitionRecord, parsePartition } from '../state/records.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
-type RemovalDeps = { logs: LogStore; files: PartitionFiles; metadata: Metadata; logger: Logger }
+type RemovalDeps = { logs: LogStore; stores: PartitionStores; metadata: Metadata; logger: Logger }
 export type OrphanCleanupDeps = RemovalDeps & { node: string }
 
 const FORGOTTEN =
-  'etcd does not know that this node ever had these partitions: their files are left as they are. Recovery has replaced them, or this is not the right etcd.'
+  'etcd does not know that this node ever had these partitions: their stores are left as they are. Recovery has replaced them, or this is not the right etcd.'
 
-/** Deletes the replica's file, and with `isGone` the log too. Errors: those of the metadata, the log and the disk. */
+/** Deletes the replica's store, and with `isGone` the log too. Errors: those of the metadata, the log and the disk. */
 export async function removePartition(
   id: string,
   replica: Replica | undefined,
   isGone: boolean,
-  { logs, files, metadata, logger }: RemovalDeps,
+  { logs, stores, metadata, logger }: RemovalDeps,
 ): Promise<void> {
-  if (await files.isForgotten(id)) {
+  if (await stores.isForgotten(id)) {
     await replica?.close('it is forgotten')
     logger.error({ partitions: [id] }, FORGOTTEN)
     return
@@ -34,7 +34,7 @@ export async function removePartition(
   await (replica?.drop(isGone) ?? (isGone && logs.drop(id)))
   if (isGone) for (const name of renewedLogs(logs, id)) await logs.drop(name)
   if (isGone && logs.isShared) await metadata.commit({ guards: [], deletes: [LOG_ENDS + id] })
-  await files.unmark(id)
+  await stores.unmark(id)
 }
 
 /** Returns the logs that recovery has created for a partition. */
@@ -50,11 +50,11 @@ export async function removeOrphans({
   node,
   metadata,
   logs,
-  files,
+  stores,
   logger,
 }: OrphanCleanupDeps): Promise<PartitionRecord[]> {
   // These are listed before the records, so that a partition created in between is not taken for an orphan.
-  const kept = logs.isShared ? await files.made() : logs.partitions()
+  const kept = logs.isShared ? await stores.made() : logs.partitions()
   const ends = logs.isShared ? await metadata.list(LOG_ENDS) : []
   const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
   const known = new Set(records.map(({ id }) => id))
@@ -63,7 +63,7 @@ export async function removeOrphans({
   for (const { key } of ends)
     if (!known.has(key.slice(LOG_ENDS.length))) await metadata.commit({ guards: [], deletes: [key] })
   const own = records.filter(record => holdersOf(record).includes(node))
-  const forgotten = await files.removeOrphans(new Set(own.map(({ id }) => id)))
+  const forgotten = await stores.removeOrphans(new Set(own.map(({ id }) => id)))
   if (forgotten.length > 0) logger.error({ partitions: forgotten }, FORGOTTEN)
   return own
 }

@@ -7,8 +7,8 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../ports/log/log.ts'
 import { NotConverted } from './conversion.ts'
 import { isDivergence } from './log-history.ts'
-import { NoRoom } from './partition-files.ts'
 import type { Failure } from './partition-states.ts'
+import { NoRoom } from './partition-stores.ts'
 import { isFinal } from './scrub/rebuild.ts'
 
 export function classify(error: Error): Failure {
@@ -22,6 +22,6 @@ function kindOf(error: Error): Failure['kind'] {
   if (error instanceof PositionConflict) return 'fenced'
   if (error instanceof LeaderError) return 'not-leading'
   if (error instanceof KeyUnavailable) return 'no-key'
-  if (error instanceof NoRoom || error instanceof NotConverted) return 'no-file'
+  if (error instanceof NoRoom || error instanceof NotConverted) return 'no-store'
   return 'other'
 }

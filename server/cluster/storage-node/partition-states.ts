@@ -15,35 +15,35 @@ export type Ownership =
   | 'leaving'
   /** It is leaving, and its removal is queued. That is retried until `closed`, so nothing may wait behind it. */
   | 'dropping'
-  /** The replica has moved away or its table is gone. Its file is being removed. */
+  /** The replica has moved away or its table is gone. Its store is being removed. */
   | 'dropped'
-  /** A file that is still there stays for the next start, or for another process of the node. */
+  /** A store that is still there stays for the next start, or for another process of the node. */
   | 'closed'
 
 /** The state of the replica. `failure` is the current problem, which the controller is told. */
 export type Condition =
-  /** The next reconciliation opens the file. */
+  /** The next reconciliation opens the store. */
   | { kind: 'unopened'; failure?: Failure }
   /** The child of a split has no store yet. The next reconciliation looks for its parent's clone again. */
   | { kind: 'unborn'; failure?: undefined }
-  /** A task opens, creates or copies the file. */
+  /** A task opens, creates or copies the store. */
   | { kind: 'opening'; failure?: Failure }
   /** It leads or follows, as the leader key says. */
   | { kind: 'open'; replica: Replica; failure?: Failure }
   /**
-   * The file or log is damaged, or the two disagree. It serves nothing, but still reports its position, because it may
+   * The store or log is damaged, or the two disagree. It serves nothing, but still reports its position, because it may
    * hold the only copy of some entries.
    */
   | { kind: 'stopped'; replica: Replica; failure: Failure }
-  /** It is stopped and its file is closed. The file is replaced with the leader's if that loses no data. */
+  /** It is stopped and its store is closed. The store is replaced with the leader's if that loses no data. */
   | { kind: 'rebuilding'; failure: Failure }
 
 export type Failure = {
   kind: FailureKind
   error: Error
-  /** The cause lies in the file or log, so that retrying cannot help. */
+  /** The cause lies in the store or log, so that retrying cannot help. */
   isFinal: boolean
-  /** The disk is full or refuses writes, which says nothing about this file. */
+  /** The disk is full or refuses writes, which says nothing about this store. */
   isOfDisk: boolean
 }
 
@@ -59,7 +59,7 @@ type FailureKind =
   /** The table's data key is unavailable. */
   | 'no-key'
   /** The file cannot be copied or converted. */
-  | 'no-file'
+  | 'no-store'
   | 'other'
 
 /** What holds outside the machine at the moment of an event. */
@@ -72,17 +72,17 @@ export type Facts = {
   isBeingDeleted: boolean
   /** The table's key is inaccessible to the whole cluster. */
   isKeyInaccessible: boolean
-  /** The open file has lost what was written since its last sync. */
+  /** The open store has lost what was written since its last sync. */
   hasFailedSync: boolean
-  /** A copy of the file is being sent to another node. */
+  /** A copy of the store is being sent to another node. */
   isBeingCopied: boolean
   log: {
-    /** The record names a new log, or has been halted, since the file was opened. */
+    /** The record names a new log, or has been halted, since the store was opened. */
     hasChanged: boolean
     /** A recovery keeps the replica out of elections. */
     isHeld: boolean
     isMissing: boolean
-    /** The file was opened without its log. */
+    /** The store was opened without its log. */
     isDetached: boolean
     /** The log lacks entries that may not be restored. */
     isRefused: boolean
@@ -97,7 +97,7 @@ export type Notice =
   | { kind: 'close' }
   | { kind: 'lease-lost' }
   | { kind: 'hold' }
-  /** A leader has stepped down because it could not append or apply. A damaged file reports its own failure. */
+  /** A leader has stepped down because it could not append or apply. A damaged store reports its own failure. */
   | { kind: 'leader-failed'; failure: Failure; isDamaged: boolean }
 
 /** These events begin a task, or report the outcome of one of its actions. Tasks run one at a time. */
@@ -109,8 +109,8 @@ export type Step =
   | { kind: 'cancelled' }
   | { kind: 'opened'; replica: Replica }
   | { kind: 'no-clone' }
-  | { kind: 'file-closed' }
-  /** A file whose sync has failed was closed without an error, and can be recovered. */
+  | { kind: 'store-closed' }
+  /** A store whose sync has failed was closed without an error, and can be recovered. */
   | { kind: 'reopen' }
   | { kind: 'log-sought' }
   | { kind: 'deletion-considered'; isAllowed: boolean }
@@ -142,9 +142,9 @@ export type Effect =
 export type Work =
   /** `opened` or `no-clone` */
   | { kind: 'open' }
-  /** `file-closed` */
-  | { kind: 'close-file'; replica: Replica }
-  /** `file-closed`, and then `reopen` */
+  /** `store-closed` */
+  | { kind: 'close-store'; replica: Replica }
+  /** `store-closed`, and then `reopen` */
   | { kind: 'close-unsynced'; replica: Replica }
   /** Closes a replica that the state no longer has. */
   | { kind: 'discard'; replica: Replica }
@@ -156,7 +156,7 @@ export type Work =
   | { kind: 'consider-deletion'; replica?: Replica }
   /** `served`, if this node leads afterwards */
   | { kind: 'elect'; replica: Replica; lease: Lease }
-  /** `file-closed` and `repaired`, as far as it gets */
+  /** `store-closed` and `repaired`, as far as it gets */
   | { kind: 'repair'; failure: Failure; lease: Lease }
   | { kind: 'remove'; isGone: boolean }
 

@@ -5,11 +5,11 @@
  *     opening     opened -> open                  failed, cancelled -> unopened
  *                 no-clone -> unborn
  *     unborn      reconcile -> opening
- *     open        file-closed -> unopened         failed for good -> stopped
- *     stopped     file-closed -> rebuilding
+ *     open        store-closed -> unopened         failed for good -> stopped
+ *     stopped     store-closed -> rebuilding
  *     rebuilding  repaired -> unopened
  *
- * A final failure without an open file leads to `rebuilding`, and a new log has the file opened again in any condition.
+ * A final failure without an open store leads to `rebuilding`, and a new log has the store opened again in any condition.
  *
  * Only steps change the condition, and they come from one task at a time. A replica therefore stays the same across the
  * awaits of a task, and a step that `STEPS` does not list is a bug. Notices race with tasks and with each other, so
@@ -103,14 +103,14 @@ const STEPS: { [C in Condition as C['kind']]: Row<C> & Required<Pick<Row<C>, 'fa
     'log-sought': logSought,
     'deletion-considered': (condition, facts, { isAllowed }) => (isAllowed ? [condition] : elect(condition, facts)),
     served: ({ replica }) => [{ kind: 'open', replica }],
-    'file-closed': ({ failure }) => [{ kind: 'unopened', failure }],
+    'store-closed': ({ failure }) => [{ kind: 'unopened', failure }],
     remove,
     failed,
     cancelled: stay,
   },
   stopped: {
     reconcile: repair,
-    'file-closed': ({ failure }) => [{ kind: 'rebuilding', failure }],
+    'store-closed': ({ failure }) => [{ kind: 'rebuilding', failure }],
     remove,
     failed,
     cancelled: stay,
@@ -141,7 +141,7 @@ export function afterStep(state: State, step: Step, facts: Facts): Transition {
 /** Each reconciliation gets as far as it can now, and a later event or the timer begins again at the top. */
 function reconcile(state: State, facts: Facts, handler: Handler<Condition, Step>): Next {
   const { ownership, condition } = state
-  // While leaving, a leader waits for its transfer and no file is opened. A follower still follows.
+  // While leaving, a leader waits for its transfer and no store is opened. A follower still follows.
   const isFollower = 'replica' in condition && !facts.isLeading
   if (hasEnded(state) || (ownership !== 'hosting' && !isFollower)) return [condition]
   const [next, ...actions]: Next = facts.log.hasChanged
@@ -150,7 +150,7 @@ function reconcile(state: State, facts: Facts, handler: Handler<Condition, Step>
   return [next, CANCEL_RETRY, ...actions]
 }
 
-/** Forgets the file and what was wrong with it, so that it is opened with the record's log. */
+/** Forgets the store and what was wrong with it, so that it is opened with the record's log. */
 function startOver(condition: Condition): Action[] {
   const reset: Action = { kind: 'reset-log' }
   return 'replica' in condition ? [reset, { kind: 'discard', replica: condition.replica }] : [reset]
@@ -163,7 +163,7 @@ function openUnlessLockedOut(condition: ConditionOf<'unopened'>, facts: Facts): 
 }
 
 /** These failures stay visible to the controller during the retry, because they are likely to recur. */
-const RECURRING: Failure['kind'][] = ['no-file', 'no-key', 'log-lost']
+const RECURRING: Failure['kind'][] = ['no-store', 'no-key', 'log-lost']
 
 function open(failure: Failure | undefined): Next {
   const isRecurring = failure !== undefined && RECURRING.includes(failure.kind)
@@ -172,7 +172,7 @@ function open(failure: Failure | undefined): Next {
 
 function reconcileOpen(condition: ConditionOf<'open'>, facts: Facts): Next {
   if (!facts.hasFailedSync) return useLog(condition, facts)
-  // INV-F2: the file is recovered only when no copy has it open.
+  // INV-F2: the store is recovered only when no copy has it open.
   return [condition, facts.isBeingCopied ? retry(RETRY_MS) : { kind: 'close-unsynced', replica: condition.replica }]
 }
 
@@ -220,9 +220,9 @@ function failed(condition: Condition, facts: Facts, { failure }: { failure: Fail
       : { kind: isStopped ? 'rebuilding' : 'unopened', failure }
 
   if (kind === 'behind' && !facts.isAlone) {
-    // Opening the file again copies that of another replica.
+    // Opening the store again copies that of another replica.
     const message = 'a replica is too far behind its log: it is rebuilt'
-    const close: Action[] = replica ? [{ kind: 'close-file', replica }] : []
+    const close: Action[] = replica ? [{ kind: 'close-store', replica }] : []
     const warn: Action = { kind: 'log', level: 'warn', error, message }
     return [withFailure(wasStopped), warn, ...close, GIVE_UP, retry(RACE_RETRY_MS)]
   }

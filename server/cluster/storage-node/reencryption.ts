@@ -1,18 +1,18 @@
 /**
  * The jobs that bring this process's replicas to their tables' current data keys, one for each phase. The progress is
- * stored in each file, so they continue after a restart. ports/encryption/README.md describes the phases.
+ * stored in each store, so they continue after a restart. ports/encryption/README.md describes the phases.
  */
 
 import type { Job, StepResult } from '../../base/scheduler/job.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { EncryptionState } from '../../engine/store/encryption.ts'
 import type { LogStore } from '../../ports/log/log.ts'
-import { NoRoom, type PartitionFiles } from './partition-files.ts'
+import { NoRoom, type PartitionStores } from './partition-stores.ts'
 
 const COMMON = {
   priority: 'low',
   everyMs: 500,
-  /** It is long because an attempt may copy a whole file. */
+  /** It is long because an attempt may copy a whole store. */
   retryMs: 15_000,
   warning: 'background encryption was interrupted; retrying',
 } as const
@@ -21,7 +21,7 @@ const DONE: StepResult = { more: false }
 
 export type ReencryptionDeps = {
   logs: LogStore
-  files: PartitionFiles
+  stores: PartitionStores
   /** Whether the partition's files are being copied to another node, or cloned for a split. */
   isCopied(partition: string): boolean
   bytesPerSecond: number
@@ -48,7 +48,7 @@ function rowsJob({ bytesPerSecond }: ReencryptionDeps): Job<Replica> {
 }
 
 /** A copy for another node keeps the old files until it ends, so the phase may end long after its compaction. */
-function fileJobs({ files, isCopied }: ReencryptionDeps): Job<Replica>[] {
+function fileJobs({ stores, isCopied }: ReencryptionDeps): Job<Replica>[] {
   const compacted = new WeakSet<EncryptionState>()
   const isInPhase = ({ encryption }: Replica) => encryption.state?.phase === 'file' && !encryption.hasNewKey
   const mayEnd = (replica: Replica) =>
@@ -65,10 +65,10 @@ function fileJobs({ files, isCopied }: ReencryptionDeps): Job<Replica>[] {
     isDue: replica => isInPhase(replica) && !replica.space.hasDeadRows && !compacted.has(replica.encryption.state!),
     async step(replica) {
       const state = replica.encryption.state!
-      if (!(await files.hasRoomFor(replica.space.bytes)))
-        throw new NoRoom('the disk has too little room for a new copy of a partition file')
-      // The files that were kept for inspection have the old rows too.
-      await files.deleteStopped(replica.partition)
+      if (!(await stores.hasRoomFor(replica.space.bytes)))
+        throw new NoRoom('the disk has too little room for a new copy of a store')
+      // The stores that were kept for inspection have the old rows too.
+      await stores.deleteStopped(replica.partition)
       await replica.encryption.rewriteFiles()
       compacted.add(state)
       return end(replica)

@@ -3,12 +3,12 @@
 import type { LogStore } from '../../ports/log/log.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { HostedPartition } from './hosted-partition.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
 export function replicaRecovery(
   find: (partition: string) => HostedPartition | undefined,
   logs: LogStore,
-  files: PartitionFiles,
+  stores: PartitionStores,
 ): ReplicaRecovery {
   const openReplica = (partition: string) => {
     const { replica, isStopped } = find(partition) ?? {}
@@ -33,7 +33,7 @@ export function replicaRecovery(
       }
       if (isStopped) return { state: 'stopped' }
       if (hosted.isUnborn) return { state: 'empty', isNew: true }
-      return lacksLog ? { state: 'empty', isNew: !(await files.isMissing(partition)) } : { state: 'opening' }
+      return lacksLog ? { state: 'empty', isNew: !(await stores.isMissing(partition)) } : { state: 'opening' }
     },
 
     async renew(partition, { name, base, repair }) {

@@ -3,19 +3,19 @@ import type { Replica } from '../../engine/replica/replica.ts'
 import type { ReplicaProgress } from '../../engine/replica/replica-progress.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import type { HostedPartition } from './hosted-partition.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
 /** The fields that come from outside the hosted partition. */
 export type Known = Pick<ReplicaReport, 'room' | 'busy' | 'doubt' | 'publishLagMs' | 'logZone'>
 
 export function reportOf(
   hosted: HostedPartition,
-  files: PartitionFiles,
+  stores: PartitionStores,
   { room, busy, doubt, publishLagMs, logZone }: Known,
 ): ReplicaReport {
   const { id: partition, replica, failure } = hosted
   const { applied } = replica?.progress ?? { applied: 0 }
-  const { bytes, received } = files.sizes(partition)
+  const { bytes, received } = stores.sizes(partition)
   return {
     partition,
     state: stateOf(hosted),
@@ -25,7 +25,7 @@ export function reportOf(
     ...(received > 0 && { received }),
     ...(room !== undefined && { room }),
     ...(busy !== undefined && { busy }),
-    ...(files.lacksHardLinks && { lacksHardLinks: true }),
+    ...(stores.lacksHardLinks && { lacksHardLinks: true }),
     ...(replica?.space.hasDeadRows && { hasDeadRows: true }),
     ...(publishLagMs !== undefined && { publishLagMs }),
     ...(failure && { reason: failure.message }),

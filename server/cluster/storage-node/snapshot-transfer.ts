@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import type { FileSystem } from '../../base/filesystem.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
-import type { PartitionFiles } from './partition-files.ts'
+import type { PartitionStores } from './partition-stores.ts'
 
 const MAGIC = Buffer.from('Tavola files 6\n')
 const CHUNK_BYTES = 1024 * 1024
@@ -19,18 +19,18 @@ const NAME = /^(\w+\/)?\w[\w.-]*$/
 type FileHead = { name: string; bytes: number }
 
 /** Streams a consistent copy of the replica's files. The copy consists of hard links. Errors: those of the disk. */
-export async function* sendSnapshot(replica: Replica, files: PartitionFiles): AsyncIterable<Uint8Array> {
-  const path = files.outgoing(replica.partition)
+export async function* sendSnapshot(replica: Replica, stores: PartitionStores): AsyncIterable<Uint8Array> {
+  const path = stores.outgoing(replica.partition)
   try {
     await replica.copyTo(path)
     const hash = createHash('sha256')
-    for await (const chunk of packed(path, files.fileSystem)) {
+    for await (const chunk of packed(path, stores.fileSystem)) {
       hash.update(chunk)
       yield chunk
     }
     yield hash.digest()
   } finally {
-    await files.fileSystem.remove(path)
+    await stores.fileSystem.remove(path)
   }
 }
 
@@ -50,24 +50,24 @@ async function* packed(folder: string, fileSystem: FileSystem): AsyncIterable<Ui
 export async function receiveSnapshot(
   partition: string,
   chunks: AsyncIterable<Uint8Array>,
-  files: PartitionFiles,
-  clear = () => files.deleteStores(partition),
+  stores: PartitionStores,
+  clear = () => stores.deleteStores(partition),
 ): Promise<void> {
-  const incoming = files.incoming(partition)
+  const incoming = stores.incoming(partition)
   if (incoming === undefined)
-    throw new Error('a partition in memory cannot be rebuilt from the file of another replica')
-  const input = new ByteReader(checked(partition, chunks, files))
+    throw new Error('a partition in memory cannot be rebuilt from the store of another replica')
+  const input = new ByteReader(checked(partition, chunks, stores))
   try {
     const isSqlite = !(await input.peek(MAGIC.length)).equals(MAGIC)
-    if (isSqlite) await files.fileSystem.write(incoming, input.take(Number.POSITIVE_INFINITY))
-    else await unpack(input, incoming, files.fileSystem)
-    await (isSqlite ? files.inspectSqlite(incoming, partition) : files.inspect(incoming, partition))
+    if (isSqlite) await stores.fileSystem.write(incoming, input.take(Number.POSITIVE_INFINITY))
+    else await unpack(input, incoming, stores.fileSystem)
+    await (isSqlite ? stores.inspectSqlite(incoming, partition) : stores.inspect(incoming, partition))
     await clear()
-    await files.install(incoming, isSqlite ? files.sqlitePath(partition) : files.path(partition))
+    await stores.install(incoming, isSqlite ? stores.sqlitePath(partition) : stores.path(partition))
   } finally {
-    files.received.delete(partition)
+    stores.received.delete(partition)
     await input.close()
-    await files.deleteStore(incoming)
+    await stores.deleteStore(incoming)
   }
 }
 
@@ -127,14 +127,14 @@ class ByteReader {
 async function* checked(
   partition: string,
   chunks: AsyncIterable<Uint8Array>,
-  files: PartitionFiles,
+  stores: PartitionStores,
 ): AsyncIterable<Uint8Array> {
   const hash = createHash('sha256')
   // The last bytes are held back, because they may be the checksum.
   let held = Buffer.alloc(0)
   for await (const chunk of chunks) {
-    await files.checkRoom()
-    files.received.set(partition, files.sizes(partition).received + chunk.length)
+    await stores.checkRoom()
+    stores.received.set(partition, stores.sizes(partition).received + chunk.length)
     const all = Buffer.concat([held, chunk])
     const bytes = all.subarray(0, Math.max(0, all.length - DIGEST_BYTES))
     held = all.subarray(bytes.length)
@@ -145,5 +145,5 @@ async function* checked(
 }
 
 function damaged(): Error {
-  return new Error('the file of another replica arrived damaged, or cut short')
+  return new Error('the store of another replica arrived damaged, or cut short')
 }

@@ -51,7 +51,7 @@ export class Applier {
   onFork: (schema: PartitionSchema, before: PartitionSchema | undefined) => void = () => {}
   readonly #clock: Clock
   #isStalled = false
-  /** The last entry that a leader may have acknowledged from the log alone, after its file had failed. */
+  /** The last entry that a leader may have acknowledged from the log alone, after its store had failed. */
   #owed: Position = 0
   readonly #store: Store
   #state: AppliedState
@@ -88,12 +88,12 @@ export class Applier {
     return this.#isStalled
   }
 
-  /** Whether the file lacks entries that this replica may have acknowledged as the leader. */
+  /** Whether the store lacks entries that this replica may have acknowledged as the leader. */
   get owesEntries(): boolean {
     return this.#state.position < this.#owed
   }
 
-  /** Notes that the entries up to `position` may be acknowledged, although the file does not take them now. */
+  /** Notes that the entries up to `position` may be acknowledged, although the store does not take them now. */
   owe(position: Position): void {
     this.#owed = Math.max(this.#owed, position)
   }

@@ -173,9 +173,9 @@ export class Batches {
     return pending ? pending.image : applied
   }
 
-  /** Returns the version that the file has, if it is known without a read. */
+  /** Returns the version that the store has, if it is known without a read. */
   recentVersion(key: Buffer): Version | undefined {
-    // The file may have a pending row already, and after a failure it may have one that was never settled.
+    // The store may have a pending row already, and after a failure it may have one that was never settled.
     return this.#closed || this.#pending.get(key) ? undefined : this.#recent.get(key)
   }
 
@@ -212,7 +212,7 @@ export class Batches {
 
   /**
    * Resolves with `answer()` when the batch is applied, or at once if there is none. An answer that only `needs` its
-   * batch to be logged is also given if the file fails. Errors: NotLeading; those of `answer`.
+   * batch to be logged is also given if the store fails. Errors: NotLeading; those of `answer`.
    */
   after<T>(number: number | undefined, answer: () => T, needs: 'applied' | 'logged' = 'applied'): Promise<T> {
     const batch = number === undefined ? undefined : this.#batches.get(number)

@@ -1,4 +1,4 @@
-/** Closes the partition of a deleted table without writing to its file, which a full disk would refuse. */
+/** Closes the partition of a deleted table without writing to its store, which a full disk would refuse. */
 
 import { invariant } from '../../base/invariant.ts'
 import { chainHash } from '../../ports/log/chain.ts'
@@ -22,7 +22,7 @@ export type Closing = {
 /**
  * Appends the closing schema unless the log has it, and returns all decisions of the partition. The append fences any
  * leader (INV-L1), and later ones commit no transaction under that schema, so the list is final (INV-T3). Returns
- * undefined if this replica cannot tell. Errors: those of the log and of reading the file.
+ * undefined if this replica cannot tell. Errors: those of the log and of reading the store.
  */
 export async function closeInLog(
   store: Store,

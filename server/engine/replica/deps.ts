@@ -44,22 +44,22 @@ export type Maintain = <T>(load: (store: Store) => Promise<() => T>) => Promise<
 export type ReplicaOptions = {
   /** The name of the log, if it is not the partition's ID. */
   log?: string
-  /** Why the partition is halted. The file is then opened without its log, and serves nothing. */
+  /** Why the partition is halted. The store is then opened without its log, and serves nothing. */
   halted?: string
   /** The bytes of recent entries to keep for repairing the log. It is 0 for a local log. */
   tailBytes?: number
-  /** The format in which the file is created if it does not exist. By default, it is the newest one. */
+  /** The format in which the store is created if it does not exist. By default, it is the newest one. */
   creates?: number
-  /** Returns the position that is durable in all other replicas' files. */
+  /** Returns the position that is durable in all other replicas' stores. */
   followers?: () => Position
-  /** Records a position that is durable in the file, before the log is trimmed up to it. */
+  /** Records a position that is durable in the store, before the log is trimmed up to it. */
   savePosition?: (position: Position) => Promise<void>
-  /** The last recorded position. Without it, an empty local log would continue from wherever an outdated file ends. */
+  /** The last recorded position. Without it, an empty local log would continue from wherever an outdated store ends. */
   savedPosition?: Position
   /** Without them, the partition is split by copying its rows. */
   clones?: Clones
   /** Whether the partition has a known leader. */
   isLed?: () => boolean
-  /** Returns the table's keyring, including the keys that the file names. Errors: KeyUnavailable. */
-  keyring?: (ofFile: WrappedKeys | undefined) => Promise<Keyring>
+  /** Returns the table's keyring, including the keys that the store names. Errors: KeyUnavailable. */
+  keyring?: (ofStore: WrappedKeys | undefined) => Promise<Keyring>
 }

@@ -18,7 +18,7 @@ export class ReplicaEncryption {
     this.#maintain = maintain
   }
 
-  /** It is undefined if the file is not encrypted. */
+  /** It is undefined if the store is not encrypted. */
   get state(): EncryptionState | undefined {
     return this.#store.encryption.state
   }

@@ -33,7 +33,7 @@ export class Follower {
   #leaveRead = () => {}
   #lacksKey = false
 
-  /** `onFailure` is called once if an entry does not continue the state, or the file fails. */
+  /** `onFailure` is called once if an entry does not continue the state, or the store fails. */
   constructor(deps: FollowerDeps, onFailure: (error: Error) => void) {
     this.#deps = deps
     this.#done = this.#run(onFailure)

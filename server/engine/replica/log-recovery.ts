@@ -17,7 +17,7 @@ import type { AppliedEnd, TransferredEntry, TransferState } from './replica-prog
 
 const REPLAY_BYTES = 4 * 1024 * 1024
 
-/** The log no longer has this replica's next entry, so the replica needs a copy of another one's file. */
+/** The log no longer has this replica's next entry, so the replica needs a copy of another one's store. */
 export class Behind extends FatalError {}
 
 /** Call this after opening or refreshing the log. A cluster's log may be shorter. Errors: Behind; LogDiverged. */
@@ -25,7 +25,7 @@ export async function checkLogMatches(store: Store, log: PartitionLog, { state }
   checkStart(store, log.start(), state.position)
   if (log.end() < state.position) {
     if (store.tail) return checkBeginning(store, log)
-    throw disagreement(store, `the file has applied entry ${state.position}, the log ends at ${log.end()}`)
+    throw disagreement(store, `the store has applied entry ${state.position}, the log ends at ${log.end()}`)
   }
   const last = await entryAt(log, state.position)
   if (last && chainHash(last.bytes) !== state.chain)
@@ -35,16 +35,16 @@ export async function checkLogMatches(store: Store, log: PartitionLog, { state }
 /** Errors: Behind. */
 export function checkStart({ path, tail }: Store, start: Position, applied: Position): void {
   if (start <= applied + 1) return
-  const what = `the file has applied entry ${applied}, the log begins at ${start}`
+  const what = `the store has applied entry ${applied}, the log begins at ${start}`
   // In a cluster, this is the ordinary state of a replica that was away for long.
-  if (tail) throw new Behind(`The partition file ${path} must be replaced with a newer one: ${what}.`)
+  if (tail) throw new Behind(`The store ${path} must be replaced with a newer one: ${what}.`)
   throw new Behind(
-    `The partition file ${path} and its log disagree: ${what}. The file is outdated and lacks acknowledged writes. ` +
-      'To continue, put the current file back, or restore the whole data folder from one backup; nothing was changed.',
+    `The store ${path} and its log disagree: ${what}. The store is outdated and lacks acknowledged writes. ` +
+      'To continue, put the current store back, or restore the whole data folder from one backup; nothing was changed.',
   )
 }
 
-/** Checks that a shortened log is a prefix of the applied entries, as far as the file can still tell. */
+/** Checks that a shortened log is a prefix of the applied entries, as far as the store can still tell. */
 async function checkBeginning(store: Store, log: PartitionLog): Promise<void> {
   const end = log.end()
   const last = await entryAt(log, end)
@@ -70,7 +70,7 @@ export async function repairLog(
 ): Promise<number> {
   const lost = state.position - log.end()
   if (lost <= 0) return 0
-  const tooOld = () => new LogLost(`the log has lost entry ${log.end() + 1}, and the file does not keep it any more`)
+  const tooOld = () => new LogLost(`the log has lost entry ${log.end() + 1}, and the store does not keep it any more`)
   const { tail } = store
   if (!tail || !isRestorable(store, log)) throw tooOld()
   await approve?.()
@@ -98,7 +98,7 @@ export async function replay(store: Store, log: PartitionLog, applier: Applier, 
     }
   } catch (error) {
     if (!(error instanceof InvariantViolation)) throw error
-    const message = `The log of the partition file ${store.path} is damaged: ${error.message}.`
+    const message = `The log of the store ${store.path} is damaged: ${error.message}.`
     throw error instanceof BrokenChain ? new LogDiverged(message) : new FatalError(message)
   }
 }
@@ -179,5 +179,5 @@ async function entryAt(log: PartitionLog, position: Position): Promise<LoggedEnt
 
 function disagreement({ path, tail }: Store, what: string): LogDiverged {
   const remedy = tail ? 'Nothing was changed' : 'Restore the data folder from a backup; nothing was changed'
-  return new LogDiverged(`The partition file ${path} and its log disagree: ${what}. ${remedy}.`)
+  return new LogDiverged(`The store ${path} and its log disagree: ${what}. ${remedy}.`)
 }

@@ -1,11 +1,11 @@
-/** Opens a replica's log. If that is lost, the replica keeps serving its file. */
+/** Opens a replica's log. If that is lost, the replica keeps serving its store. */
 
 import { type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
 import { Waiters } from '../../ports/log/waiters.ts'
 import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
 import type { AppliedEnd } from './replica-progress.ts'
 
-/** Stands in for the log of a file that was opened without one. It never grows, and lets nothing be trimmed. */
+/** Stands in for the log of a store that was opened without one. It never grows, and lets nothing be trimmed. */
 export class MissingLog implements PartitionLog {
   readonly depth = 1
   readonly isSilent = true
@@ -28,14 +28,14 @@ export class MissingLog implements PartitionLog {
   read = async (): Promise<LoggedEntry[]> => []
   wait = (after: Position, signal?: AbortSignal) => this.#waiters.wait(after, 0, signal)
 
-  /** Resolves if the real log is back. The file must then be opened again. */
+  /** Resolves if the real log is back. The store must then be opened again. */
   async refresh(): Promise<void> {
     await this.#find()
     this.isMissing = false
   }
 }
 
-/** Returns a stand-in if the log is lost and the file has entries to serve. Errors: LogLost; LogUnavailable. */
+/** Returns a stand-in if the log is lost and the store has entries to serve. Errors: LogLost; LogUnavailable. */
 export async function openLog(
   partition: string,
   { position: applied, chain }: AppliedEnd,

@@ -6,7 +6,7 @@ import type { ReplicaProgress, TransferState } from './replica-progress.ts'
 export interface NodeClient {
   /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */
   standings(node: string, partitions: string[]): Promise<Map<string, ReplicaProgress>>
-  /** Streams a consistent copy of the node's partition file, followed by its SHA-256. */
+  /** Streams a consistent copy of the node's store, followed by its SHA-256. */
   snapshot(node: string, partition: string): AsyncIterable<Uint8Array>
   /** Returns the hash of an entry that the node has applied, if it still knows it. */
   chain(node: string, partition: string, position: Position): Promise<string | undefined>

@@ -140,7 +140,7 @@ export class AppendPipeline {
   break(error: Error): void {
     if (this.#broken) return
     if (isDiskFailure(error) || isDamage(error) || isStalled(error)) {
-      // If the log is lost before the file has caught up, recovery must not count this replica as complete.
+      // If the log is lost before the store has caught up, recovery must not count this replica as complete.
       this.#applier.owe(this.#tail)
       void settleByLog(this.#inFlight.splice(0), error)
     }
@@ -149,7 +149,7 @@ export class AppendPipeline {
   }
 }
 
-/** When only the file has failed, the log still decides the outcome of each proposal. */
+/** When only the store has failed, the log still decides the outcome of each proposal. */
 async function settleByLog(proposals: Proposal[], { message }: Error): Promise<void> {
   let isLogged = true
   for (const proposal of proposals) {

@@ -1,4 +1,4 @@
-/** How a replica's log relates to the entries in its file. */
+/** How a replica's log relates to the entries in its store. */
 
 import type { Logger } from '../../base/logger.ts'
 import { LogUnavailable, type PartitionLog, type Position } from '../../ports/log/log.ts'
@@ -38,7 +38,7 @@ export class ReplicaLog {
     return this.#log.isMissing === true
   }
 
-  /** Whether the file was opened without its log. */
+  /** Whether the store was opened without its log. */
   get isDetached(): boolean {
     return this.#log instanceof MissingLog
   }
@@ -48,7 +48,7 @@ export class ReplicaLog {
     return this.end < this.#applier.state.position
   }
 
-  /** Whether the file still keeps the entries that a short log lacks. */
+  /** Whether the store still keeps the entries that a short log lacks. */
   get isRestorable(): boolean {
     return isRestorable(this.#store, this.#log)
   }
@@ -71,8 +71,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Makes the log and the file equal: it compares them, restores what the log has lost (INV-R8), and applies what the
-   * file lacks. `approve` is awaited before a restoration. Errors: see `Replica.prepare`.
+   * Makes the log and the store equal: it compares them, restores what the log has lost (INV-R8), and applies what the
+   * store lacks. `approve` is awaited before a restoration. Errors: see `Replica.prepare`.
    */
   async catchUp(approve?: () => Promise<void>): Promise<void> {
     await checkLogMatches(this.#store, this.#log, this.#applier)
@@ -82,7 +82,7 @@ export class ReplicaLog {
     await replay(this.#store, this.#log, this.#applier)
   }
 
-  /** Asks for the log again, and compares it with the file. Errors: LogDiverged; Behind; LogUnavailable. */
+  /** Asks for the log again, and compares it with the store. Errors: LogDiverged; Behind; LogUnavailable. */
   async verify(): Promise<void> {
     await this.#log.refresh()
     await checkLogMatches(this.#store, this.#log, this.#applier)

@@ -4,11 +4,11 @@ import type { Position } from '../../ports/log/log.ts'
 export type ReplicaProgress = {
   /** The last entry applied. */
   applied: Position
-  /** The last entry that is durable in the file. The replica no longer needs the log up to here. */
+  /** The last entry that is durable in the store. The replica no longer needs the log up to here. */
   durable: Position
   /** The replica has stopped, but may hold the only copy of some entries. */
   isStopped?: boolean
-  /** The file may have lost its last entries in a crash or a failed commit. */
+  /** The store may have lost its last entries in a crash or a failed commit. */
   mayLackEntries?: boolean
   /** The replica has found that its log cannot be continued. */
   lacksLog?: boolean

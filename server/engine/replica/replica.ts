@@ -1,12 +1,12 @@
 /**
- * One replica of a partition: its file, its log, and the leader or follower that applies the log to the file.
+ * One replica of a partition: its store, its log, and the leader or follower that applies the log to the store.
  *
  * The partition's host calls these steps one at a time. Only `stepDown` and failures can come in between.
  *
  *     step       role afterwards   who applies entries
  *     open       idle              nobody
  *     follow     following         the follower
- *     prepare    prepared          nobody; the file has the whole log
+ *     prepare    prepared          nobody; the store has the whole log
  *     lead       leading           the leader
  *     stepDown   idle              nobody
  *
@@ -17,7 +17,7 @@ import type { PartitionLog, Position } from '../../ports/log/log.ts'
 import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
-import { SyncFailed, unreadableFile } from '../store/failure.ts'
+import { SyncFailed, unreadableStore } from '../store/failure.ts'
 import type { Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import { Applier } from './applier.ts'
@@ -26,12 +26,12 @@ import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
 import { type DigestAnswer, type DigestQuestion, digestAt } from './digest.ts'
 import { ReplicaEncryption } from './encryption.ts'
 import { NotLeading } from './errors.ts'
-import { openFile } from './file.ts'
 import { Follower } from './follower.ts'
 import { ForkParent } from './forks/parent.ts'
 import { Leader, type LeaderDeps, rowTableOf } from './leader.ts'
 import { applyTransfer, checkLogMatches, hashAt, replay, replaysTo, transferEntriesOf } from './log-recovery.ts'
 import { openLog } from './missing-log.ts'
+import { openStore } from './open-store.ts'
 import { checkServing } from './read-guard.ts'
 import { ReplicaLog } from './replica-log.ts'
 import type { AppliedEnd, ReplicaProgress, TransferredEntry, TransferState } from './replica-progress.ts'
@@ -48,7 +48,7 @@ export class Replica {
   readonly space: ReplicaSpace
   readonly encryption: ReplicaEncryption
   readonly salvager: Salvager
-  /** Is called once if the file turns out to be damaged. The replica serves nothing from then on. */
+  /** Is called once if the store turns out to be damaged. The replica serves nothing from then on. */
   onDamage: (error: Error) => void = () => {}
   readonly #store: Store
   readonly #log: PartitionLog
@@ -65,14 +65,14 @@ export class Replica {
   #closing: Promise<void> | undefined
   #damage: Error | undefined
 
-  /** Opens the file and replays the log. Errors: Behind; FatalError if either is damaged; LogLost if the file is empty; LogUnavailable. */
+  /** Opens the store and replays the log. Errors: Behind; FatalError if either is damaged; LogLost if the store is empty; LogUnavailable. */
   static async open(
     partition: string,
     path: string,
     deps: ReplicaDeps,
     options: ReplicaOptions = {},
   ): Promise<Replica> {
-    const store = await openFile(partition, path, deps, options)
+    const store = await openStore(partition, path, deps, options)
     const { clones } = options
     const fork = clones && new ForkParent({ ...deps, partition, store, clones })
     try {
@@ -121,14 +121,14 @@ export class Replica {
     })
   }
 
-  /** The error that stopped this replica, if its file is damaged. */
+  /** The error that stopped this replica, if its store is damaged. */
   get damage(): Error | undefined {
     return this.#damage
   }
 
   /** Returns NotLeading for the request that found the damage, so that it is repeated on another replica. */
   #damaged(cause: Error): Error {
-    const damage = unreadableFile(this.#store.path, cause)
+    const damage = unreadableStore(this.#store.path, cause)
     this.#damage = damage
     // The caller of the failing read unwinds first. The store refuses all reads in the meantime.
     queueMicrotask(() => {
@@ -138,7 +138,7 @@ export class Replica {
     return Object.assign(new NotLeading(damage.message), { cause })
   }
 
-  /** Whether the file is closed or being closed. */
+  /** Whether the store is closed or being closed. */
   get closed(): boolean {
     return this.#closing !== undefined
   }
@@ -373,7 +373,7 @@ export class Replica {
   }
 
   /**
-   * INV-R6  An entry is trimmed only when it is durable in the files of all replicas, including joining ones, received
+   * INV-R6  An entry is trimmed only when it is durable in the stores of all replicas, including joining ones, received
    * by every index partition, and released by backups and the archive.
    */
   trim(): void {
@@ -408,7 +408,7 @@ export class Replica {
     return result
   }
 
-  /** Resolves when the file is closed. Only the first call reports an error, and a checkpoint reports its own. */
+  /** Resolves when the store is closed. Only the first call reports an error, and a checkpoint reports its own. */
   close(reason: string): Promise<void> {
     return this.#close(reason, () => this.#store.close())
   }
@@ -425,7 +425,7 @@ export class Replica {
     await this.#closing
   }
 
-  /** Closes the file before its deletion. With `log`, it also deletes the log. */
+  /** Closes the store before its deletion. With `log`, it also deletes the log. */
   async drop(log: boolean): Promise<void> {
     await this.#close('the partition is gone', () => this.#store.abandon())
     if (log) await this.#deps.logs.drop(this.partition)

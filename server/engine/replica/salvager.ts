@@ -1,4 +1,4 @@
-/** What `tavola recover` does with the file of a replica whose log is lost. It supplies the start of a new log. */
+/** What `tavola recover` does with the store of a replica whose log is lost. It supplies the start of a new log. */
 
 import type { Clock } from '../../base/clock.ts'
 import { chainHash } from '../../ports/log/chain.ts'
@@ -9,13 +9,13 @@ import type { Applier } from './applier.ts'
 import { checkLogMatches } from './log-recovery.ts'
 import { type RecentWrites, type Repair, recentWrites, repairEntries } from './transactions/recent-writes.ts'
 
-/** What a replica's file can contribute to a new log. */
+/** What a replica's store can contribute to a new log. */
 export type Salvage = {
   position: Position
   /** The hash and the leader's epoch at that position. Version 0.3 reports neither. */
   chain?: string
   epoch?: number
-  /** The file keeps the entries after this position. */
+  /** The store keeps the entries after this position. */
   keptAfter: Position
   /** The size of the tail has forced out entries that an index may still need. */
   isTailFull: boolean
@@ -74,7 +74,7 @@ export class Salvager {
   }
 
   /**
-   * Appends the file's recent entries to a new log, at their own positions (INV-R8), and then those of the repair.
+   * Appends the store's recent entries to a new log, at their own positions (INV-R8), and then those of the repair.
    * Returns false if more are left. Errors: FatalError if the log has other entries; those of the log.
    */
   async refill(log: PartitionLog, repair?: Repair): Promise<boolean> {

@@ -36,7 +36,7 @@ export function shareBefore(key: Buffer, { ends }: Pick<Store, 'ends'>): number 
   return least === greatest ? undefined : Math.min(1, Math.max(0, (hashOfRow(key) - least) / (greatest - least)))
 }
 
-/** Unless the replica `leads`, its file may be closed. */
+/** Unless the replica `leads`, its store may be closed. */
 export function statisticsOf(
   { schema, state }: Applier,
   { reader, ends: itemEnds, keyspace }: Store,

@@ -1,10 +1,10 @@
 /** Stores a partition's streams and their records, in the order of the changes. */
 
-import { type FileEncryption, itemCell } from './encryption.ts'
+import { itemCell, type StoreEncryption } from './encryption.ts'
 import type { Later } from './engines/engine.ts'
 import { damageError } from './failure.ts'
-import type { FileParts } from './file-parts.ts'
 import type { ChangedEntry, ChangeRow, StreamRow } from './rows.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { Rows, Stored } from './tables/definitions.ts'
 import type { Amount, Bounds } from './tables/ordering.ts'
 import type { Remembered, Tables } from './tables/tables.ts'
@@ -34,10 +34,10 @@ export type ChangeRecords = Iterable<ChangeRow | ChangedEntry>
 
 export class ChangeReader {
   readonly #tables: Tables
-  readonly #encryption: FileEncryption
+  readonly #encryption: StoreEncryption
   readonly #oldest: Remembered<{ sequence: bigint; time: number } | undefined>
 
-  constructor({ tables, encryption }: FileParts) {
+  constructor({ tables, encryption }: StoreParts) {
     this.#tables = tables
     this.#encryption = encryption
     this.#oldest = tables.remember(['change', 'changed_entry'], () => oldestOf(this.#records(keptFrom(tables))))
@@ -141,9 +141,9 @@ export type NewChange = {
 
 /** Writes stream records. Only apply uses it, in the transaction that changes the rows (INV-S1). */
 export class ChangeWriter {
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
 
-  constructor(parts: FileParts) {
+  constructor(parts: StoreParts) {
     this.#parts = parts
   }
 
@@ -238,13 +238,13 @@ function bytesOf(record: StoredRecord): number {
   return record.length === 5 ? record[4].length : (record[4] ?? 0) + (record[5] ?? 0)
 }
 
-function entryOf(row: Rows['changed_entry'], encryption: FileEncryption): ChangedEntry {
+function entryOf(row: Rows['changed_entry'], encryption: StoreEncryption): ChangedEntry {
   const [last, time, oldImages, newImages, stored] = row
   const bytes = encryption.decrypt(stored, ['changed_entry', 'bytes', last])
   return { last, time, oldImages: oldImages === 1, newImages: newImages === 1, bytes }
 }
 
-function changeOf(row: Rows['change'], encryption: FileEncryption): ChangeRow {
+function changeOf(row: Rows['change'], encryption: StoreEncryption): ChangeRow {
   const [sequence, time, byService, key, before, after, oldImage, newImage] = row
   const imageOf = (stored: Stored | null, column: string) =>
     stored === null ? undefined : encryption.decryptText(stored, ['change', column, sequence, key])

@@ -4,7 +4,7 @@
  * never outdated.
  */
 import { asBuffer, TAG_BYTES } from '../../ports/encryption/data-key.ts'
-import { type FileEncryption, itemCell } from './encryption.ts'
+import { itemCell, type StoreEncryption } from './encryption.ts'
 import type { Image } from './rows.ts'
 import type { ItemTable, StoredItem } from './tables/item-table.ts'
 import { RepeatedReads, textCache } from './text-cache.ts'
@@ -15,9 +15,9 @@ const reads = new RepeatedReads(2 ** 16)
 
 export class DecryptedImages {
   readonly #owner = Symbol()
-  readonly #encryption: FileEncryption
+  readonly #encryption: StoreEncryption
 
-  constructor(encryption: FileEncryption) {
+  constructor(encryption: StoreEncryption) {
     this.#encryption = encryption
   }
 

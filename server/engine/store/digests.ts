@@ -7,9 +7,9 @@
 import { createHash, type Hash } from 'node:crypto'
 import { itemCell } from './encryption.ts'
 import type { Row } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import { following } from './ranges.ts'
 import { hasStamps } from './stamps.ts'
+import type { StoreParts } from './store-parts.ts'
 import { cellOf, DEFINITIONS, type Stored, type TableName, type Value } from './tables/definitions.ts'
 import type { ItemBounds, ItemTable, RowTable } from './tables/item-table.ts'
 
@@ -40,9 +40,9 @@ type Source = {
 }
 
 export class DigestReader {
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
 
-  constructor(parts: FileParts) {
+  constructor(parts: StoreParts) {
     this.#parts = parts
   }
 

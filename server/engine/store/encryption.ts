@@ -1,5 +1,5 @@
 /**
- * Encrypts and decrypts the cells of a partition file. Each replica does so on its own, below apply, so replicas hold
+ * Encrypts and decrypts the cells of a store. Each replica does so on its own, below apply, so replicas hold
  * the same rows in different ciphertexts. See ports/encryption/README.md.
  */
 import { asBuffer, type Cipher, keyIdOf, scoped } from '../../ports/encryption/data-key.ts'
@@ -18,7 +18,7 @@ export const ENCRYPTION_SETTING = 'encryption'
 /** The child of a split has this setting. It names the partition to which the ciphertexts of its line are bound. */
 const SCOPE_SETTING = 'scope'
 
-/** An encrypted file stores this state in the same transactions as its rows. */
+/** An encrypted store stores this state in the same transactions as its rows. */
 export type EncryptionState = {
   keys: WrappedKeys
   phase: EncryptionPhase
@@ -30,7 +30,7 @@ export type EncryptionState = {
   position?: number
 }
 
-export class FileEncryption {
+export class StoreEncryption {
   readonly #keyspace: Keyspace
   readonly #tables: Tables
   readonly #partition: string
@@ -43,7 +43,7 @@ export class FileEncryption {
     this.#partition = partition
   }
 
-  /** The state is undefined while the file is not encrypted. */
+  /** The state is undefined while the store is not encrypted. */
   get state(): EncryptionState | undefined {
     return this.#tables.settings.get<EncryptionState>(ENCRYPTION_SETTING)
   }
@@ -53,7 +53,7 @@ export class FileEncryption {
     return this.#keyring?.wrapped && this.#cipher
   }
 
-  /** Whether the table has a data key that the file has not begun to use. */
+  /** Whether the table has a data key that the store has not begun to use. */
   get hasNewKey(): boolean {
     const keys = this.#keyring?.wrapped
     return keys !== undefined && keys.keyId !== this.state?.keys.keyId
@@ -95,7 +95,7 @@ export class FileEncryption {
   }
 
   /**
-   * INV-E7  An applied entry without the current key must be trimmed before the file is done. Its leader had not yet
+   * INV-E7  An applied entry without the current key must be trimmed before the store is done. Its leader had not yet
    * learned of the key. Call this within the transaction that applies the entry.
    */
   noteEntry(position: number, keyId: number | undefined): void {
@@ -114,7 +114,7 @@ export class FileEncryption {
     return keyIdOf(prepared) === this.state?.keys.keyId
   }
 
-  /** Returns the value of a cell. A cell that is not authentic marks the file as damaged. */
+  /** Returns the value of a cell. A cell that is not authentic marks the store as damaged. */
   decrypt<T extends string | Uint8Array>(stored: T, cell: Cell): T | Buffer {
     const { state } = this
     if (!state || (state.hasPlaintext && isPlaintext(stored))) return stored
@@ -122,7 +122,7 @@ export class FileEncryption {
     try {
       return cipher.decrypt(typeof stored === 'string' ? Buffer.from(stored) : stored, contextOf(cell))
     } catch {
-      // The keyring has all keys of this file, so even an unknown key id is damage.
+      // The keyring has all keys of this store, so even an unknown key id is damage.
       throw this.#keyspace.failed(damageError(`a row of ${cell[0]} failed authentication: it was modified or moved`))
     }
   }

@@ -1,7 +1,7 @@
 /** The TTL index stores when each item expires. It is empty unless TTL is enabled. */
 
-import type { FileParts } from './file-parts.ts'
 import type { Expiry } from './rows.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { Rows } from './tables/definitions.ts'
 import type { Remembered, Tables } from './tables/tables.ts'
 
@@ -13,7 +13,7 @@ export class ExpiryReader {
   readonly #next: Remembered<Next>
   #from = 0
 
-  constructor({ tables }: FileParts) {
+  constructor({ tables }: StoreParts) {
     this.#tables = tables
     this.#next = tables.remember(['expiry'], () => {
       const [first] = tables.get('expiry').index.rows({ from: [this.#from] })
@@ -56,7 +56,7 @@ function nextOf(from: number, first: Rows['expiry'] | undefined): Next {
 export class ExpiryWriter {
   readonly #tables: Tables
 
-  constructor({ tables }: FileParts) {
+  constructor({ tables }: StoreParts) {
     this.#tables = tables
   }
 

@@ -51,9 +51,9 @@ export function unrecognizedError(message: string): Error {
 }
 
 /** Returns the error that stops a replica. Only a failed sync is cured by opening the files again. */
-export function unreadableFile(path: string, cause: Error): FatalError | SyncFailed {
+export function unreadableStore(path: string, cause: Error): FatalError | SyncFailed {
   if (cause instanceof SyncFailed) return cause
-  return new FatalError(`The partition file ${path} cannot be read: ${cause.message}.`, { cause })
+  return new FatalError(`The store ${path} cannot be read: ${cause.message}.`, { cause })
 }
 
 function codeOf(error: unknown): string {

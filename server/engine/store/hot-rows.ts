@@ -18,11 +18,11 @@ const MAX_CHARACTERS = 128 * 1024
 
 const itemReads = new RepeatedReads(2 ** 15)
 const pageReads = new RepeatedReads(2048)
-let files = 0
+let stores = 0
 
 export class HotRows {
   readonly #owner = Symbol()
-  readonly #number = ++files
+  readonly #number = ++stores
   readonly #written: WrittenKeys
 
   constructor(written: WrittenKeys) {

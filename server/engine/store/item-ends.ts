@@ -1,16 +1,16 @@
 /** Knows the lowest and the highest key of a partition's items. They are read again only after one of them is deleted. */
 import type { Later } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
+import type { StoreParts } from './store-parts.ts'
 
 export type Ends = { first: Buffer; last: Buffer }
 
 export class ItemEnds {
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
   #ends: Ends | undefined
   #isCurrent = false
   #loading: Promise<void> | undefined
 
-  constructor(parts: FileParts) {
+  constructor(parts: StoreParts) {
     this.#parts = parts
   }
 

@@ -5,12 +5,12 @@
  * All methods may fail with the errors of `Loader`.
  */
 import type { Extent, Key } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import type { Loader } from './keyspace/loader.ts'
 import { boundsOf, hashOf } from './ranges.ts'
 import type { StoreReader } from './reader.ts'
 import type { Image, Page, RowRange, TransactionRows } from './rows.ts'
 import { hasStamps } from './stamps.ts'
+import type { StoreParts } from './store-parts.ts'
 import { piecesAfter, type RowTable } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
 import { transactionKeys } from './transactions.ts'
@@ -22,7 +22,7 @@ export class Items {
   readonly #loader: Loader
   readonly #tables: Tables
 
-  constructor({ loader, tables }: FileParts, reader: StoreReader) {
+  constructor({ loader, tables }: StoreParts, reader: StoreReader) {
     this.#reader = reader
     this.#loader = loader
     this.#tables = tables

@@ -5,7 +5,7 @@
 
 import { asBuffer } from '../../ports/encryption/data-key.ts'
 import { damageError } from './failure.ts'
-import type { FileParts } from './file-parts.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { Rows } from './tables/definitions.ts'
 
 /** This many entries survive trimming, so that the end of a shortened log can still be verified and repaired. */
@@ -19,7 +19,7 @@ const REMOVED_ROWS = 1024
 type KeptEntry = { position: number; bytes: Uint8Array }
 
 export class LogTail {
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
   readonly #maxBytes: number
   /** The entries that are in no row yet. */
   #pending: KeptEntry[] = []
@@ -28,7 +28,7 @@ export class LogTail {
   #bytes = 0
   #last = 0
 
-  constructor(parts: FileParts, maxBytes: number) {
+  constructor(parts: StoreParts, maxBytes: number) {
     this.#parts = parts
     this.#maxBytes = maxBytes
     for (const [position, , bytes] of this.#sizes.rows()) {

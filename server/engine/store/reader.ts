@@ -5,10 +5,10 @@
 
 import { DecryptedImages } from './decrypted-images.ts'
 import type { Row } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import { HotRows } from './hot-rows.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { RowTable } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
 
@@ -21,7 +21,7 @@ export class StoreReader {
   readonly #images: DecryptedImages
   readonly #hot: HotRows
 
-  constructor({ keyspace, tables, encryption, written }: FileParts) {
+  constructor({ keyspace, tables, encryption, written }: StoreParts) {
     this.#keyspace = keyspace
     this.#tables = tables
     this.#images = new DecryptedImages(encryption)

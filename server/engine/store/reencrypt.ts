@@ -4,8 +4,8 @@ import { pack } from 'msgpackr/pack'
 import { unpack } from 'msgpackr/unpack'
 import { keyIdOf } from '../../ports/encryption/data-key.ts'
 import { itemCell } from './encryption.ts'
-import type { FileParts } from './file-parts.ts'
 import { following } from './ranges.ts'
+import type { StoreParts } from './store-parts.ts'
 import { cellOf, DEFINITIONS, type Stored, type TableName, type Value } from './tables/definitions.ts'
 import type { ItemTable } from './tables/item-table.ts'
 
@@ -23,7 +23,7 @@ type Cells = { key: Value[]; bytes: number; rewrite(): number }
  * Loads the next page, and returns a function that rewrites it and returns the number of bytes written. Call that within
  * a transaction. Errors: those of `Loader`.
  */
-export async function loadPageToReencrypt(parts: FileParts): Promise<() => number> {
+export async function loadPageToReencrypt(parts: StoreParts): Promise<() => number> {
   const { encryption, tables } = parts
   const { state } = encryption
   // The transaction itself adopts a new key.
@@ -59,7 +59,7 @@ function firstPage(rows: Iterable<Cells>): Cells[] {
   return page
 }
 
-async function load(parts: FileParts, table: number, after: Value[] | undefined): Promise<() => Iterable<Cells>> {
+async function load(parts: StoreParts, table: number, after: Value[] | undefined): Promise<() => Iterable<Cells>> {
   const { tables, loader } = parts
   const name = TABLES[table]
   if (name) {
@@ -73,7 +73,7 @@ async function load(parts: FileParts, table: number, after: Value[] | undefined)
   return loader.span(extent, 'background', rows => () => items.items(rows()).map(cells))
 }
 
-function imageOf({ encryption }: FileParts, items: ItemTable, key: Buffer, stored: Stored, size: number): Cells {
+function imageOf({ encryption }: StoreParts, items: ItemTable, key: Buffer, stored: Stored, size: number): Cells {
   const rewrite = () => {
     if (keyIdOf(stored) === encryption.state!.keys.keyId) return 0
     const cell = itemCell(items.number, key, size)
@@ -83,7 +83,7 @@ function imageOf({ encryption }: FileParts, items: ItemTable, key: Buffer, store
   return { key: [key], bytes: size, rewrite }
 }
 
-function cellsOf({ encryption, tables }: FileParts, name: TableName, row: Value[]): Cells {
+function cellsOf({ encryption, tables }: StoreParts, name: TableName, row: Value[]): Cells {
   const { columns, keyColumns, encrypted } = DEFINITIONS[name]
   const places = encrypted!.columns.map(column => columns.indexOf(column)).filter(at => row[at] !== null)
   const bytes = places.reduce((sum, at) => sum + (row[at] as Stored).length, 0)

@@ -1,4 +1,4 @@
-/** The types of the rows in a partition file. */
+/** The types of the rows in a store. */
 
 /** A stored item consists of its wire JSON and its DynamoDB size in bytes. */
 export type Image = { json: string; size: number }

@@ -3,9 +3,9 @@
  * this region has written.
  */
 import type { Later, Priority } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import { following } from './ranges.ts'
 import type { Stamp } from './rows.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { Rows } from './tables/definitions.ts'
 import type { Bounds } from './tables/ordering.ts'
 import type { Remembered, Tables } from './tables/tables.ts'
@@ -50,10 +50,10 @@ export function withOldest<T>(
 }
 
 export class StampReader {
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
   readonly #oldest: Remembered<OldestTimes>
 
-  constructor(parts: FileParts) {
+  constructor(parts: StoreParts) {
     const { tables } = parts
     this.#parts = parts
     this.#oldest = tables.remember(['stamp', 'outbox'], () =>
@@ -140,7 +140,7 @@ export class StampReader {
 export class StampWriter {
   readonly #tables: Tables
 
-  constructor({ tables }: FileParts) {
+  constructor({ tables }: StoreParts) {
     this.#tables = tables
   }
 

@@ -6,11 +6,10 @@
 
 import { ChangeReader } from './changes.ts'
 import { DigestReader } from './digests.ts'
-import { FileEncryption } from './encryption.ts'
+import { StoreEncryption } from './encryption.ts'
 import type { Database, Engine, Row } from './engines/engine.ts'
 import { ExpiryReader } from './expiries.ts'
-import { isDamage, unreadableFile } from './failure.ts'
-import type { FileParts } from './file-parts.ts'
+import { isDamage, unreadableStore } from './failure.ts'
 import { ForeignRows } from './foreign-rows.ts'
 import { checkFormat, FORMAT } from './format.ts'
 import { Garbage } from './garbage.ts'
@@ -21,6 +20,7 @@ import { Loader } from './keyspace/loader.ts'
 import { LogTail } from './log-tail.ts'
 import { FORMAT_SETTING, StoreReader } from './reader.ts'
 import { StampReader } from './stamps.ts'
+import type { StoreParts } from './store-parts.ts'
 import { Tables } from './tables/tables.ts'
 import { TransactionReader } from './transactions.ts'
 import { StoreWriter } from './writer.ts'
@@ -35,7 +35,7 @@ export type StoreOptions = {
   creates?: number
 }
 
-export class Store implements FileParts {
+export class Store implements StoreParts {
   /** The folder, or `:memory:`. */
   readonly path: string
   readonly maxFormat: number
@@ -53,7 +53,7 @@ export class Store implements FileParts {
   readonly keyspace: Keyspace
   readonly loader: Loader
   readonly tables: Tables
-  readonly encryption: FileEncryption
+  readonly encryption: StoreEncryption
   readonly garbage: Garbage
   readonly foreign: ForeignRows
   readonly written = new WrittenKeys()
@@ -62,7 +62,7 @@ export class Store implements FileParts {
   /** Opens or creates a store. Errors: FatalError if it is damaged, too new or another partition's; those of the disk. */
   static async open(engine: Engine, path: string, partition: string, options: StoreOptions = {}): Promise<Store> {
     const { database, resident } = await engine.open(path, partition).catch(error => {
-      throw isDamage(error) ? unreadableFile(path, error) : error
+      throw isDamage(error) ? unreadableStore(path, error) : error
     })
     try {
       return new Store(database, resident, path, partition, options)
@@ -79,7 +79,7 @@ export class Store implements FileParts {
     this.keyspace = new Keyspace(database, resident)
     this.loader = new Loader(path, this.keyspace)
     this.tables = new Tables(this.keyspace, this.loader)
-    this.encryption = new FileEncryption(this.keyspace, this.tables, partition)
+    this.encryption = new StoreEncryption(this.keyspace, this.tables, partition)
     this.garbage = new Garbage(this.keyspace, this.tables)
     this.foreign = new ForeignRows(this.tables)
     this.reader = new StoreReader(this)
@@ -93,7 +93,7 @@ export class Store implements FileParts {
     this.writer = new StoreWriter(this, this.ends)
     this.tail = tailBytes > 0 ? new LogTail(this, tailBytes) : undefined
     if (this.tables.settings.get(FORMAT_SETTING) === undefined) this.writer.raiseFormat(creates)
-    checkFormat(`The partition file ${path} is`, this.reader.format(), maxFormat)
+    checkFormat(`The store ${path} is`, this.reader.format(), maxFormat)
   }
 
   /** Resolves when the changes so far survive the end of the process. Errors: those of the disk. */

@@ -12,7 +12,7 @@ const ENTRY_OVERHEAD = 150
 const entries = new BoundedCache<{ owner: symbol }>(GENERATION_SIZE)
 
 export const textCache = {
-  /** `owner` is unique to the caller, so that it never gets the entry of another file or kind. */
+  /** `owner` is unique to the caller, so that it never gets the entry of another store or kind. */
   get<T extends { owner: symbol }>(name: string, owner: symbol): T | undefined {
     const entry = entries.get(name)
     return entry?.owner === owner ? (entry as T) : undefined

@@ -1,9 +1,9 @@
 /** Loads the rows that a change will read, so that applying it does not wait for the disk. Most changes read none. */
 import { trimmedBy } from './changes.ts'
 import type { Key } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import type { TransactionRows } from './rows.ts'
 import { withOldest } from './stamps.ts'
+import type { StoreParts } from './store-parts.ts'
 import { piecesAfter } from './tables/item-table.ts'
 import { transactionKeys } from './transactions.ts'
 
@@ -17,7 +17,7 @@ export type Touched =
  * Resolves when the rows are in the engine's cache, or returns undefined if they are. It neither throws nor rejects,
  * because applying the change meets the same error and handles it.
  */
-export function loadTouched({ loader, tables }: FileParts, touched: Touched[]): Promise<unknown> | undefined {
+export function loadTouched({ loader, tables }: StoreParts, touched: Touched[]): Promise<unknown> | undefined {
   const keys: Key[] = []
   const loads: unknown[] = []
   const nothing = () => {}

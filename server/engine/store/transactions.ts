@@ -1,10 +1,10 @@
 /** Stores a partition's prepared transactions, locks, decisions and client tokens. */
 
 import { invariant } from '../../base/invariant.ts'
-import type { FileEncryption } from './encryption.ts'
+import type { StoreEncryption } from './encryption.ts'
 import type { Key } from './engines/engine.ts'
-import type { FileParts } from './file-parts.ts'
 import type { DecisionRow, LockRow, Participant, PreparedRow, TokenRow, TransactionRows } from './rows.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { Rows } from './tables/definitions.ts'
 import type { Tables } from './tables/tables.ts'
 
@@ -21,9 +21,9 @@ export function transactionKeys(tables: Tables, { transaction, token }: Transact
 /** The asynchronous methods may reject with the errors of `Loader`. */
 export class TransactionReader {
   readonly #tables: Tables
-  readonly #encryption: FileEncryption
+  readonly #encryption: StoreEncryption
 
-  constructor({ tables, encryption }: FileParts) {
+  constructor({ tables, encryption }: StoreParts) {
     this.#tables = tables
     this.#encryption = encryption
   }
@@ -85,9 +85,9 @@ export class TransactionReader {
 /** Writes transaction state. Only apply uses it. */
 export class TransactionWriter {
   readonly #tables: Tables
-  readonly #encryption: FileEncryption
+  readonly #encryption: StoreEncryption
 
-  constructor({ tables, encryption }: FileParts) {
+  constructor({ tables, encryption }: StoreParts) {
     this.#tables = tables
     this.#encryption = encryption
   }
@@ -142,7 +142,7 @@ function locksOf(tables: Tables, transaction: string): Rows['lock'][] {
   return tables.get('lock').rows(bounds).toArray()
 }
 
-function lockOf([transaction, key, changes, image, size]: Rows['lock'], encryption: FileEncryption): LockRow {
+function lockOf([transaction, key, changes, image, size]: Rows['lock'], encryption: StoreEncryption): LockRow {
   const row: LockRow = { key: Buffer.from(key), changes: changes === 1, image: undefined }
   if (image !== null)
     row.image = { json: encryption.decryptText(image, ['lock', 'image', transaction, key, size]), size: size! }

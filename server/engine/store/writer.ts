@@ -6,12 +6,12 @@
 import { ChangeWriter } from './changes.ts'
 import { itemCell } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
-import type { FileParts } from './file-parts.ts'
 import { addTotals, type Totals } from './foreign-rows.ts'
 import type { ItemEnds } from './item-ends.ts'
 import { FORMAT_SETTING } from './reader.ts'
 import type { AppliedState, Image } from './rows.ts'
 import { StampWriter } from './stamps.ts'
+import type { StoreParts } from './store-parts.ts'
 import type { RowTable } from './tables/item-table.ts'
 import { NO_HASHES } from './tables/own-range.ts'
 import { TransactionWriter } from './transactions.ts'
@@ -21,10 +21,10 @@ export class StoreWriter {
   readonly changes: ChangeWriter
   readonly expiries: ExpiryWriter
   readonly stamps: StampWriter
-  readonly #parts: FileParts
+  readonly #parts: StoreParts
   readonly #ends: ItemEnds
 
-  constructor(parts: FileParts, ends: ItemEnds) {
+  constructor(parts: StoreParts, ends: ItemEnds) {
     this.#parts = parts
     this.#ends = ends
     this.transactions = new TransactionWriter(parts)

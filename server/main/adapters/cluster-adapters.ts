@@ -15,14 +15,14 @@ import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
 import { madeLogs } from '../../cluster/state/made-logs.ts'
 import { zoneForLog } from '../../cluster/state/placement.ts'
 import { isKnownToHolders } from '../../cluster/state/protocol.ts'
-import { FILE_MADE, isRenewedLog, partitionOfLog } from '../../cluster/state/records.ts'
+import { isRenewedLog, partitionOfLog, STORE_MADE } from '../../cluster/state/records.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { EtcdClient } from '../../ports/etcd/client.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
 import { type LogStore, LogUnavailable } from '../../ports/log/log.ts'
 import { EtcdMetadata } from '../../ports/metadata/etcd/etcd.ts'
-import { CREATED_FILES } from '../../ports/metadata/keys.ts'
+import { CREATED_STORES } from '../../ports/metadata/keys.ts'
 import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { NatsMembers } from '../../ports/nats/members.ts'
 import type { StorageBackend } from '../storage/storage-host.ts'
@@ -149,7 +149,8 @@ export async function openLogs(
 ): Promise<LogStore> {
   const { log, prefix, nats = [], logReplicas: replicas, tls: files, logEtcd: etcd = options.etcd } = options
   const made = async (partition: string) =>
-    isRenewedLog(partition) || (await metadata.list(CREATED_FILES + partition)).some(({ value }) => value === FILE_MADE)
+    isRenewedLog(partition) ||
+    (await metadata.list(CREATED_STORES + partition)).some(({ value }) => value === STORE_MADE)
   try {
     if (log === 'etcd')
       return await EtcdLogStore.open({

@@ -49,7 +49,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
   }
 }
 
-/** Returns the folder for partition files, creating it if necessary. Errors: FatalError. */
+/** Returns the folder for stores, creating it if necessary. Errors: FatalError. */
 export async function partitionsFolder(dataDir: string): Promise<string> {
   checkPath(dataDir)
   const folder = join(dataDir, 'partitions')

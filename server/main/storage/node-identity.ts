@@ -9,7 +9,7 @@ import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
 import { createInstallation } from '../../cluster/state/installation.ts'
 import type { Member } from '../../cluster/state/installation-guard.ts'
-import { CREATED_FILES, PARTITIONS } from '../../ports/metadata/keys.ts'
+import { CREATED_STORES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { partitionsFolder } from '../adapters/data-folder.ts'
 import { type InstallationOptions, identifyAsNew } from '../installation.ts'
@@ -59,8 +59,8 @@ export async function rememberIdentity(id: string, metadata: Metadata, options: 
   const { node, dataDir } = options
   if ((await recall(dataDir, INSTALLATION)) !== id) await remember(INSTALLATION, id, options)
   if ((await recall(dataDir, NODE)) === node) return
-  const marks = new Set((await partitionFilesIn(dataDir)).map(partition => `${CREATED_FILES}${partition}/${node}`))
-  const isOwn = marks.size === 0 || (await metadata.list(CREATED_FILES)).some(({ key }) => marks.has(key))
+  const marks = new Set((await partitionFilesIn(dataDir)).map(partition => `${CREATED_STORES}${partition}/${node}`))
+  const isOwn = marks.size === 0 || (await metadata.list(CREATED_STORES)).some(({ key }) => marks.has(key))
   if (isOwn) await remember(NODE, node, options)
 }
 
@@ -82,6 +82,6 @@ async function recall(dataDir: string, file: string): Promise<string | undefined
 }
 
 async function knowsAny(metadata: Metadata, partitions: Set<string>): Promise<boolean> {
-  const entries = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(CREATED_FILES))]
+  const entries = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(CREATED_STORES))]
   return entries.some(({ key }) => partitions.has(key.split('/')[1]!))
 }

@@ -32,7 +32,7 @@ export class RecoveryAgent {
   /** See `NodeFacts`. */
   hasCrashed = false
   readonly #deps: AgentDeps
-  /** This file exists while the partition files may lack entries that the node has applied. */
+  /** This file exists while the stores may lack entries that the node has applied. */
   readonly #inUse: string
   readonly #method = { ...nodeFacts, call: () => this.#facts() } as AnyMethod
 
@@ -108,8 +108,8 @@ async function write(path: string, flag: string, text: string): Promise<void> {
   await writeFile(path, text, { flag, flush: true })
 }
 
-async function syncFolder(ofFile: string): Promise<void> {
+async function syncFolder(ofStore: string): Promise<void> {
   if (process.platform === 'win32') return
-  const folder = await open(dirname(ofFile))
+  const folder = await open(dirname(ofStore))
   await folder.sync().finally(() => folder.close())
 }

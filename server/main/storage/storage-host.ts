@@ -37,7 +37,7 @@ export type StorageBackend = {
   /** The NATS or the separate etcd that stores the logs. */
   logService?: { quorum(): Promise<Quorum>; close(): unknown }
   engine: Engine
-  /** The folder for partition files. Undefined keeps them in memory. */
+  /** The folder for stores. Undefined keeps them in memory. */
   folder: string | undefined
   /** The simulation replaces `fileSystem` and `vectorThreads`. */
   fileSystem?: FileSystem

@@ -130,7 +130,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   const { host, tables, metrics, start } = await buildStorage(base, { ...options, tls }, backend, shutdown)
   // This step runs after the partitions are closed. The main process then does not record an orderly stop.
   shutdown.add(() => {
-    if (host.hasUnsavedEntries) throw new Error('a partition file lacks entries that this process has applied')
+    if (host.hasUnsavedEntries) throw new Error('a store lacks entries that this process has applied')
   })
   const calls = new CallCounts()
   const methodFor = (name: string, partition: string) => {

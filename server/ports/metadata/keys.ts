@@ -89,8 +89,8 @@ export const LOG_CLAIMS = key('log-claims/<log>', 'The bypass of a log in versio
 export const LOG_ENDS = key('log-ends/<partition>', 'A recent position of the log, which reveals an older copy.', {
   copied: 'no',
 })
-export const CREATED_FILES = key('made/<partition>/<node>', 'The node has created its file. A missing one is lost.')
-export const FILE_POSITIONS = key('file-positions/<partition>', 'A durable position of a file with a local log.')
+export const CREATED_STORES = key('made/<partition>/<node>', 'The node has created its store. A missing one is lost.')
+export const STORE_POSITIONS = key('file-positions/<partition>', 'A durable position of a store with a local log.')
 export const CONVERSIONS = key(
   'conversions/<partition>',
   'The node of version 0.3 that is converting its file.',

@@ -19,7 +19,7 @@ const OF_THE_LOG = /^(Nats|Etcd|Log)/
 /** Only a fault that damages files or fills a disk may cause these problems and warnings. */
 const ALARMING_REASONS = /Lost|Full|Stopped|Differ/
 const ALARMING_WORDS =
-  /\bdisk\b|partition file|ENOENT|checkpoint failed|damaged|outdated|lacks acknowledged|lost entries|is gone|is lost|has stopped|restore|tavola recover/i
+  /\bdisk\b|\ba store\b|\bthe store \/|ENOENT|checkpoint failed|damaged|outdated|lacks acknowledged|lost entries|is gone|is lost|has stopped|restore|tavola recover/i
 
 type Seen = { findings: Pick<Finding, 'reason' | 'what'>[]; tolerance?: string }
 

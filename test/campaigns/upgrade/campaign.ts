@@ -53,7 +53,7 @@ const CONVERTED = 'a partition file was converted'
 const NOT_CONVERTED = 'the old file is kept'
 const MOVED = 'a log was moved to a shared stream'
 const NEWER = 'of a newer Tavola'
-const TOO_LATE = 'has converted its files'
+const TOO_LATE = 'has converted its stores'
 /** Versions 0.1 and 0.2 stop even earlier, because they do not find the logs in the shared streams. */
 const NO_OWN_STREAM = 'is gone from NATS, and with it the log'
 const OWN_STREAM = /^tavola-[0-9a-f-]{36}$/

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
-import { CREATED_FILES, PARTITIONS } from '../../../server/ports/metadata/keys.ts'
+import { CREATED_STORES, PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { until } from '../../helpers/wait.ts'
@@ -64,7 +64,7 @@ test('metadata restored from an older backup does not cause newer tables to be r
   await until(() => files.every(existsSync))
   await nodes.stop('n2')
   const { metadata, logs } = nodes
-  const lost = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(CREATED_FILES))].map(({ key }) => key)
+  const lost = [...(await metadata.list(PARTITIONS)), ...(await metadata.list(CREATED_STORES))].map(({ key }) => key)
   t.true(lost.length >= 4)
   await metadata.commit({ guards: [], deletes: lost })
   await nodes.run('n2')

@@ -6,7 +6,7 @@ import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import { NoRoom, PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { NoRoom, PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
 import { Store } from '../../../server/engine/store/store.ts'
@@ -22,7 +22,7 @@ const ID = systemRandom.uuid()
 async function filesIn(t: ExecutionContext, fileSystem = systemFiles) {
   const folder = await tempFolder(t)
   const engine = rocksEngine(t)
-  const files = new PartitionFiles(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine, fileSystem)
+  const files = new PartitionStores(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine, fileSystem)
   return { files, folder, engine }
 }
 
@@ -80,7 +80,7 @@ test('a truncated, altered or foreign copy replaces nothing', async t => {
   const before = await contentOf(files.path(ID))
   const changed = Buffer.from(bytes)
   changed[bytes.length >> 1]! ^= 1
-  const damaged = { message: 'the file of another replica arrived damaged, or cut short' }
+  const damaged = { message: 'the store of another replica arrived damaged, or cut short' }
   for (const bad of [bytes.subarray(0, -1), bytes.subarray(0, 100_000), Buffer.alloc(0), changed])
     await t.throwsAsync(receiveSnapshot(ID, stream(bad, 65_536), files), damaged)
   async function* broken() {

@@ -10,7 +10,7 @@ import { DeletedTables } from '../../../server/cluster/controller/deleted-tables
 import { spaceProblems } from '../../../server/cluster/controller/space-problems.ts'
 import { ClusterState } from '../../../server/cluster/state/cluster-state.ts'
 import { readShortages } from '../../../server/cluster/state/shortages.ts'
-import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { receiveSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import { accountOf } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -144,7 +144,7 @@ test('a node with a full disk still sends copies, but receives none', async t =>
   for (const name of ['n1', 'n3']) free.set(name, reserveOf(SIZE) / 2)
   const folder = join(root, 'n3')
   mkdirSync(folder)
-  const files = new PartitionFiles(folder, nodes.metadata, 'n3', nodes.engine, nodes.options.fileSystem)
+  const files = new PartitionStores(folder, nodes.metadata, 'n3', nodes.engine, nodes.options.fileSystem)
   const receive = () => receiveSnapshot(id, nodes.node('n1').host.snapshot(id, FORMAT), files)
   await t.throwsAsync(receive(), { message: /too little room/ })
   t.deepEqual(await systemFiles.list(folder), [])

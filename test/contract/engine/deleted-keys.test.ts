@@ -132,13 +132,13 @@ for (const files of [1, 3, 9])
   test.serial(`a compaction in rounds frees all deleted large values of ${files} files`, async t => {
     const { database, bytesOf } = await opened(t)
     const keys = Array.from({ length: files }, (_, file) => Array.from({ length: 10 }, (_, at) => `i${at} ${file}`))
-    for (const ofFile of keys) {
-      await database.write(ofFile.map(key => [key, Buffer.alloc(50_000, key)]))
+    for (const ofStore of keys) {
+      await database.write(ofStore.map(key => [key, Buffer.alloc(50_000, key)]))
       await database.checkpoint()
       await database.suspend()
     }
     // The oldest file has no deleted values if there are several, so the first round frees nothing.
-    const deleted = keys.slice(files > 1 ? 1 : 0).flatMap(ofFile => ofFile.slice(0, 4))
+    const deleted = keys.slice(files > 1 ? 1 : 0).flatMap(ofStore => ofStore.slice(0, 4))
     await database.write(deleted.map(key => [key, null]))
     await database.compact(false)
     const left = keys.flat().filter(key => !deleted.includes(key))

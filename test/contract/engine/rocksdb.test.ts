@@ -140,7 +140,7 @@ test('missing, foreign and newer files are refused', async t => {
   t.false(existsSync(join(path, 'rows')))
 })
 
-test('idle files are opened again by a read, unless they were replaced or deleted', async t => {
+test('idle stores are opened again by a read, unless they were replaced or deleted', async t => {
   const { path, database } = await opened(t)
   const suspend = () => database.checkpoint().then(() => database.suspend())
   await put(database, 'a', '1')

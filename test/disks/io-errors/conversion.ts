@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Conversion, NotConverted } from '../../../server/cluster/storage-node/conversion.ts'
-import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { releasedCode } from '../../helpers/released-stores.ts'
@@ -14,7 +14,7 @@ import { engine, PARTITION } from './replica.ts'
 
 const ROWS = 20
 const original = join(root!, 'original.db')
-const files = new PartitionFiles(folder, {} as Metadata, 'n', engine)
+const stores = new PartitionStores(folder, {} as Metadata, 'n', engine)
 const digestOf = ({ digests }: Store) => digests.page('', undefined, Number.POSITIVE_INFINITY).digest
 
 const released = await releasedCode('edcc1d84')
@@ -29,19 +29,19 @@ await released.remove()
 
 /** A new instance tries again without a delay. */
 function convert(): Promise<void> {
-  return new Conversion({ files, clock: systemClock, logger: silent }).run(PARTITION, new AbortController().signal)
+  return new Conversion({ stores, clock: systemClock, logger: silent }).run(PARTITION, new AbortController().signal)
 }
 
 async function run(): Promise<void> {
-  linkSync(original, files.sqlitePath(PARTITION))
+  linkSync(original, stores.sqlitePath(PARTITION))
   // A failure of the disk must not be taken for damage of the old file.
   await convert().catch(error => (error instanceof NotConverted ? convert() : Promise.reject(error)))
   evict()
 }
 
 async function check(): Promise<void> {
-  assert.equal(await files.hasSqliteFile(PARTITION), false)
-  const store = await Store.open(engine, files.path(PARTITION), PARTITION)
+  assert.equal(await stores.hasSqliteFile(PARTITION), false)
+  const store = await Store.open(engine, stores.path(PARTITION), PARTITION)
   assert.equal(digestOf(store), digest)
   await store.abandon()
 }

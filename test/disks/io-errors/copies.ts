@@ -1,12 +1,12 @@
 /** A replica's files are sent, and replaced by the received copy. See each-call.ts. */
-import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import type { Replica } from '../../../server/engine/replica/replica.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { folder } from './each-call.ts'
 import { checkpoint, engine, failEachCallOf, PARTITION, write } from './replica.ts'
 
-const files = new PartitionFiles(folder, {} as Metadata, 'n', engine)
+const files = new PartitionStores(folder, {} as Metadata, 'n', engine)
 
 async function transfer(replica: Replica): Promise<void> {
   async function* sent() {

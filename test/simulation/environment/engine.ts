@@ -307,7 +307,7 @@ class SimDatabase implements Database {
     try {
       await this.#keepOpenFor(work)
     } catch (error) {
-      await this.#closeFiles()
+      await this.#closeStores()
       throw error
     }
   }
@@ -319,7 +319,7 @@ class SimDatabase implements Database {
   }
 
   async suspend(): Promise<void> {
-    if (this.#users.size === 0) await this.#closeFiles()
+    if (this.#users.size === 0) await this.#closeStores()
   }
 
   resume(): Promise<void> {
@@ -332,10 +332,10 @@ class SimDatabase implements Database {
 
   close(): Promise<void> {
     this.#isClosed = true
-    return this.#closeFiles()
+    return this.#closeStores()
   }
 
-  #closeFiles(): Promise<void> {
+  #closeStores(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.isSuspended) return
       this.isSuspended = this.isBusy = true

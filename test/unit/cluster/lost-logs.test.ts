@@ -4,7 +4,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { findDamage } from '../../../server/cluster/recovery/lost-logs.ts'
 import type { RecoveryDeps } from '../../../server/cluster/recovery/survey.ts'
 import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
-import { FILE_MADE, madeKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { madeKey, partitionKey, STORE_MADE } from '../../../server/cluster/state/records.ts'
 import { NODES, TABLES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 
@@ -18,7 +18,7 @@ async function examine(meanwhile: (metadata: LocalMetadata) => unknown) {
     [partitionKey('index')]: { id: 'index', replicas: ['a'] },
   }
   const puts = Object.entries(records).map(([key, record]) => ({ key, value: JSON.stringify(record) }))
-  await metadata.commit({ guards: [], puts: [...puts, { key: madeKey('index', 'a'), value: FILE_MADE }] })
+  await metadata.commit({ guards: [], puts: [...puts, { key: madeKey('index', 'a'), value: STORE_MADE }] })
   const ask = async (_address: string, method: unknown) => {
     if (method !== nodeFacts) return []
     await meanwhile(metadata)

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava'
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
-import { type FileSync, ProcessMonitor, readProcessProblems } from '../../../server/cluster/state/process-problems.ts'
+import { ProcessMonitor, readProcessProblems, type StoreSync } from '../../../server/cluster/state/process-problems.ts'
 import { AppendMeter } from '../../../server/ports/log/append-meter.ts'
 import { PROCESS_PROBLEMS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -21,7 +21,7 @@ async function monitored(t: ExecutionContext) {
   await leaseKeeper.start()
   leaseKeeper.eventLoop.start()
   const appends = new AppendMeter(clock)
-  const files: { waitsFor: FileSync | undefined } = { waitsFor: undefined }
+  const files: { waitsFor: StoreSync | undefined } = { waitsFor: undefined }
   const monitor = new ProcessMonitor({ metadata, leaseKeeper, clock, logger }, { name: 'a', node: 'a', appends, files })
   monitor.start()
   return {

@@ -145,12 +145,12 @@ test('a partition that is too new, not a database or another one', async t => {
   await setPartitionFormat(folder, 99)
   await refuses(t, ['--data-dir', dataDir], /partitions\/[0-9a-f-]+ is of a newer Tavola \(format 99/)
   await writeFile(join(folder, 'checkpoint'), 'something else '.repeat(1000))
-  await refuses(t, ['--data-dir', dataDir], /The partition file \S+ cannot be read: its file checkpoint does not match/)
+  await refuses(t, ['--data-dir', dataDir], /The store \S+ cannot be read: its file checkpoint does not match/)
   await replaceFolder(folder, await fileIn(await dataFolder(t), 'partitions', PARTITION))
   await refuses(t, ['--data-dir', dataDir], /[0-9a-f] belongs to partition [0-9a-f-]+, not to [0-9a-f-]+/)
   await rm(folder, { recursive: true })
   await writeFile(`${folder}.db`, 'something else '.repeat(1000))
-  await refuses(t, ['--data-dir', dataDir], /The partition file \S+\.db cannot be read: file is not a database/)
+  await refuses(t, ['--data-dir', dataDir], /The store \S+\.db cannot be read: file is not a database/)
 })
 
 test('a log of a newer Tavola, and a damaged one', async t => {
@@ -180,7 +180,7 @@ test('a log that is missing or ends before the applied position', async t => {
   await refuses(
     t,
     ['--data-dir', dataDir, '--log-level', 'error'],
-    /The partition file \S+ and its log disagree: the file has applied entry \d+, the log ends at \d+/,
+    /The store \S+ and its log disagree: the store has applied entry \d+, the log ends at \d+/,
   )
 })
 

@@ -139,13 +139,13 @@ test('each problem names its cause and the action', async t => {
   )
   t.true(
     (await sentences({}, { a: [{ partition: 'p1', state: 'stopped', reason: 'it is damaged.' }] })).includes(
-      'risk: orders/1 has stopped on a: keep its file, and run `tavola recover` for the way out: it is damaged.',
+      'risk: orders/1 has stopped on a: keep its store, and run `tavola recover` for the way out: it is damaged.',
     ),
   )
   t.true(
     (
       await sentences({}, { b: [{ partition: 'p1', state: 'stopped', reason: 'its rows differ', received: 1 }] })
-    ).includes("risk: orders/1 has stopped on b: it is being rebuilt from its leader's file: its rows differ"),
+    ).includes("risk: orders/1 has stopped on b: it is being rebuilt from its leader's store: its rows differ"),
   )
   t.true(
     (await sentences({}, { d: [{ partition: 'p2', state: 'opening', reason: 'no space left' }] })).includes(

@@ -104,7 +104,7 @@ test('a loss longer than the log tail is not repaired', async t => {
   for (const trimmed of [0, 5]) {
     const { logs, log } = await begun(5, trimmed)
     const replica = await open(path, logs, 3000)
-    const message = /has lost entry 6, and the file does not keep it any more/
+    const message = /has lost entry 6, and the store does not keep it any more/
     await t.throwsAsync(replica.prepare(), { instanceOf: LogLost, message })
     t.is(log.end(), 5)
     await replica.close('done')

@@ -105,12 +105,12 @@ test('a log that ends before the file is refused, and named (INV-R5)', async t =
   const shorter = await logs.open(node.partition, 0)
   for (const { position, bytes } of entries.slice(0, -1)) await shorter.append(bytes, position - 1)
   node.logs = logs
-  await refusal(t, node, /p and its log disagree: the file has applied entry 3, the log ends at 2/)
+  await refusal(t, node, /p and its log disagree: the store has applied entry 3, the log ends at 2/)
   await shorter.append(encodeEntry({ ...epoch, epoch: 7, previous: 'x' }), 2)
   await refusal(t, node, /p and its log disagree: entry 3 is not the one that was applied/)
 })
 
-test('a log that begins after what the file has applied is refused (INV-R5)', async t => {
+test('a log that begins after what the store has applied is refused (INV-R5)', async t => {
   const node = await makeNode(t)
   let replica = await node.open()
   await lead(replica)
@@ -123,7 +123,7 @@ test('a log that begins after what the file has applied is refused (INV-R5)', as
   await leader.write(put(item('a', 9)))
   await replica.close('restart')
   await replaceFolder(node.path, `${node.path}.old`)
-  await refusal(t, node, /the file has applied entry 2, the log begins at 9/)
+  await refusal(t, node, /the store has applied entry 2, the log begins at 9/)
 })
 
 test('a log whose entries do not follow each other is refused (INV-R1)', async t => {
@@ -133,7 +133,7 @@ test('a log whose entries do not follow each other is refused (INV-R1)', async t
   await replica.close('restart')
   const log = await node.log()
   await log.append(encodeEntry({ ...epoch, epoch: 2, previous: 'someone else' }), log.end())
-  await refusal(t, node, /The log of the partition file \S+p is damaged: .* does not continue what is applied/)
+  await refusal(t, node, /The log of the store \S+p is damaged: .* does not continue what is applied/)
 })
 
 test('an entry of a newer Tavola is refused', async t => {

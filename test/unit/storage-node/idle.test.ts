@@ -2,7 +2,7 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { FollowerProgress, GRACE } from '../../../server/cluster/storage-node/follower-progress.ts'
-import { IdleFiles } from '../../../server/cluster/storage-node/idle-files.ts'
+import { IdleStores } from '../../../server/cluster/storage-node/idle-stores.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import type { ReplicaProgress } from '../../../server/engine/replica/replica-progress.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
@@ -18,7 +18,7 @@ function files(usedAt: number[], maxOpen: number, room?: number) {
   })
   const onClosed = async (partition: string) => void closed.push(partition)
   const limits = { idleMs: 60_000, maxOpen, crowdedMs: 5000 }
-  const task = new IdleFiles({ clock, logger: silent, replicas: () => replicas, room: () => room, onClosed }, limits)
+  const task = new IdleStores({ clock, logger: silent, replicas: () => replicas, room: () => room, onClosed }, limits)
   task.start()
   return { clock, closed, replicas, task }
 }
@@ -33,7 +33,7 @@ test('a file is closed after a minute without use', async t => {
   t.deepEqual(closed, ['p0', 'p1'])
 })
 
-test('above the limit, the longest idle files are closed early', async t => {
+test('above the limit, the longest idle stores are closed early', async t => {
   const { clock, closed } = files([300, 100, 400, 200], 2)
   await clock.advance(5000)
   t.deepEqual(closed, [])

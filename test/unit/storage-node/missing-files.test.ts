@@ -35,7 +35,7 @@ test('an outdated file is refused although the log is empty, and the current one
     await cp(path, join(folder, copy), { recursive: true })
   }
   await replaceFolder(path, join(folder, 'old'))
-  await t.throwsAsync(startHost(folder, metadata), { message: /is outdated.*put the current file back/ })
+  await t.throwsAsync(startHost(folder, metadata), { message: /is outdated.*put the current store back/ })
   await replaceFolder(path, join(folder, 'current'))
   // The second start finds a file that is ahead of its recorded position.
   for (const applied of [3, 4]) {

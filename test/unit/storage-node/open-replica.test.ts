@@ -6,7 +6,7 @@ import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { CopyQueue } from '../../../server/cluster/storage-node/copy-queue.ts'
 import { openReplica } from '../../../server/cluster/storage-node/open-replica.ts'
-import { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import type { Engine } from '../../../server/engine/store/engines/engine.ts'
 import { MemoryDatabase, memoryEngine } from '../../../server/engine/store/engines/memory.ts'
@@ -37,14 +37,14 @@ test('a file is closed if marking it fails, so that it can be opened again', asy
     },
   }
   const { signal } = new AbortController()
-  const files = new PartitionFiles(await tempFolder(t), metadata, 'n1', engine)
+  const stores = new PartitionStores(await tempFolder(t), metadata, 'n1', engine)
   const deps = {
     ...{ node: 'n1', logs: new MemoryLogStore(), engine, indexes: new NotedIndexes() },
     ...{
       peers: alone,
       newFormat: () => 5,
       nodeClient: noOtherNodes,
-      files,
+      stores,
       conversion: { run: async () => {} },
       followers: { durable: () => 0 },
       forks: { clonesOf: () => undefined },

@@ -4,7 +4,6 @@ import { FatalError } from '../../../server/base/fatal-error.ts'
 import { InvariantViolation } from '../../../server/base/invariant.ts'
 import { NotConverted } from '../../../server/cluster/storage-node/conversion.ts'
 import { classify } from '../../../server/cluster/storage-node/partition-failure.ts'
-import { NoRoom } from '../../../server/cluster/storage-node/partition-files.ts'
 import {
   type Action,
   type Condition,
@@ -19,6 +18,7 @@ import {
   type Step,
   type Transition,
 } from '../../../server/cluster/storage-node/partition-states.ts'
+import { NoRoom } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { afterNotice, afterStep } from '../../../server/cluster/storage-node/partition-transitions.ts'
 import { BrokenChain } from '../../../server/engine/replica/applier.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
@@ -71,7 +71,7 @@ const STEPS: { [S in Step as S['kind']]: S } = {
   cancelled: { kind: 'cancelled' },
   opened: { kind: 'opened', replica },
   'no-clone': { kind: 'no-clone' },
-  'file-closed': { kind: 'file-closed' },
+  'store-closed': { kind: 'store-closed' },
   reopen: { kind: 'reopen' },
   'log-sought': { kind: 'log-sought' },
   'deletion-considered': { kind: 'deletion-considered', isAllowed: false },
@@ -117,8 +117,8 @@ const LISTED: [Condition, Step, Given, string][] = [
   [unopened, reconcile, { ownership: 'leaving' }, 'unopened:'],
   [{ ...unopened, failure: passing }, reconcile, {}, 'opening: cancel-retry, open'],
   [{ ...unopened, failure: lost }, reconcile, {}, 'opening(log-lost): cancel-retry, open'],
-  [{ ...unopened, failure: FAILURES.noRoom }, reconcile, {}, 'opening(no-file): cancel-retry, open'],
-  [{ ...unopened, failure: FAILURES.notConverted }, reconcile, {}, 'opening(no-file): cancel-retry, open'],
+  [{ ...unopened, failure: FAILURES.noRoom }, reconcile, {}, 'opening(no-store): cancel-retry, open'],
+  [{ ...unopened, failure: FAILURES.notConverted }, reconcile, {}, 'opening(no-store): cancel-retry, open'],
   [{ ...unopened, failure: lost }, reconcile, { hasChanged: true }, 'opening: cancel-retry, reset-log, open'],
   [{ ...unopened, failure: noKey }, reconcile, {}, 'opening(no-key): cancel-retry, open'],
   [
@@ -172,7 +172,7 @@ const LISTED: [Condition, Step, Given, string][] = [
   [open, STEPS['log-sought'], { isDetached: true }, 'unopened: reset-log, discard, retry 0'],
   [open, STEPS['log-sought'], {}, 'open: retry 0'],
   [{ ...open, failure: passing }, STEPS.served, {}, 'open:'],
-  [{ ...open, failure: FAILURES.behind }, STEPS['file-closed'], {}, 'unopened(behind):'],
+  [{ ...open, failure: FAILURES.behind }, STEPS['store-closed'], {}, 'unopened(behind):'],
   [open, failed('passing'), {}, `open(other): ${FOLLOWS}`],
   [open, failed('passing'), { isLeading: true }, 'open(other): report-failure, retry 1000'],
   [open, failed('fenced'), {}, 'open(fenced): report-failure, follow, retry 20'],
@@ -197,7 +197,7 @@ const LISTED: [Condition, Step, Given, string][] = [
   [stopped, reconcile, { hasFailedSync: true }, 'stopped(other): cancel-retry, repair'],
   [stopped, reconcile, { lease: undefined }, 'stopped(other): cancel-retry'],
   [stopped, reconcile, { hasChanged: true }, 'opening: cancel-retry, reset-log, discard, open'],
-  [stopped, STEPS['file-closed'], {}, 'rebuilding(other):'],
+  [stopped, STEPS['store-closed'], {}, 'rebuilding(other):'],
   [stopped, failed('lost'), {}, 'stopped(other): retry 3000'],
   [stopped, failed('diverged'), {}, `stopped(diverged): ${STOPS}, retry 0`],
   [stopped, failed('behind'), {}, 'stopped(behind): log, close-file, give-up, retry 20'],
@@ -360,12 +360,12 @@ class Walk {
       case 'discard':
         close(action.replica)
         return work(false)
-      case 'close-file':
+      case 'close-store':
         close(action.replica)
-        return work(false) && this.#step(STEPS['file-closed'])
+        return work(false) && this.#step(STEPS['store-closed'])
       case 'close-unsynced':
         close(action.replica)
-        return this.#step(STEPS['file-closed']) && work(true) && this.#step(STEPS.reopen)
+        return this.#step(STEPS['store-closed']) && work(true) && this.#step(STEPS.reopen)
       case 'seek-log':
         return work(true) && this.#step(STEPS['log-sought'])
       case 'consider-deletion':
@@ -376,7 +376,7 @@ class Walk {
       case 'repair': {
         const replica = replicaOf(this.state)
         if (!work(true)) return true
-        if (replica) this.#perform({ kind: 'close-file', replica })
+        if (replica) this.#perform({ kind: 'close-store', replica })
         return !work(true) || this.#step(STEPS.repaired)
       }
       case 'give-up':

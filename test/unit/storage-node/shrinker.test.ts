@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
-import type { PartitionFiles } from '../../../server/cluster/storage-node/partition-files.ts'
+import type { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { type DiskLevel, shrinkerJobs } from '../../../server/cluster/storage-node/space/shrinker.ts'
 import type { Replica } from '../../../server/engine/replica/replica.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
@@ -39,10 +39,10 @@ function start(
     },
   }
   const replica = { partition: 'p', space, closed: false }
-  const files = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
+  const stores = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
   const logger = { ...silent, warn: () => void calls.push('warning') }
   const scheduler = new Scheduler({ clock, logger })
-  for (const job of shrinkerJobs({ clock, logger, files: files as unknown as PartitionFiles, level: () => level }))
+  for (const job of shrinkerJobs({ clock, logger, stores: stores as unknown as PartitionStores, level: () => level }))
     scheduler.add(job, { all: () => [replica as unknown as Replica], has: () => !replica.closed })
   scheduler.start()
   t.teardown(() => scheduler.stop())

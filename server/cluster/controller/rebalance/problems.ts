@@ -76,7 +76,7 @@ function lossOf(table: string, partitions: PartitionState[], reports: Reports): 
   if (halted.length > 0)
     return {
       what: `${table} has ${count(halted.length, 'halted partition')}, because ${halted[0]}`,
-      doing: 'run `tavola recover`, which shows the history that it would keep; all files are preserved',
+      doing: 'run `tavola recover`, which shows the history that it would keep; all stores are preserved',
     }
   const replicas = records.flatMap(({ id, replicas }) => replicas.flatMap(node => reports.get(node)?.get(id) ?? []))
   const refusal = replicas.find(({ refusesLog }) => refusesLog)?.reason?.split(';')[0]
@@ -224,7 +224,7 @@ function replicaProblem(name: string, node: string, { state, received, reason }:
       reason: 'ReplicaOpening',
       level: 'note',
       what: `${name} is being opened on ${node}`,
-      doing: reason ?? 'it serves when its file is ready',
+      doing: reason ?? 'it serves when its store is ready',
     }
   if (state !== 'stopped')
     return {
@@ -234,8 +234,8 @@ function replicaProblem(name: string, node: string, { state, received, reason }:
       doing: 'it is catching up',
     }
   const doing = received
-    ? `it is being rebuilt from its leader's file: ${reason}`
-    : `keep its file, and run \`tavola recover\` for the way out: ${reason}`
+    ? `it is being rebuilt from its leader's store: ${reason}`
+    : `keep its store, and run \`tavola recover\` for the way out: ${reason}`
   return { reason: 'ReplicaStopped', level: 'risk', what: `${name} has stopped on ${node}`, doing }
 }
 

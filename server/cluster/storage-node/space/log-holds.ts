@@ -3,7 +3,7 @@
  *
  * A table over the limit cannot grow until its logs are trimmed, which slows it to the pace of its slowest holder. A
  * holder that has stopped is given up instead if no write depends on it: the archive gets a gap, a backup starts again,
- * and a follower copies a file. Indexes, the leader's file and the furthest follower are never given up (INV-R6).
+ * and a follower copies a store. Indexes, the leader's store and the furthest follower are never given up (INV-R6).
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -17,7 +17,7 @@ export const STUCK_MS = 75_000
 /** Backups stop yielding to requests when their table's logs exceed this share of the limit. */
 const URGENT_SHARE = 0.25
 
-/** `durable` is the position up to which the leader's own file needs no log. */
+/** `durable` is the position up to which the leader's own store needs no log. */
 export type LedLog = { tableId: string; leader: Leader; durable: Position }
 
 type Hold = { id: string; holder: string; position: Position; revoke?(): void }

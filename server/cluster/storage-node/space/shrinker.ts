@@ -7,7 +7,7 @@ import type { Job } from '../../../base/scheduler/job.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { SPAN_COMPACTION_BYTES } from '../../../engine/store/engines/engine.ts'
 import type { HostedDeps } from '../deps.ts'
-import { NoRoom } from '../partition-files.ts'
+import { NoRoom } from '../partition-stores.ts'
 
 const MIB = 1024 * 1024
 const INTERVAL_MS = 3000
@@ -28,7 +28,7 @@ const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
   full: { bytes: MIB, share: 0.02 },
 }
 
-type ShrinkerDeps = Pick<HostedDeps, 'files' | 'clock' | 'requests' | 'logger'> & { level(): DiskLevel }
+type ShrinkerDeps = Pick<HostedDeps, 'stores' | 'clock' | 'requests' | 'logger'> & { level(): DiskLevel }
 
 export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
   return [cleanup(deps), compaction(deps), spanCompaction(deps)]
@@ -54,7 +54,7 @@ function cleanup({ clock, requests }: ShrinkerDeps): Job<Replica> {
 }
 
 /** Returns the space of deleted rows to the disk. */
-function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
+function compaction({ stores, logger, level }: ShrinkerDeps): Job<Replica> {
   const freeable = ({ space }: Replica) => (level() === 'roomy' ? space.deletedBytes : space.reusableBytes)
   return {
     name: 'compaction',
@@ -62,7 +62,7 @@ function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
     lane: 'compaction',
     everyMs: INTERVAL_MS,
     retryMs: RETRY_MS,
-    warning: 'a partition file could not be shrunk; it will be tried again',
+    warning: 'a store could not be shrunk; it will be tried again',
     isDue(replica) {
       const { bytes, share } = WORTHWHILE[level()]
       return freeable(replica) >= Math.max(bytes, replica.space.bytes * share) && !replica.space.hasDeadRows
@@ -70,11 +70,11 @@ function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
     async step(replica) {
       const { space, partition } = replica
       const [before, expected] = [space.bytes, freeable(replica)]
-      const isThorough = await files.hasRoomFor(before - expected)
+      const isThorough = await stores.hasRoomFor(before - expected)
       await space.compact(isThorough)
-      await files.measure([partition])
+      await stores.measure([partition])
       const bytes = before - space.bytes
-      if (bytes > 0) logger.info({ partition, bytes }, 'a partition file has returned the space of its deleted items')
+      if (bytes > 0) logger.info({ partition, bytes }, 'a store has returned the space of its deleted items')
       else if (!isThorough && freeable(replica) >= expected)
         throw new NoRoom('the disk has too little room for a compaction that frees the deleted items')
       return { more: false }
@@ -83,7 +83,7 @@ function compaction({ files, logger, level }: ShrinkerDeps): Job<Replica> {
 }
 
 /** Removes the deleted keys that slow down the ranges of a span. */
-function spanCompaction({ files, logger }: ShrinkerDeps): Job<Replica> {
+function spanCompaction({ stores, logger }: ShrinkerDeps): Job<Replica> {
   return {
     name: 'span-compaction',
     priority: 'high',
@@ -94,7 +94,7 @@ function spanCompaction({ files, logger }: ShrinkerDeps): Job<Replica> {
     warning: 'the deleted keys of a slow range could not be removed; it will be tried again',
     async step({ space, partition }) {
       // Ranges skip the deleted keys meanwhile, or run on a thread.
-      if (!(await files.hasRoomFor(Math.min(space.bytes, SPAN_COMPACTION_BYTES)))) return { more: false }
+      if (!(await stores.hasRoomFor(Math.min(space.bytes, SPAN_COMPACTION_BYTES)))) return { more: false }
       if (await space.compactSlowSpan()) logger.debug({ partition }, 'the deleted keys of a slow range were removed')
       return { more: false }
     },

@@ -88,7 +88,7 @@ export class SpaceGuard {
     return disk && disk.free < Math.max(TIGHT_BYTES, disk.reserve + reserveOf(disk.size)) ? 'tight' : 'roomy'
   }
 
-  /** The space that compacting the files of this process would free. */
+  /** The space that compacting the stores of this process would free. */
   get reusableBytes(): number {
     return this.#replicas().reduce((sum, { space }) => sum + space.reusableBytes, 0)
   }
@@ -114,7 +114,7 @@ export class SpaceGuard {
   }
 
   async #measureDisk(): Promise<void> {
-    const space = await this.#deps.files.space()
+    const space = await this.#deps.stores.space()
     if (!space?.size) return
     const largest = this.#replicas().reduce((most, { space }) => Math.max(most, space.bytes), 0)
     this.disk = { ...space, reserve: reserveOf(space.size) + Math.min(largest, COMPACTION_BYTES) }

@@ -9,7 +9,7 @@ import { doubling } from '../../../base/retry.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { PartitionLog, Position } from '../../../ports/log/log.ts'
 import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
-import type { FileEncryption } from '../../store/encryption.ts'
+import type { StoreEncryption } from '../../store/encryption.ts'
 import { type FeedItem, type FeedRow, type IndexPartitions, isInSlice } from './rows.ts'
 
 /** One call carries about this many bytes. Entries are never split. */
@@ -31,7 +31,7 @@ export type IndexSenderDeps = {
   logger: Logger
   /** The newest entry format that this node reads. */
   maxFormat: number
-  encryption?: Pick<FileEncryption, 'cipher'>
+  encryption?: Pick<StoreEncryption, 'cipher'>
 }
 
 /**

@@ -217,7 +217,7 @@ export class Replication {
    */
   async #read(keys: Buffer[], own?: string) {
     const { store, batches } = this.#deps
-    // A comparison reads the file, because it may ask for items from before the table last became global.
+    // A comparison reads the store, because it may ask for items from before the table last became global.
     const recent = (key: Buffer) => (own === undefined ? undefined : batches.recentVersion(key))
     const isUnknown = (key: Buffer) => !recent(key)
     const versions: Version[] = []

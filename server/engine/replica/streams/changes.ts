@@ -62,7 +62,7 @@ export class Changes {
     const stream = this.#store.changes.stream(label)
     if (!stream) return undefined
     const first = later(from, stream.since)
-    // A reader that has caught up needs nothing from the file.
+    // A reader that has caught up needs nothing from the store.
     if (stream.until === undefined && this.#recent.from(first)) return this.#read(request, () => [])
     return this.#store.changes.withPage(first, limit, maxBytes, records => this.#read(request, records))
   }
@@ -112,7 +112,7 @@ export class Changes {
     if (this.#waiting.size > 0) for (const done of [...this.#waiting]) done()
   }
 
-  /** Whether `trim` might remove anything. This does not open an idle file. */
+  /** Whether `trim` might remove anything. This does not open an idle store. */
   mayTrim(time: number, until: bigint = LAST_SEQUENCE): boolean {
     const { changes } = this.#store
     return changes.mayHaveBefore(time, until) || changes.streams().some(stream => isOver(stream, time, until))

@@ -1,11 +1,11 @@
 /**
- * Caches the newest changes for publishers and triggers, which would otherwise decode each entry again from the file.
+ * Caches the newest changes for publishers and triggers, which would otherwise decode each entry again from the store.
  * Caching starts when a reader reaches the end of the stream, and changes are evicted once they are read.
  */
 import { changeBytes } from '../../partition/stream-records.ts'
 import type { ChangeRow } from '../../store/rows.ts'
 
-/** A reader that falls further behind reads from the file. */
+/** A reader that falls further behind reads from the store. */
 const MAX_BYTES = 1024 * 1024
 
 export class RecentChanges {
@@ -19,7 +19,7 @@ export class RecentChanges {
     return this.#since !== undefined
   }
 
-  /** Pass undefined if an entry's changes can only be read from the file. That stops caching. */
+  /** Pass undefined if an entry's changes can only be read from the store. That stops caching. */
   add(rows: ChangeRow[] | undefined): void {
     for (const row of rows ?? []) {
       this.#rows.push(row)

@@ -42,7 +42,7 @@ export class Expiries {
     this.#deps = deps
   }
 
-  /** Whether a sweep might delete anything. This needs no access to the file. */
+  /** Whether a sweep might delete anything. This needs no access to the store. */
   get mayBeDue(): boolean {
     if (!this.#maySweep()) return false
     const { from, before } = expired(this.#deps.clock.now())

@@ -37,7 +37,7 @@ export class Decisions {
     this.#deps = deps
   }
 
-  /** Whether there are any decisions or tokens. This needs no access to the file. */
+  /** Whether there are any decisions or tokens. This needs no access to the store. */
   get exist(): boolean {
     return !this.#stopped && !this.#deps.store.isEmpty()
   }

@@ -1,5 +1,5 @@
 /**
- * Keeps the vectors of a replica in the memory of a thread. That memory is a cache of the file: it is filled from the
+ * Keeps the vectors of a replica in the memory of a thread. That memory is a cache of the store: it is filled from the
  * rows, follows the applied entries, and is never saved, copied or compared.
  */
 import type { Clock } from '../../../base/clock.ts'
@@ -23,7 +23,7 @@ export type ResidentDeps = {
   table: KeySchema
   index: IndexSchema
   items: Pick<Items, 'scan'>
-  /** Returns the number of rows in the file. */
+  /** Returns the number of rows in the store. */
   count(): number
   threads: VectorThreads
   clock: Clock

@@ -2,7 +2,7 @@
  * Searches one partition of a vector index. The thread proposes candidates with a lower bound of their cost. Their rows
  * are read in the order of these bounds, until no further one can beat the results.
  *
- * INV-X1  The score, the filter and the attributes of a result come from one row of the file, never from the cache.
+ * INV-X1  The score, the filter and the attributes of a result come from one row of the store, never from the cache.
  */
 import type { Clock } from '../../../base/clock.ts'
 import { VectorReader } from '../../../data/codec/vector-row.ts'

@@ -1,7 +1,7 @@
 /** Converts the SQLite files of versions 0.1 to 0.3 on a thread, in steps between which the caller may give up. */
 import { FatalError } from '../../../base/fatal-error.ts'
 import { Thread } from '../../../base/thread.ts'
-import { isDamage, unreadableFile } from '../failure.ts'
+import { isDamage, unreadableStore } from '../failure.ts'
 import { checkFormat, FIRST_FORMAT, ROCKSDB_FORMAT } from '../format.ts'
 import type { AppliedState } from '../rows.ts'
 import type { ConversionJob, ConversionStep, conversionMethods } from './file-conversion.ts'
@@ -22,7 +22,7 @@ export class Converter {
   /** Returns what the file has applied. Errors: FatalError if it is damaged, too new or another partition's. */
   async inspect(path: string, partition: string): Promise<AppliedState> {
     const head = await this.#thread.call('inspect', MODULES, path).catch(error => {
-      throw isDamage(error) ? unreadableFile(path, error) : error
+      throw isDamage(error) ? unreadableStore(path, error) : error
     })
     checkFormat(`The partition file ${path} is`, head.version, ROCKSDB_FORMAT - 1)
     if (head.version > 0 && head.version < FIRST_FORMAT)
@@ -35,7 +35,7 @@ export class Converter {
   /** Begins or continues the job. Errors: FatalError if the old file is damaged; a digest mismatch; those of the disk. */
   step(job: ConversionJob): Promise<ConversionStep> {
     return this.#thread.call('step', MODULES, job, STEP_BYTES).catch(error => {
-      throw isDamage(error) ? unreadableFile(job.from, error) : error
+      throw isDamage(error) ? unreadableStore(job.from, error) : error
     })
   }
 

@@ -46,7 +46,7 @@ export class Keyspace implements LayerHolder {
   onDamage: (error: Error) => Error = error => error
   /** Commits for the budget of the process. Without it, the owner of the keyspace decides alone when to commit. */
   committer: (() => Promise<void>) | undefined
-  /** Every access sets this, and whoever looks for idle files resets it. */
+  /** Every access sets this, and whoever looks for idle stores resets it. */
   wasUsed = true
   /** The number of calls of `atomically` that were undone. What is derived from rows is outdated when it grows. */
   undone = 0

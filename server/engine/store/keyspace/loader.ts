@@ -21,7 +21,7 @@ export type DiskAccess = {
 /** Yields the rows of a span as they are when it is called. */
 export type LoadedSpan = () => Iterable<Row>
 
-/** All methods may fail with the refusal of `DiskAccess`, and with the error of a damaged file. */
+/** All methods may fail with the refusal of `DiskAccess`, and with the error of a damaged store. */
 export class Loader {
   /** Is called when the disk has answered no request for two timeouts in a row. */
   onStall: (error: Error) => void = () => {}

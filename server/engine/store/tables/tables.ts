@@ -43,7 +43,7 @@ export class Tables {
     return (this.#items[number === undefined ? 0 : number + 1] ??= new ItemTable(number, this.#parts))
   }
 
-  /** Keeps the result of `read` until these tables change, so that periodic tasks do not reopen idle files. */
+  /** Keeps the result of `read` until these tables change, so that periodic tasks do not reopen idle stores. */
   remember<T>(names: TableName[], read: () => T): Remembered<T> {
     const { keyspace } = this.#parts
     const versionOf = (name: TableName) => (this.#tables[name] ? this.get(name).version : 0)

@@ -17,7 +17,7 @@ import {
   ARCHIVE_TIMES,
   ARCHIVES,
   BACKUPS,
-  CREATED_FILES,
+  CREATED_STORES,
   PARTITIONS,
   STORE_MARK,
   TABLES,
@@ -100,7 +100,7 @@ export class CopyTask implements BackgroundTask {
       this.#followUntil = now + FOLLOW_MS
     this.#isDue ||= isAny([ARCHIVES, ARCHIVE_TIMES], key)
       ? now < this.#followUntil
-      : !isProgress(key) && !isAny([PARTITIONS, CREATED_FILES], key)
+      : !isProgress(key) && !isAny([PARTITIONS, CREATED_STORES], key)
     // The installation continues with another store, which lacks the current copy.
     if (key === STORE_MARK && records[key]) this.#isDue ||= seriesOf(records[key].value) !== seriesOf(entry?.value)
     this.#hasContent ||= isAny([TABLES, BACKUPS], key)

@@ -37,7 +37,7 @@ export async function openFolder(path: string, partition: string): Promise<{ com
   const [json = '', checksum] = text.trimEnd().split('\n')
   if (checksum !== String(crc32(json))) throw unrecognizedError(`its file ${FILE} does not match its checksum`)
   const checkpoint = JSON.parse(json) as Checkpoint
-  checkFormat(`The partition file ${path} is`, checkpoint.format, FORMAT)
+  checkFormat(`The store ${path} is`, checkpoint.format, FORMAT)
   if (checkpoint.partition !== partition)
     throw new FatalError(`${path} belongs to partition ${checkpoint.partition}, not to ${partition}.`)
   return { commits: checkpoint.commits, isNew: false }

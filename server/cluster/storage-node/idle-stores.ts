@@ -1,4 +1,4 @@
-/** The background task that closes the files of idle replicas. They keep leading or following, and reopen on demand. */
+/** The background task that closes the stores of idle replicas. They keep leading or following, and reopen on demand. */
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -6,9 +6,9 @@ import { Periodic } from '../../base/periodic.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 
 export type IdleLimits = {
-  /** A file is closed when it has not been used for this long. */
+  /** A store is closed when it has not been used for this long. */
   idleMs: number
-  /** While more than `maxOpen` files are open, `crowdedMs` are enough. */
+  /** While more than `maxOpen` stores are open, `crowdedMs` are enough. */
   maxOpen: number
   crowdedMs: number
 }
@@ -19,26 +19,26 @@ export type IdleReplica = Pick<Replica, 'partition' | 'closed' | 'damage' | 'sus
   checkpoints: Pick<Replica['checkpoints'], 'unsavedBytes' | 'isSaved'>
 }
 
-export type IdleFilesDeps = {
+export type IdleStoresDeps = {
   clock: Clock
   logger: Logger
   replicas(): IdleReplica[]
   /** Returns the free bytes beyond the disk's reserve, if they are known. */
   room(): number | undefined
-  /** Is awaited after a file has been made durable and closed. */
+  /** Is awaited after a store has been made durable and closed. */
   onClosed(partition: string): Promise<void>
 }
 
-/** A file that has been written reserves about 5 MiB until it is closed, so fewer stay open on a disk with little room. */
-const ROOM_PER_FILE = 20 * 1024 * 1024
+/** A store that has been written reserves about 5 MiB until it is closed, so fewer stay open on a disk with little room. */
+const ROOM_PER_STORE = 20 * 1024 * 1024
 const ALWAYS_OPEN = 16
 
 const INTERVAL_MS = 1000
-/** A file that could not be closed is left alone for this long, because each attempt may be a checkpoint. */
+/** A store that could not be closed is left alone for this long, because each attempt may be a checkpoint. */
 const RETRY_MS = 10_000
 
-export class IdleFiles extends Periodic {
-  readonly #deps: IdleFilesDeps
+export class IdleStores extends Periodic {
+  readonly #deps: IdleStoresDeps
   readonly #limits: IdleLimits
   readonly #retryAt = new WeakMap<IdleReplica, number>()
   /** The replicas that may be closed. The one that has been idle the longest comes last. */
@@ -46,13 +46,13 @@ export class IdleFiles extends Periodic {
   #open = 0
   #isClosing = false
 
-  constructor(deps: IdleFilesDeps, limits = IDLE_LIMITS) {
+  constructor(deps: IdleStoresDeps, limits = IDLE_LIMITS) {
     super(deps.clock, Math.min(INTERVAL_MS, limits.idleMs), () => this.#round())
     this.#deps = deps
     this.#limits = limits
   }
 
-  /** Await this before opening another file. Opening then cannot outpace closing while too many are open. */
+  /** Await this before opening another store. Opening then cannot outpace closing while too many are open. */
   makeRoom(): Promise<void> | undefined {
     this.#open += 1
     return this.#isCrowded ? this.#closeNext() : undefined
@@ -76,11 +76,11 @@ export class IdleFiles extends Periodic {
   }
 
   get #isCrowded(): boolean {
-    const fitting = (this.#deps.room() ?? Infinity) / ROOM_PER_FILE
+    const fitting = (this.#deps.room() ?? Infinity) / ROOM_PER_STORE
     return this.#open > Math.min(this.#limits.maxOpen, Math.max(ALWAYS_OPEN, fitting))
   }
 
-  /** Files are closed one at a time, because requests that reopen one wait for the same thread. */
+  /** Stores are closed one at a time, because requests that reopen one wait for the same thread. */
   async #closeAll(): Promise<void> {
     this.#isClosing = true
     while (this.isStarted && this.#due.length > 0) await this.#closeNext()
@@ -103,7 +103,7 @@ export class IdleFiles extends Periodic {
       this.#open -= 1
       if (!skipsCheckpoint) await onClosed(partition)
     } catch (error) {
-      logger.debug({ err: error, partition }, 'the file of an idle replica cannot be closed; retrying')
+      logger.debug({ err: error, partition }, 'the store of an idle replica cannot be closed; retrying')
     }
   }
 }

@@ -1,5 +1,5 @@
 /** What the readers and writers of one store share. */
-import type { FileEncryption } from './encryption.ts'
+import type { StoreEncryption } from './encryption.ts'
 import type { ForeignRows } from './foreign-rows.ts'
 import type { Garbage } from './garbage.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
@@ -7,11 +7,11 @@ import type { Loader } from './keyspace/loader.ts'
 import type { Tables } from './tables/tables.ts'
 import type { WrittenKeys } from './written-keys.ts'
 
-export type FileParts = {
+export type StoreParts = {
   keyspace: Keyspace
   loader: Loader
   tables: Tables
-  encryption: FileEncryption
+  encryption: StoreEncryption
   written: WrittenKeys
   garbage: Garbage
   foreign: ForeignRows

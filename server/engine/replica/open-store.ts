@@ -2,7 +2,7 @@
 import { Store } from '../store/store.ts'
 import type { ReplicaDeps, ReplicaOptions } from './deps.ts'
 
-export async function openFile(
+export async function openStore(
   partition: string,
   path: string,
   { engine, maxFormat }: ReplicaDeps,

@@ -1,5 +1,5 @@
 /**
- * Manages a node's partition files, and the marks in the metadata that distinguish a lost file from a new one. A
+ * Manages a node's stores, and the marks in the metadata that distinguish a lost store from a new one. A
  * partition has a folder that is named after it. Up to version 0.3 it had the SQLite file `<partition>.db`.
  */
 
@@ -11,13 +11,13 @@ import type { Engine } from '../../engine/store/engines/engine.ts'
 import { FORMAT } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import { Store } from '../../engine/store/store.ts'
-import { CREATED_FILES, FILE_POSITIONS } from '../../ports/metadata/keys.ts'
+import { CREATED_STORES, STORE_POSITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { FILE_BEGUN, FILE_MADE, madeKey, replacedAt } from '../state/records.ts'
+import { madeKey, replacedAt, STORE_BEGUN, STORE_MADE } from '../state/records.ts'
 
 /** The suffix of a copy that is being received. */
 const INCOMING = '.incoming'
-/** The suffix of a stopped replica's file, which is kept for inspection after a rebuild. */
+/** The suffix of a stopped replica's store, which is kept for inspection after a rebuild. */
 const ASIDE = '.stopped'
 /** The suffix of a copy that is being sent, or of files that are being deleted. */
 const OUTGOING = '.outgoing'
@@ -36,7 +36,7 @@ export type DetachedKind = 'frozen' | 'building' | 'built'
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
 
-export class PartitionFiles {
+export class PartitionStores {
   readonly fileSystem: FileSystem
   /** The newest file format that this node reads. */
   readonly maxFormat: number
@@ -146,7 +146,7 @@ export class PartitionFiles {
     return !space?.size || space.free - reserveOf(space.size) / 2 >= bytes
   }
 
-  /** Returns the last measured sizes of the partition's file and of a copy that is being received. */
+  /** Returns the last measured sizes of the partition's store and of a copy that is being received. */
   sizes(partition: string): { bytes: number; received: number } {
     return { bytes: this.#bytes.get(partition) ?? 0, received: this.received.get(partition) ?? 0 }
   }
@@ -199,7 +199,7 @@ export class PartitionFiles {
     return converter.inspect(path, partition).finally(() => converter.close())
   }
 
-  /** Works like `inspect` for the partition's own files, which must exist. */
+  /** Works like `inspect` for the partition's own stores, which must exist. */
   async applied(partition: string): Promise<AppliedState> {
     if (await this.fileSystem.exists(this.path(partition))) return this.inspect(this.path(partition), partition)
     return this.inspectSqlite(this.sqlitePath(partition), partition)
@@ -217,7 +217,7 @@ export class PartitionFiles {
     for (const path of this.#paths(partition)) await this.deleteStore(path + suffix)
   }
 
-  /** Gives a complete and synced store or file its final name, durably. */
+  /** Gives a complete and synced store or SQLite file its final name, durably. */
   async install(from: string, to: string): Promise<void> {
     await this.fileSystem.rename(from, to)
     await this.syncFolder()
@@ -241,12 +241,12 @@ export class PartitionFiles {
     return kept
   }
 
-  /** Renames the partition's closed files so that nothing opens or deletes them, and returns the new path. */
+  /** Renames the partition's closed stores so that nothing opens or deletes them, and returns the new path. */
   setAside(partition: string, time: number): Promise<string> {
     return this.#renameAll(partition, `.replaced-${time}`)
   }
 
-  /** Keeps the closed files of a stopped replica for inspection, in place of earlier ones, and returns the new path. */
+  /** Keeps the closed store of a stopped replica for inspection, in place of earlier ones, and returns the new path. */
   async keepStopped(partition: string): Promise<string> {
     if (!(await this.isAbsent(partition))) await this.deleteStopped(partition)
     return this.#renameAll(partition, ASIDE)
@@ -256,7 +256,7 @@ export class PartitionFiles {
     return this.deleteStores(partition, ASIDE)
   }
 
-  /** Deletes the partition's closed files, except for one that a recovery has replaced. */
+  /** Deletes the partition's closed stores, except for one that a recovery has replaced. */
   async #remove(partition: string): Promise<void> {
     if (this.#folder === undefined) return
     const time = replacedAt(await this.#markOf(partition))
@@ -266,18 +266,18 @@ export class PartitionFiles {
     this.#bytes.delete(partition)
   }
 
-  /** Whether the partition's file does not exist. This is false for in-memory partitions. */
+  /** Whether the partition's store does not exist. This is false for in-memory partitions. */
   async isAbsent(partition: string): Promise<boolean> {
     if (this.#folder === undefined || (await this.fileSystem.exists(this.path(partition)))) return false
     return !(await this.hasSqliteFile(partition))
   }
 
-  /** Whether the file was created on this node and has been lost. */
+  /** Whether the store was created on this node and has been lost. */
   async isMissing(partition: string): Promise<boolean> {
-    return (await this.isAbsent(partition)) && (await this.#markOf(partition)) === FILE_MADE
+    return (await this.isAbsent(partition)) && (await this.#markOf(partition)) === STORE_MADE
   }
 
-  /** Whether the file exists although the metadata has no mark for it. */
+  /** Whether the store exists although the metadata has no mark for it. */
   async isForgotten(partition: string): Promise<boolean> {
     if (this.#folder === undefined || (await this.isAbsent(partition))) return false
     return (await this.#markOf(partition)) === undefined
@@ -285,55 +285,55 @@ export class PartitionFiles {
 
   /** Returns the partitions that have a mark for this node. */
   async made(): Promise<string[]> {
-    const marks = (await this.#metadata.list(CREATED_FILES)).map(({ key }) =>
-      key.slice(CREATED_FILES.length).split('/'),
+    const marks = (await this.#metadata.list(CREATED_STORES)).map(({ key }) =>
+      key.slice(CREATED_STORES.length).split('/'),
     )
     return marks.flatMap(([partition, node]) => (node === this.#node ? partition! : []))
   }
 
-  /** Marks a file before it is created, so that a crash cannot leave a file without a mark. */
+  /** Marks a store before it is created, so that a crash cannot leave a store without a mark. */
   async begin(partition: string): Promise<void> {
-    if ((await this.isAbsent(partition)) && !(await this.#markOf(partition))) await this.#mark(partition, FILE_BEGUN)
+    if ((await this.isAbsent(partition)) && !(await this.#markOf(partition))) await this.#mark(partition, STORE_BEGUN)
   }
 
   /**
-   * Marks the file as created and measures it. At a start, that would be a third of the work for each partition, so one
+   * Marks the store as created and measures it. At a start, that would be a third of the work for each partition, so one
    * that was marked before counts with the engine's `estimate` until the next `measure`.
    */
   async mark(partition: string, estimate = 0): Promise<void> {
-    const mark = this.#folder === undefined ? FILE_MADE : await this.#markOf(partition)
-    if (mark === undefined || mark === FILE_BEGUN) await this.#mark(partition, FILE_MADE)
-    const isKnown = mark === FILE_MADE && estimate > 0 && this.#room !== undefined
+    const mark = this.#folder === undefined ? STORE_MADE : await this.#markOf(partition)
+    if (mark === undefined || mark === STORE_BEGUN) await this.#mark(partition, STORE_MADE)
+    const isKnown = mark === STORE_MADE && estimate > 0 && this.#room !== undefined
     if (isKnown) this.#bytes.set(partition, estimate)
     else await this.measure([partition])
   }
 
-  /** A local log forgets its position when all entries are trimmed. This record then still reveals an old file. */
+  /** A local log forgets its position when all entries are trimmed. This record then still reveals an old store. */
   async savePosition(partition: string, position: number): Promise<void> {
     if (position > (await this.savedPosition(partition)))
-      await this.#metadata.commit({ guards: [], puts: [{ key: FILE_POSITIONS + partition, value: String(position) }] })
+      await this.#metadata.commit({ guards: [], puts: [{ key: STORE_POSITIONS + partition, value: String(position) }] })
   }
 
   async savedPosition(partition: string): Promise<number> {
-    return Number((await this.#metadata.get(FILE_POSITIONS + partition))?.value ?? 0)
+    return Number((await this.#metadata.get(STORE_POSITIONS + partition))?.value ?? 0)
   }
 
   async #mark(partition: string, value: string): Promise<void> {
     await this.#metadata.commit({ guards: [], puts: [{ key: madeKey(partition, this.#node), value }] })
   }
 
-  /** Deletes the partition's closed files and their marks. */
+  /** Deletes the partition's closed stores and their marks. */
   async unmark(partition: string): Promise<void> {
     await this.#remove(partition)
     await this.#metadata.commit({
       guards: [],
-      deletes: [madeKey(partition), madeKey(partition, this.#node), FILE_POSITIONS + partition],
+      deletes: [madeKey(partition), madeKey(partition, this.#node), STORE_POSITIONS + partition],
     })
   }
 
   /**
-   * Deletes unfinished copies, and the files and marks of partitions that are not in `known`. Returns the partitions
-   * whose files were kept because they have no mark.
+   * Deletes unfinished copies, and the stores and marks of partitions that are not in `known`. Returns the partitions
+   * whose stores were kept because they have no mark.
    */
   async removeOrphans(known: Set<string>): Promise<string[]> {
     const orphans = new Set<string>()
@@ -347,11 +347,11 @@ export class PartitionFiles {
       if (await this.#markOf(partition)) await this.#remove(partition)
       else forgotten.push(partition)
     }
-    const marks = (await this.#metadata.list(CREATED_FILES))
+    const marks = (await this.#metadata.list(CREATED_STORES))
       .map(({ key }) => key)
       .filter(key => this.#isOrphan(key, known))
-    const positions = (await this.#metadata.list(FILE_POSITIONS)).map(({ key }) => key)
-    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(FILE_POSITIONS.length)))]
+    const positions = (await this.#metadata.list(STORE_POSITIONS)).map(({ key }) => key)
+    const deletes = [...marks, ...positions.filter(key => !known.has(key.slice(STORE_POSITIONS.length)))]
     if (deletes.length > 0) await this.#metadata.commit({ guards: [], deletes })
     return forgotten
   }
@@ -368,7 +368,7 @@ export class PartitionFiles {
   }
 
   #isOrphan(key: string, known: Set<string>): boolean {
-    const [partition, node = this.#node] = key.slice(CREATED_FILES.length).split('/')
+    const [partition, node = this.#node] = key.slice(CREATED_STORES.length).split('/')
     return node === this.#node && !known.has(partition!)
   }
 }
