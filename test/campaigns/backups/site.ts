@@ -47,7 +47,8 @@ export async function startSite(usesS3: boolean) {
     port: await freePorts(60),
     folder: folder.path,
     environment,
-    patienceMs: 180_000,
+    // A node that has missed a split is ready only when it has copied the children.
+    patienceMs: LONG.limitMs,
   })
   await cluster.startStores()
   await Promise.all(cluster.storage.map(node => node.start()))
