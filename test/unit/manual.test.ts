@@ -21,8 +21,8 @@ const COMMANDS = [PROGRAM, ...PROGRAM.commands]
 const EXAMPLES = PAGES.flatMap(examplesOf)
 const CHART_SCHEMA: Schema = JSON.parse(textOf('helm/tavola/values.schema.json'))
 
-/** These pages are generated from the code, or describe the options of tests and benchmarks. */
-const NOT_CHECKED = /reference\/(alerts|configuration|faults)\.md$/
+/** These pages are generated from the code. */
+const NOT_CHECKED = /reference\/(alerts|configuration)\.md$/
 const WRITTEN_PAGES = PAGES.filter(page => !NOT_CHECKED.test(page))
 
 /** The manual's sentences also name these options of other programs. */

@@ -655,7 +655,7 @@ groups:
           problem: EncryptionKeyInaccessible
           summary: An encryption key is inaccessible, so its tables are unavailable.
           action: Run `tavola status` for the key. Restore its Secret or file, or enable it again in Vault or KMS. Never
-            replace it with a new key, which cannot read the data. See "Status" in docs/operate/encryption.md.
+            replace it with a new key, which cannot read the data. See docs/operate/encryption.md.
       - alert: TavolaEncryptionKeyFailed
         expr: max(tavola_problems{reason="EncryptionKeyFailed"}) > 0
         for: 5m
@@ -674,8 +674,8 @@ groups:
         annotations:
           problem: EncryptionInProgress
           summary: Data has been waiting for encryption with the current key for a day.
-          action: Run `tavola status` to see the progress. Check that all storage nodes are up and have free space, or raise
-            `--encryption-rate`. Keep the old keys until it has finished.
+          action: Run `tavola status` to see the progress. Check that all storage nodes are up and have free space, and that
+            no archive is late, or raise `--encryption-rate`. Keep the old keys until it has finished.
       - alert: TavolaEncryptionWaiting
         expr: max(tavola_problems{reason="EncryptionWaiting"}) > 0
         for: 1h

@@ -23,7 +23,7 @@ function findingOf({ metadata }: World) {
   return entry && outdatedOf(JSON.parse(entry.value) as TableRecord)?.kind
 }
 
-/** No other fault may be taken for an older copy. Returns a function that ends the check. */
+/** Checks that no region mistakes another fault for an older copy. Returns a function that ends the check. */
 export function forbidOutdated(world: World): () => void {
   const changed = () => findingOf(world) && world.defects.push('an intact region was taken for an older copy')
   return world.metadata.watch({ prefix: TABLES, changed })

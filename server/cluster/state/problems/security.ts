@@ -21,7 +21,7 @@ export const SECURITY_REASONS = {
     summary: 'An encryption key is inaccessible, so its tables are unavailable.',
     action:
       'Run `tavola status` for the key. Restore its Secret or file, or enable it again in Vault or KMS. Never ' +
-      'replace it with a new key, which cannot read the data. See "Status" in docs/operate/encryption.md.',
+      'replace it with a new key, which cannot read the data. See docs/operate/encryption.md.',
   },
   EncryptionKeyFailed: {
     cause: { rank: 9, explains: OF_REPLICAS },
@@ -35,8 +35,8 @@ export const SECURITY_REASONS = {
     alert: { severity: 'warning', for: '24h' },
     summary: 'Data has been waiting for encryption with the current key for a day.',
     action:
-      'Run `tavola status` to see the progress. Check that all storage nodes are up and have free space, or ' +
-      'raise `--encryption-rate`. Keep the old keys until it has finished.',
+      'Run `tavola status` to see the progress. Check that all storage nodes are up and have free space, and that ' +
+      'no archive is late, or raise `--encryption-rate`. Keep the old keys until it has finished.',
   },
   EncryptionWaiting: {
     alert: { severity: 'warning', for: '1h' },
