@@ -10,7 +10,7 @@ import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { LogDiverged, type LoggedEntry, LogLost, type PartitionLog, type Position } from '../../ports/log/log.ts'
-import { decodeEntry } from '../partition/entry.ts'
+import { decodeEntry, entryKeyId } from '../partition/entry.ts'
 import type { Store } from '../store/store.ts'
 import { type Applier, BrokenChain, type WaitOptions } from './applier.ts'
 import type { AppliedEnd, TransferredEntry, TransferState } from './replica-progress.ts'
@@ -71,13 +71,18 @@ export async function repairLog(
   const lost = state.position - log.end()
   if (lost <= 0) return 0
   const tooOld = () => new LogLost(`the log has lost entry ${log.end() + 1}, and the store does not keep it any more`)
-  const { tail } = store
+  const { tail, encryption } = store
   if (!tail || !isRestorable(store, log)) throw tooOld()
   await approve?.()
   await tail.load(log.end(), state.position)
   while (log.end() < state.position) {
     const entries = tail.read(log.end(), REPLAY_BYTES)
     if (entries[0]?.position !== log.end() + 1) throw tooOld()
+    // INV-E7: an entry returns as it was written, so the log may have to be trimmed again before encryption is done.
+    if (encryption.state)
+      store.writer.transaction(() => {
+        for (const { position, bytes } of entries) encryption.noteEntry(position, entryKeyId(bytes))
+      })
     let previous = keptHash(log.end(), store)
     for (const { position, bytes } of entries) {
       await log.append(bytes, position - 1, previous)

@@ -96,7 +96,8 @@ export class StoreEncryption {
 
   /**
    * INV-E7  An applied entry without the current key must be trimmed before the store is done. Its leader had not yet
-   * learned of the key. Call this within the transaction that applies the entry.
+   * learned of the key. Call this within the transaction that applies the entry, and before an entry is put back into
+   * the log.
    */
   noteEntry(position: number, keyId: number | undefined): void {
     const state = this.state!
