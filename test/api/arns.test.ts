@@ -42,6 +42,18 @@ test('ARNs of another region, of another account and of other things', async t =
   )
   t.is(await get(arn.replace(/:\d{12}:/, ':999999999999:')), 'AccessDeniedException: Access is denied')
   t.regex(await get(`${arn}/index/byG`), /^ValidationException: /)
+  t.regex(await get(arn.replace(':table/', ':queue/')), /at 'tableName' .*: Invalid resource type$/)
+  const here = { TableName: arn, Key: { pk: 'a' } }
+  const far = { ...here, TableName: arn.replace('us-east-1', 'eu-west-1') }
+  t.regex(
+    await refusal(docs.transactGet({ TransactItems: [{ Get: here }, { Get: far }] })),
+    /at 'transactItems.2.member.get.tableName' .*: Invalid AWS region$/,
+  )
+  const ConditionCheck = { ...far, ConditionExpression: 'attribute_exists(pk)' }
+  t.regex(
+    await refusal(docs.transactWrite({ TransactItems: [{ ConditionCheck }] })),
+    /at 'transactItems.1.member.conditionCheck.tableName' .*: Invalid AWS region$/,
+  )
   t.is(await get(`${arn}-not`), 'ResourceNotFoundException: Requested resource not found')
 })
 

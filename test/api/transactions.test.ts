@@ -195,7 +195,7 @@ test('malformed actions, duplicate items, missing tables and more than 4 MB are 
   )
   t.regex(
     await invalid(write([put(B, { id: 'x' })], { ClientRequestToken: 'x'.repeat(37) })),
-    /'clientRequestToken'.*less than or equal to 36/,
+    /'ClientRequestToken'.*less than or equal to 36/,
   )
 })
 

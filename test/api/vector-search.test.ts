@@ -233,7 +233,7 @@ test('Query, Scan and PartiQL cannot read a vector index, nor SearchVectors anot
   )
   t.is(
     await refusal(db.scan({ TableName: shop, IndexName })),
-    validation('Scan operation not supported on this index type'),
+    validation('Scan operation not supported on this index type.'),
   )
   t.regex(
     await refusal(db.executeStatement({ Statement: `SELECT * FROM "${shop}".${IndexName}` })),

@@ -80,8 +80,8 @@ function bindCall(binding: Binding, { name, operands }: CallSyntax): Condition {
   if (name === 'attribute_exists') return { kind: 'exists', path: requirePath(binding, name, operand) }
   if (name === 'attribute_not_exists') return { kind: 'notExists', path: requirePath(binding, name, operand) }
   const second = bindOperand(binding, operands[1]!)
-  if (name === 'attribute_type') return { kind: 'type', operand, type: requireType(binding, second) }
   checkDistinct(binding, name, operand, second)
+  if (name === 'attribute_type') return { kind: 'type', operand, type: requireType(binding, second) }
   if (name === 'begins_with') {
     checkTypes(binding, name, ['S', 'B'], operand, second)
     return { kind: 'beginsWith', operand, prefix: second }

@@ -68,13 +68,18 @@ export function tableName(call: Place, given: string): string {
   return name
 }
 
-/** Works like `tableName`, with the error texts of item operations. */
-export function dataTableName(call: Place, given: string): string {
+/** Works like `tableName`, with the error texts of item operations. They name the member by `path`. */
+export function dataTableName(call: Place, given: string, path = 'tableName'): string {
   if (!given.startsWith('arn:')) return given
-  const arn = parseArn(given)
-  if (arn?.region === call.region) return tableName(call, given)
-  const constraint = arn ? 'Invalid AWS region' : ARN_FORMAT
-  throw validation(violationsText([`Value '${given}' at 'tableName' failed to satisfy constraint: ${constraint}`]))
+  const constraint = brokenConstraint(call, parseArn(given))
+  if (constraint === undefined) return tableName(call, given)
+  throw validation(violationsText([`Value '${given}' at '${path}' failed to satisfy constraint: ${constraint}`]))
+}
+
+function brokenConstraint(call: Place, arn: Arn | undefined): string | undefined {
+  if (!arn) return ARN_FORMAT
+  if (arn.region !== call.region) return 'Invalid AWS region'
+  return arn.resource.startsWith('table/') ? undefined : 'Invalid resource type'
 }
 
 /** Refuses an action that no resource policy can share with another account. */

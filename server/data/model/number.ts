@@ -142,7 +142,9 @@ function printScaled(value: bigint, places: number): string {
   const negative = value < 0n
   const digits = (negative ? -value : value).toString()
   checkMagnitude(digits.length - places - 1)
-  return print(negative, digits.slice(0, trimmedEnd(digits)), digits.length - places)
+  const significant = digits.slice(0, trimmedEnd(digits))
+  if (significant.length > MAX_DIGITS) throw refusals.inexactResult()
+  return print(negative, significant, digits.length - places)
 }
 
 /** Multiplies a normalized number by 10^`places`. The result must be an integer. */

@@ -53,12 +53,10 @@ export const select = enumeration(['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUT
 
 // ---- legacy parameters
 
-export const conditionalOperator = enumeration(['OR', 'AND'])
 /** `ALL` is DynamoDB's own mistake. */
-export const writeConditionalOperator = enumeration(
-  conditionalOperator.values,
-  violationsText(['Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]']),
-)
+const UNKNOWN_OPERATOR = 'Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]'
+export const conditionalOperator = enumeration(['OR', 'AND'], UNKNOWN_OPERATOR)
+export const writeConditionalOperator = enumeration(conditionalOperator.values, violationsText([UNKNOWN_OPERATOR]))
 export const comparisonOperator = enumeration([
   'IN',
   'NULL',

@@ -1,4 +1,5 @@
 /** The second stage of decoding checks the constraints of the API model and describes their violations. */
+import { violationsText } from '../../data/model/error-texts.ts'
 import { validation } from '../../data/model/errors.ts'
 import { decodedLength } from './base64.ts'
 import { dump } from './dump.ts'
@@ -32,6 +33,7 @@ function checkMember(member: Member, object: JsonObject, prefix: string, violati
 
 /** `name` is the member's wire name, which terse violations print instead of the path. */
 function check(shape: Shape, value: unknown, path: string, violations: Violations, name: string): void {
+  if ('maxFirst' in shape && shape.maxFirst) checkMax(shape, value as string | unknown[], name)
   switch (shape.kind) {
     case 'string':
       if (!breaksOwnLimits(shape, value)) break
@@ -60,6 +62,11 @@ function check(shape: Shape, value: unknown, path: string, violations: Violation
   }
 }
 
+function checkMax({ max }: Limits, { length }: string | unknown[], name: string): void {
+  const constraint = limit({ max }, 'length', length)
+  if (constraint) throw validation(violationsText([terseViolation(name, constraint)]))
+}
+
 function checkString(shape: StringShape, value: string, path: string, violations: Violations): void {
   const { min, max, pattern } = limitsFor(shape, value)
   if (pattern !== undefined && mismatches(pattern, value))
@@ -82,7 +89,11 @@ function checkTableName(shape: StringShape, value: string, path: string, violati
 
 /** Returns the terse violation for a member that must not be empty. */
 export function emptyViolation(name: string): string {
-  return `Value at '${name}' failed to satisfy constraint: ${limit({ min: 1 }, 'length', 0)}`
+  return terseViolation(name, limit({ min: 1 }, 'length', 0)!)
+}
+
+function terseViolation(name: string, constraint: string): string {
+  return `Value at '${name}' failed to satisfy constraint: ${constraint}`
 }
 
 function checkEnumeration(shape: EnumerationShape, value: string, path: string, violations: Violations): void {

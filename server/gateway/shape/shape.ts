@@ -16,13 +16,18 @@ export type Limits = {
   max?: number
 }
 
-type StringOptions = Limits & {
+type Length = Limits & {
+  /** A value that is too long gets a terse violation, which hides all others. */
+  maxFirst?: boolean
+}
+
+type StringOptions = Length & {
   orArn?: boolean
   /** Selects the messages for the table name of an item operation, which list the first violation or all of them. */
   nameViolations?: 'first' | 'all'
 }
 
-type ListOptions = Limits & {
+type ListOptions = Length & {
   /** A terse violation omits the value and spells the member as on the wire. */
   terse?: boolean
   /** An element without members violates this constraint. */

@@ -132,7 +132,7 @@ const refusals: [what: string, table: object, request: object, message: string][
     'on demand with throughput',
     {},
     { BillingMode: 'PAY_PER_REQUEST', ...PROVISIONED },
-    `${INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST`,
+    `${INVALID}ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST`,
   ],
   [
     'throughput of an on-demand table',

@@ -127,13 +127,11 @@ test('names and placeholders that are too long are not repeated in the error', a
   }
 })
 
-test('writes have their own text for an unknown ConditionalOperator', async t => {
-  for (const write of [putItem, updateItem, deleteItem]) {
-    t.is(
-      await users().refusal(write, { ...ITEM, Item: Key, ConditionalOperator: 'XOR' }),
-      `${ONE}Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]`,
-    )
-  }
+test('an unknown ConditionalOperator has its own text', async t => {
+  const text = 'Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]'
+  const input = { ...ITEM, Item: Key, ConditionalOperator: 'XOR' }
+  for (const write of [putItem, updateItem, deleteItem]) t.is(await users().refusal(write, input), ONE + text)
+  for (const read of [query, scan]) t.is(await users().refusal(read, input), text)
 })
 
 test('list_append can build the longest list that fits', async t => {
@@ -332,6 +330,30 @@ test('legacy parameters cannot name the empty attribute', async t => {
   t.is(await refusal(getItem, { ...ITEM, AttributesToGet: ['a', ''] }), empty)
   t.is(await refusal(scan, { TableName, AttributesToGet: [''] }), empty)
   t.is(await refusal(updateItem, { ...ITEM, AttributeUpdates: { '': { Value: N(1) } } }), ONE + empty)
+})
+
+test('a batch reports an empty name in the older wording', async t => {
+  t.is(await users().refusal(batchWriteItem, puts({ ...Key, m: { M: { '': N(1) } } })), 'Empty attribute name')
+})
+
+test('attribute_type reports a repeated path before the type of its operand', async t => {
+  t.regex(
+    await users().refusal(scan, { TableName, FilterExpression: 'attribute_type(a.b, a.b)' }),
+    /must be distinct .* operator: attribute_type, first operand: \[a, b\]$/,
+  )
+})
+
+test('too many actions or too long a token hide all other violations of a transaction', async t => {
+  const { refusal } = users()
+  const tooLong = (name: string, max: number) =>
+    `${ONE}Value at '${name}' failed to satisfy constraint: Member must have length less than or equal to ${max}`
+  const wrong = { ...actions({}), ReturnConsumedCapacity: 'SOME' }
+  t.is(
+    await refusal(transactWriteItems, { ...wrong, ClientRequestToken: 't'.repeat(37) }),
+    tooLong('ClientRequestToken', 36),
+  )
+  for (const operation of [transactGetItems, transactWriteItems])
+    t.is(await refusal(operation, { ...wrong, TransactItems: Array(101).fill({}) }), tooLong('TransactItems', 100))
 })
 
 test('a list index has no leading zero', async t => {

@@ -82,7 +82,7 @@ test('the order of checks', async t => {
   )
   t.is(
     await scan({ Select: 'SPECIFIC_ATTRIBUTES' }),
-    'Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES',
+    '1 validation error detected: Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES',
   )
   t.is(
     await scan({ Limit: 0 }),

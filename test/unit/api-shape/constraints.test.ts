@@ -5,6 +5,7 @@ import * as common from '../../../server/gateway/shape/common.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import {
   blob,
+  enumeration,
   integer,
   list,
   map,
@@ -23,7 +24,7 @@ const putItem = structure(
     ReturnValues: common.returnValues,
     ReturnConsumedCapacity: common.returnConsumedCapacity,
     ReturnItemCollectionMetrics: common.returnItemCollectionMetrics,
-    ConditionalOperator: common.conditionalOperator,
+    ConditionalOperator: enumeration(['OR', 'AND']),
   },
   {
     order: ['ReturnConsumedCapacity', 'TableName', 'Item', 'ConditionalOperator', 'Expected', 'ReturnValues'],

@@ -130,7 +130,7 @@ test('a missing item: REMOVE and DELETE have nothing to do, SET and ADD create',
 test('numbers that need more than 38 digits', t => {
   t.is(
     refusalOf(() => apply('SET n = n + m', { n: { N: '1'.padEnd(39, '0') }, m: { N: '1' } })),
-    'Attempting to store more than 38 significant digits in a Number',
+    'Number overflow. Attempting to store a number with magnitude larger than supported range',
   )
 })
 

@@ -164,7 +164,7 @@ function naiveResult(value: bigint): string {
   const magnitude = digits.length - 1 - 200
   if (magnitude > 125) return OVERFLOW
   if (magnitude < -130) return UNDERFLOW
-  return significant.length > 38 ? TOO_MANY : plain(value < 0n, significant, magnitude)
+  return significant.length > 38 ? OVERFLOW : plain(value < 0n, significant, magnitude)
 }
 
 const outcome = (work: () => string) => {
@@ -200,7 +200,7 @@ test('sums at the limits', t => {
   )
   t.is(
     messageOf(() => addNumbers(NINES, '0.1')),
-    TOO_MANY,
+    OVERFLOW,
   )
   t.is(addNumbers(NINES, '1'), `1${'0'.repeat(38)}`)
   t.is(addNumbers('0.1', '0.2'), '0.3')

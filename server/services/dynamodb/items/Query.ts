@@ -109,7 +109,7 @@ function validate(input: Input): Validated {
   }
   const bound = bindExpressions(input)
   const terms = bound.keyCondition ?? legacyKeyCondition(input.KeyConditions!)
-  checkSelect(input, 'Query')
+  checkSelect(input)
   return { terms, filter: bound.filter ?? legacyFilter, projection: bound.projection ?? legacyProjection }
 }
 

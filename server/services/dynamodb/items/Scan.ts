@@ -97,7 +97,7 @@ function validate(input: Input): Validated {
   if (input.ExclusiveStartKey !== undefined) validateStartValues(input.ExclusiveStartKey)
   checkSegments(input)
   const bound = bindExpressions(input)
-  checkSelect(input, 'Scan')
+  checkSelect(input)
   return { filter: bound.filter ?? legacyFilter, projection: bound.projection ?? legacyProjection }
 }
 

@@ -16,9 +16,9 @@ type SelectInput = {
 }
 
 /** Runs the checks that need no table. @throws ValidationException */
-export function checkSelect(input: SelectInput, operation: 'Query' | 'Scan'): void {
+export function checkSelect(input: SelectInput): void {
   const problem = selectProblem(input)
-  if (problem !== undefined) throw validation(operation === 'Query' ? violationsText([problem]) : problem)
+  if (problem !== undefined) throw validation(violationsText([problem]))
 }
 
 function selectProblem({

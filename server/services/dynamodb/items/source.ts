@@ -39,7 +39,7 @@ export function sourceOf(
 }
 
 function notSupported(operation: 'Query' | 'Scan') {
-  return validation(`${operation} operation not supported on this index type${operation === 'Query' ? '.' : ''}`)
+  return validation(`${operation} operation not supported on this index type.`)
 }
 
 export function noSuchIndex(indexName: string) {

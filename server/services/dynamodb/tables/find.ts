@@ -9,13 +9,13 @@ import { maybeStale, retriedAfter } from '../../../gateway/stale-catalog.ts'
 import { checkKeyAccess } from './encryption.ts'
 
 /**
- * Finds a table by name or ARN for an item operation.
+ * Finds a table by name or ARN for an item operation. Errors name a nested member by `path`.
  * Errors: ResourceNotFoundException if it is missing, CREATING or DELETING; InternalServerError if it is an outdated
  * region of a global table; those of `tableName`.
  */
-export function findForData(call: Call, given: string): TableRecord {
+export function findForData(call: Call, given: string, path?: string): TableRecord {
   // Table names contain no colon, so the first lookup never matches an ARN.
-  const table = call.database.tables.find(given) ?? call.database.tables.find(dataTableName(call, given))
+  const table = call.database.tables.find(given) ?? call.database.tables.find(dataTableName(call, given, path))
   if (!table || table.status === 'CREATING' || table.status === 'DELETING')
     throw maybeStale(tableName(call, given), resourceNotFound())
   call.meter.touched(table)

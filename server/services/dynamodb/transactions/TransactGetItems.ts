@@ -16,7 +16,7 @@ import { bindProjection, projectedText } from '../items/projection.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { transactionWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
-import { checkAction, checkDistinct, MAX_ACTIONS } from './check.ts'
+import { checkAction, checkDistinct, MAX_ACTIONS, tableNamePath } from './check.ts'
 import { readAll } from './perform.ts'
 import { transactCapacity } from './report.ts'
 
@@ -33,7 +33,7 @@ const get = structure(
 const shape = structure({
   ReturnConsumedCapacity: returnConsumedCapacity,
   TransactItems: required(
-    list(structure({ Get: required(get) }, { name: 'TransactGetItem' }), { min: 1, max: MAX_ACTIONS }),
+    list(structure({ Get: required(get) }, { name: 'TransactGetItem' }), { min: 1, max: MAX_ACTIONS, maxFirst: true }),
   ),
 })
 
@@ -46,7 +46,7 @@ export const transactGetItems = operation({
   async handle({ TransactItems, ReturnConsumedCapacity }, call) {
     const gets = TransactItems.map(({ Get }) => Get)
     const projections = reworded('TransactGetItems', () => gets.map(bindGet))
-    const tables = gets.map(({ TableName }) => findForData(call, TableName))
+    const tables = gets.map(({ TableName }, i) => findForData(call, TableName, tableNamePath(i, 'Get')))
     const reads = gets.map(({ Key }, i) => {
       const table = tables[i]!
       const schema = tableSchema(table)

@@ -12,7 +12,7 @@ import { spliceObject } from '../items/splice.ts'
 import { transactionWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
 import { bindAction, commandOf, emptyIndexKey, transactWriteItem } from './actions.ts'
-import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS } from './check.ts'
+import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS, tableNamePath } from './check.ts'
 import { fingerprintInSlices } from './fingerprint.ts'
 import { writeAll } from './perform.ts'
 import { transactCapacity } from './report.ts'
@@ -20,10 +20,12 @@ import { transactCapacity } from './report.ts'
 const EMPTY_ACTION = 'TransactWriteRequest should contain Delete or Put or Update or ConditionCheck'
 
 const shape = structure({
-  TransactItems: required(list(transactWriteItem, { min: 1, max: MAX_ACTIONS, emptyElement: EMPTY_ACTION })),
+  TransactItems: required(
+    list(transactWriteItem, { min: 1, max: MAX_ACTIONS, maxFirst: true, emptyElement: EMPTY_ACTION }),
+  ),
   ReturnConsumedCapacity: returnConsumedCapacity,
   ReturnItemCollectionMetrics: returnItemCollectionMetrics,
-  ClientRequestToken: string({ min: 1, max: 36 }),
+  ClientRequestToken: string({ min: 1, max: 36, maxFirst: true }),
 })
 
 /** `item` is the item of a Put, or the key of any other action. */
@@ -39,7 +41,7 @@ export const transactWriteItems = operation({
     const slices = new Slices(call.database)
     const bound = await slices.map(TransactItems, bindAction, ({ bytes }) => bytes)
     checkBytes(bound.reduce((sum, { bytes }) => sum + bytes, 0))
-    const tables = bound.map(({ given }) => findForData(call, given))
+    const tables = bound.map(({ given, kind }, i) => findForData(call, given, tableNamePath(i, kind)))
     const actions = bound.map((action, i): Action => {
       const table = tables[i]!
       const command = checkAction(i, bound.length, () => commandOf(action, table))

@@ -40,3 +40,8 @@ export function checkAction<T>(place: number, count: number, check: () => T): T 
     throw staleLike(error, canceledFor(count, new Map([[place, reason]])))
   }
 }
+
+/** Returns the path by which errors name the table of an action. */
+export function tableNamePath(place: number, kind: string): string {
+  return `transactItems.${place + 1}.member.${kind[0]!.toLowerCase()}${kind.slice(1)}.tableName`
+}

@@ -8,7 +8,7 @@ import { checkGlobalIndex } from '../indexes.ts'
 import { duplicate } from '../keys.ts'
 import { subscriberLimit } from '../limits.ts'
 import type { IndexUpdateRequest, StreamRequest, UpdateRequest } from '../request.ts'
-import { checkBilling, checkBounds } from '../throughput.ts'
+import { checkBounds } from '../throughput.ts'
 import { checkReplicaUpdates } from './replica-updates.ts'
 
 const CHANGES = [
@@ -124,8 +124,10 @@ function checkThroughput({ BillingMode, ProvisionedThroughput }: UpdateRequest):
   if (BillingMode === 'PROVISIONED' && !ProvisionedThroughput) {
     throw invalidParameter('ProvisionedThroughput must be specified when BillingMode is PROVISIONED')
   }
-  if (BillingMode) checkBilling(BillingMode, ProvisionedThroughput)
-  else if (ProvisionedThroughput) checkBounds(ProvisionedThroughput)
+  if (BillingMode === 'PAY_PER_REQUEST' && ProvisionedThroughput) {
+    throw invalidParameter('ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST')
+  }
+  if (ProvisionedThroughput) checkBounds(ProvisionedThroughput)
 }
 
 function checkStream({ StreamEnabled, StreamViewType }: StreamRequest): void {
