@@ -5,6 +5,7 @@ import test from 'ava'
 import { randomOf } from '../helpers/random.ts'
 import { eventually } from '../helpers/wait.ts'
 import { fill, makeTable, projection, refusal, startApi } from './api.ts'
+import { apiHeaders } from './http.ts'
 import { IndexName, indexed, nearest, numbers, search, validation, vectorIndex, vectorTable } from './vectors.ts'
 
 const { db, docs, node } = await startApi({ inMemory: true })
@@ -158,7 +159,17 @@ test('a result has the projected attributes, and the vector only on request', as
     marshall({ title: 'A' }),
     {},
   ])
-  t.deepEqual((await items({ ProjectionExpression: 'v' }))[1], marshall({ v: [1, 0.1, 0] }))
+  t.deepEqual((await items({ ProjectionExpression: 'v' }))[1], { v: { L: [{ N: '1.0' }, { N: '0.1' }, { N: '0.0' }] } })
+})
+
+test('a whole score is printed as a float', async t => {
+  const input = { TableName: shop, IndexName, SearchVector: numbers(X), TopK: 1, ...where('tenant = :t') }
+  const response = await fetch(node.endpoint, {
+    method: 'POST',
+    headers: apiHeaders('SearchVectors'),
+    body: JSON.stringify(input),
+  })
+  t.regex(await response.text(), /"Score":0\.0}/)
 })
 
 test('the index follows puts, updates, transactions, statements and deletes', async t => {
@@ -249,19 +260,36 @@ test('searches and writes are metered in bytes', async t => {
   const put = async () => (await docs.put({ TableName, Item, ReturnConsumedCapacity: 'INDEXES' })).ConsumedCapacity
   t.deepEqual(await put(), {
     TableName,
-    CapacityUnits: 1,
-    Table: { CapacityUnits: 1 },
+    CapacityUnits: 2,
+    Table: { CapacityUnits: 2 },
     VectorIndexes: { nearest: { VectorWriteRequestBytes: 1204 } },
   })
   t.is((await put())!.VectorIndexes, undefined)
   await indexed(db, TableName, 1)
   const report = { ReturnConsumedCapacity: 'TOTAL' as const }
-  t.like(await search(db, TableName, Item.v, report), { ConsumedCapacity: { VectorSearchRequestBytes: 1203 } })
+  t.like(await search(db, TableName, Item.v, report), { ConsumedCapacity: { VectorSearchRequestBytes: 2403 } })
   t.like(await search(db, shop, X, { ...where('tenant = :t'), ...report }), {
     ConsumedCapacity: { VectorSearchRequestBytes: 1024 },
   })
   const metrics = await (await fetch(`${node.endpoint}/metrics`)).text()
   t.regex(metrics, new RegExp(`tavola_vector_write_request_bytes_total\\{table="${TableName}".*\\} 1204`))
+})
+
+test('an indexed vector costs 4 bytes per dimension in the table, whatever its digits', async t => {
+  const TableName = await vectorTable(db, [vectorIndex({ Dimensions: 1100 })])
+  const report = { TableName, ReturnConsumedCapacity: 'TOTAL' as const }
+  for (const number of [1, 0.123456789012345]) {
+    const Key = { pk: String(number) }
+    const answers = [
+      await docs.put({ ...report, Item: { ...Key, v: Array(1100).fill(number) } }),
+      await docs.get({ ...report, Key, ConsistentRead: true }),
+      await docs.delete({ ...report, Key }),
+    ]
+    t.deepEqual(
+      answers.map(({ ConsumedCapacity }) => ConsumedCapacity!.CapacityUnits),
+      [5, 2, 5],
+    )
+  }
 })
 
 test('vectors that are too close for their codes still get exact results', async t => {

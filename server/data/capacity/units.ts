@@ -1,5 +1,8 @@
 /** Computes capacity units from item sizes in bytes. */
-import { getOwn, setOwn } from '../model/item.ts'
+import { getOwn, type Item, setOwn } from '../model/item.ts'
+import { parseJson } from '../model/json.ts'
+import { sizeOf } from '../model/size.ts'
+import type { TableRecord } from '../model/table.ts'
 
 const READ_UNIT = 4096
 const WRITE_UNIT = 1024
@@ -11,6 +14,30 @@ const WRITE_UNIT = 1024
 export function readUnits(bytes: number, consistent: boolean): number {
   const units = bytes <= READ_UNIT ? 1 : Math.ceil(bytes / READ_UNIT)
   return consistent ? units : units / 2
+}
+
+type Index = { vector?: { attribute: string; dimensions: number } }
+type Sized = { json: string; size: number; item?: Item }
+
+/** Returns the read units of one item of a table, which may be missing. */
+export function itemReadUnits(table: TableRecord, image: Sized | undefined, consistent: boolean): number {
+  return readUnits(billedSize(table.globalIndexes, image) ?? 0, consistent)
+}
+
+/** Returns the size by which an item is billed. An indexed vector counts 4 bytes per dimension, whatever its digits. */
+export function billedSize(indexes: Index[], image: Sized | undefined): number | undefined {
+  if (!image || !indexes.some(({ vector }) => vector)) return image?.size
+  const item = image.item ?? parseJson<Item>(image.json)
+  const counted = new Set<string>()
+  let size = image.size
+  for (const { vector } of indexes) {
+    if (!vector || counted.has(vector.attribute)) continue
+    const value = getOwn(item, vector.attribute)
+    if (value?.L?.length !== vector.dimensions || value.L.some(({ N }) => N === undefined)) continue
+    counted.add(vector.attribute)
+    size += 4 * vector.dimensions - sizeOf(value)
+  }
+  return size
 }
 
 /** Returns the table's write units for a put, update or delete. A missing item has the size undefined. */

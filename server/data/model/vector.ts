@@ -50,9 +50,9 @@ export function searchFloatsOf(list: AttributeValue[]): Float32Array {
   )
 }
 
-/** Returns a list in which each number has the fewest digits that identify its float. */
+/** Returns a list in which each number has the fewest digits that identify its float. Integers end in `.0`. */
 export function listOf(floats: Float32Array): AttributeValue {
-  return { L: Array.from(floats, float => ({ N: normalizeNumber(shortest(float)) })) }
+  return { L: Array.from(floats, float => ({ N: normalizeNumber(shortest(float)).replace(/^-?\d+$/, '$&.0') })) }
 }
 
 function shortest(float: number): string {

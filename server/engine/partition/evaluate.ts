@@ -3,7 +3,7 @@
  * Evaluation is synchronous and has no side effects.
  */
 
-import { writeUnits } from '../../data/capacity/units.ts'
+import { billedSize, writeUnits } from '../../data/capacity/units.ts'
 import { compileCondition } from '../../data/expression/condition.ts'
 import { applyUpdate, createsItem, updatedAttributes } from '../../data/expression/update.ts'
 import { refusals } from '../../data/model/error-texts.ts'
@@ -47,7 +47,7 @@ export function evaluate(table: TableSchema, command: WriteCommand | CheckComman
     case 'delete':
       return evaluateDelete(table, command, current)
     case 'check':
-      return evaluateCheck(command, current)
+      return evaluateCheck(table, command, current)
   }
 }
 
@@ -62,7 +62,7 @@ function evaluatePut(table: TableSchema, command: Put, current: CurrentRow): Eva
     return blindPut(table, command.key, after, current)
   }
   const before = stored(current.image())
-  checkCondition(command, before)
+  checkCondition(table, command, before)
   return change(table, command, before, after)
 }
 
@@ -78,9 +78,9 @@ function blindPut(table: TableSchema, key: Buffer, after: StoredItem, current: C
 
 function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow): Evaluation {
   const before = stored(current.image())
-  checkCondition(command, before)
+  checkCondition(table, command, before)
   const { update } = command
-  if (!before && update && !createsItem(update)) return unchanged(command, before)
+  if (!before && update && !createsItem(update)) return unchanged(table, command, before)
   const item = update
     ? applyUpdate(update, before?.item ?? command.keyItem, before !== undefined)
     : (before?.item ?? command.keyItem)
@@ -93,14 +93,14 @@ function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow
 
 function evaluateDelete(table: TableSchema, command: Delete, current: CurrentRow): Evaluation {
   const before = stored(current.image())
-  checkCondition(command, before)
+  checkCondition(table, command, before)
   return before ? change(table, command, before, undefined) : repeated(table, command, before)
 }
 
-function evaluateCheck(command: CheckCommand, current: CurrentRow): Evaluation {
+function evaluateCheck(table: TableSchema, command: CheckCommand, current: CurrentRow): Evaluation {
   const before = stored(current.image())
-  checkCondition(command, before)
-  return { effect: undefined, outcome: { units: { table: writeUnits(before?.size, before?.size), indexes: {} } } }
+  checkCondition(table, command, before)
+  return { effect: undefined, outcome: { units: { table: tableUnits(table, before), indexes: {} } } }
 }
 
 /** Returns the effect of replacing `before` with an already evaluated `image`. An undefined image deletes the row. */
@@ -125,7 +125,7 @@ export function imageChange(
   const { local, global, units, vectorBytes } = indexEffects(table, old, now)
   return {
     effect: mark(table, { key, image, before: before?.size, local, global }, old, now),
-    units: { table: writeUnits(before?.size, image?.size), indexes: units, vectorBytes },
+    units: { table: tableUnits(table, old, now), indexes: units, vectorBytes },
   }
 }
 
@@ -142,22 +142,26 @@ function change(
     effect: mark(table, { key: command.key, image, before: before?.size, local, global }, before, after),
     outcome: {
       attributes: returned(command, before, after),
-      units: { table: writeUnits(before?.size, after?.size), indexes: units, ...(vectorBytes && { vectorBytes }) },
+      units: { table: tableUnits(table, before, after), indexes: units, ...(vectorBytes && { vectorBytes }) },
     },
   }
 }
 
-function unchanged(command: WriteCommand, before: StoredItem | undefined): Evaluation {
-  const units = { table: writeUnits(before?.size, before?.size), indexes: {} }
+function unchanged(table: TableSchema, command: WriteCommand, before: StoredItem | undefined): Evaluation {
+  const units = { table: tableUnits(table, before), indexes: {} }
   return { effect: undefined, outcome: { attributes: returned(command, before, before), units } }
 }
 
 /** A write that leaves the item as it is must still win against earlier writes in other regions (INV-W1). */
 function repeated(table: TableSchema, command: WriteCommand, before: StoredItem | undefined): Evaluation {
-  const evaluation = unchanged(command, before)
+  const evaluation = unchanged(table, command, before)
   if (!table.replica) return evaluation
   const image = before && { json: before.json, size: before.size }
   return { ...evaluation, effect: { key: command.key, image, before: before?.size, local: [], global: [] } }
+}
+
+function tableUnits({ indexes }: TableSchema, before: StoredItem | undefined, after?: StoredItem): number {
+  return writeUnits(billedSize(indexes, before), billedSize(indexes, after))
 }
 
 function stored(image: Image | undefined): StoredItem | undefined {
@@ -170,11 +174,15 @@ function sorted(given: StoredItem): StoredItem {
   return json === given.json ? given : stored({ json, size: given.size })!
 }
 
-function checkCondition(command: WriteCommand | CheckCommand, before: StoredItem | undefined): void {
+function checkCondition(
+  table: TableSchema,
+  command: WriteCommand | CheckCommand,
+  before: StoredItem | undefined,
+): void {
   if (!command.condition || compileCondition(command.condition)(before?.item)) return
   const members = command.returnOnFailure && before ? { Item: sorted(before).item } : undefined
   const refusal = dynamo('ConditionalCheckFailedException', 'The conditional request failed', members)
-  refusal.consumed = writeUnits(before?.size, undefined)
+  refusal.consumed = tableUnits(table, before)
   throw refusal
 }
 

@@ -12,7 +12,7 @@ import type {
   TransactToken,
 } from '../../cluster/state/database.ts'
 import type { CapacityLimiter } from '../../data/capacity/limiter.ts'
-import { readUnits } from '../../data/capacity/units.ts'
+import { itemReadUnits, readUnits } from '../../data/capacity/units.ts'
 import { HASH_SIZE } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
@@ -79,7 +79,7 @@ export class MeteredItems implements Items {
     const cause = !continues && limiter.check(this.#deps.clock.monotonic(), range, least)
     if (cause) return Promise.reject(limitExceeded(cause, 'read', table))
     const reading = this.#items.get(table, key, consistent)
-    return new Deposit(limiter, range, least).settleAfter(reading, image => readUnits(image?.size ?? 0, consistent))
+    return new Deposit(limiter, range, least).settleAfter(reading, image => itemReadUnits(table, image, consistent))
   }
 
   write(table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
@@ -161,7 +161,7 @@ export class MeteredTransactions implements Transactions {
     const deposits = parts.map(({ limiter, range }) => new Deposit(limiter, range, TRANSACTION_FACTOR))
     const images = await settlingFailure(deposits, this.#transactions.read(gets))
     for (const [i, image] of images.entries())
-      deposits[i]!.settle(readUnits(image?.size ?? 0, true) * TRANSACTION_FACTOR)
+      deposits[i]!.settle(itemReadUnits(gets[i]!.table, image, true) * TRANSACTION_FACTOR)
     return images
   }
 }

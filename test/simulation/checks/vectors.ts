@@ -13,7 +13,9 @@ import { scan } from './indexes.ts'
 /** No run has more items with a vector. */
 const ALL = 100
 
-const textsOf = (items: Item[]) => items.map(({ p, v, rank, point }) => JSON.stringify([p, v, rank, point])).sort()
+/** A search prints the number 1 of a vector as `1.0`. */
+const textsOf = (items: Item[]) =>
+  items.map(({ p, v, rank, point }) => JSON.stringify([p, v, rank, point?.L?.map(({ N }) => Number(N))])).sort()
 
 export function checkVectors(world: World, { isHashed }: VectorSetup, looking: CheckContext): void {
   const tables = world.metadata.list(TABLES).map(({ value }) => JSON.parse(value) as TableRecord)

@@ -1,6 +1,6 @@
 /** BatchGetItem: up to 100 items, of several tables, by their keys. */
 
-import { noUnits, readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits, noUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { ProjectionPaths } from '../../../data/expression/bound.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
@@ -170,7 +170,7 @@ function addPart(answer: Answer, part: Part, outcomes: Outcome<Image | undefined
       unprocessed.push(request.Keys[i]!)
       continue
     }
-    units.table += readUnits(image?.size ?? 0, request.ConsistentRead === true)
+    units.table += itemReadUnits(part.table, image, request.ConsistentRead === true)
     if (image === undefined) continue
     answer.bytes += image.size
     texts.push(projectedText(image.json, part.project))

@@ -1,6 +1,6 @@
 /** GetItem: one item by its key. */
 
-import { readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
@@ -50,7 +50,7 @@ export const getItem = operation({
     if (projection !== undefined) checkPaths(schema, projection)
     const consistent = input.ConsistentRead === true
     const image = await call.database.items.get(table, rowKey(schema.key, input.Key), consistent)
-    const units = { table: readUnits(image?.size ?? 0, consistent), indexes: {} }
+    const units = { table: itemReadUnits(table, image, consistent), indexes: {} }
     call.meter.consumedRead(table, units)
     return spliceObject({
       Item: image && projectedText(image.json, projection && compileProjection(projection)),

@@ -84,13 +84,13 @@ export const searchVectors = operation({
     const results = await call.database.items.search(table, record, hashes, request)
     const size = results.reduce((sum, { image }) => sum + image.size, 0)
     if (size > MAX_RESULT_BYTES) throw resultsTooLarge()
-    const bytes = billedVectorBytes(floats.byteLength + size)
+    const bytes = billedVectorBytes(floats.byteLength * (1 + results.length) + size)
     call.meter.searched(table, record.name, bytes)
     call.meter.returned(table, results.length)
     const isReported = (input.ReturnConsumedCapacity ?? 'NONE') !== 'NONE'
     return spliceObject({
       SearchResults: spliceList(
-        results.map(({ cost, image }) => `{"Item":${image.json},"Score":${JSON.stringify(scoreOf(distance, cost))}}`),
+        results.map(({ cost, image }) => `{"Item":${image.json},"Score":${scoreText(scoreOf(distance, cost))}}`),
       ),
       // DynamoDB lacks this member, and the SDKs ignore it.
       CutShort: results[0]?.isCutShort && 'true',
@@ -100,6 +100,11 @@ export const searchVectors = operation({
     })
   },
 })
+
+/** A whole score ends in `.0`, so that clients read it as a float. */
+function scoreText(score: number): string {
+  return JSON.stringify(score).replace(/^-?\d+$/, '$&.0')
+}
 
 /** DynamoDB reads this request with another parser than all others. Its columns are counted here in compact JSON. */
 function readInput(json: JsonObject) {

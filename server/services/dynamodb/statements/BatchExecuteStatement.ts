@@ -1,6 +1,6 @@
 /** Runs up to 25 single-item statements, either all reads or all writes. Each succeeds or fails independently. */
 
-import { noUnits, readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits, noUnits } from '../../../data/capacity/units.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
@@ -135,7 +135,7 @@ async function perform(call: Call, task: Task, consistent: boolean): Promise<Ans
   }
   const { table, key, view } = task.read
   const image = await call.database.items.get(table, key, consistent)
-  const units = { ...noUnits(), table: readUnits(image?.size ?? 0, consistent) }
+  const units = { ...noUnits(), table: itemReadUnits(table, image, consistent) }
   call.meter.consumedRead(table, units)
   return { text: success(table.name, viewedItem(view, image)), consumption: { given, table, units } }
 }

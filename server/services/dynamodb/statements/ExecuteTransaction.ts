@@ -1,7 +1,7 @@
 /** Runs up to 100 single-item statements atomically, either all reads or all writes and checks. */
 
 import type { TransactAction, TransactToken } from '../../../cluster/state/database.ts'
-import { noUnits, readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits, noUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
@@ -116,7 +116,7 @@ async function answerReads(call: Call, selects: Select[], input: Input): Promise
   )
   if (images.reduce((sum, image) => sum + (image?.size ?? 0), 0) > MAX_BYTES) throw refusals.responseTooLarge()
   const shares = images.map((image, i) => {
-    const units = { ...noUnits(), table: readUnits(image?.size ?? 0, true) }
+    const units = { ...noUnits(), table: itemReadUnits(reads[i]!.table, image, true) }
     return { given: selects[i]!.target.table, table: reads[i]!.table, units }
   })
   return answer(

@@ -1,6 +1,6 @@
 /** Runs a SELECT as a GetItem, one or more Queries, or a Scan, depending on the WHERE clause. */
 
-import { noUnits, readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits, noUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { hashRange, queryRange } from '../../../data/codec/range.ts'
 import { getOwn, type Item } from '../../../data/model/item.ts'
@@ -67,7 +67,7 @@ function placeOf(source: Source, row: Image): Place {
 
 async function readItem(call: Call, view: RowView, key: Buffer): Promise<Walked> {
   const image = await call.database.items.get(view.source.table, key, view.consistent)
-  const units = { ...noUnits(), table: readUnits(image?.size ?? 0, view.consistent) }
+  const units = { ...noUnits(), table: itemReadUnits(view.source.table, image, view.consistent) }
   return {
     texts: image === undefined ? [] : viewedTexts([image], view),
     last: undefined,

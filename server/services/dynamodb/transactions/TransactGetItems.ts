@@ -1,6 +1,6 @@
 /** TransactGetItems: up to 100 items of any tables, as they were at one point in time. */
 
-import { readUnits } from '../../../data/capacity/units.ts'
+import { itemReadUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
@@ -60,7 +60,7 @@ export const transactGetItems = operation({
     const images = await readAll(call, reads)
     if (images.reduce((sum, image) => sum + (image?.size ?? 0), 0) > MAX_BYTES) throw refusals.responseTooLarge()
     const shares = images.map((image, i) => {
-      const units = { table: readUnits(image?.size ?? 0, true), indexes: {} }
+      const units = { table: itemReadUnits(tables[i]!, image, true), indexes: {} }
       return { given: gets[i]!.TableName, table: tables[i]!, units }
     })
     return spliceObject({
