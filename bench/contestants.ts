@@ -2,18 +2,10 @@
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import type { Contestant } from './contestant.ts'
 import { obtain, PEER_NAMES } from './peers.ts'
 import { drop, endServer, freePort, makeFolder, residentMb, type Server, startServer } from './process.ts'
 import { median } from './statistics.ts'
-
-export type Contestant = {
-  name: string
-  version: string
-  /** Whether it has tables to fill. */
-  fills: boolean
-  /** The command line of a server with its data in that empty folder. */
-  command(port: number, data: string): string[]
-}
 
 export type Running = Contestant & Server & { folder: string; startMs: number }
 

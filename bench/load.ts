@@ -2,23 +2,18 @@
  * The built-in load generator runs as its own process. `node bench/load.ts '{"port":8000,...}'` prints a line of JSON.
  */
 
-import { waitFor } from '../test/helpers/wait.ts'
+import { waitFor } from '../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from './client.ts'
-import { POOL_BYTES, poolOf } from './request-pool.ts'
-import { BATCH, type BenchTable, batchOf, createTable, type Operation } from './workload.ts'
+import { POOL_BYTES, poolOf, type Requests } from './request-pool.ts'
+import { BATCH, type BenchTable, batchOf, createTable } from './workload.ts'
 
 export type FillTask = { kind: 'fill'; port: number; table: BenchTable }
-export type RunTask = {
+export type RunTask = Requests & {
   kind: 'run'
-  port: number
-  table: BenchTable
-  operation: Operation
   connections: number
   /** The measured seconds follow `warmup` seconds that are not measured. */
   seconds: number
   warmup: number
-  /** These members are added to every request. */
-  more?: object
   /** A fixed number of requests per second. Latencies then count from when each was due. Undefined means full load. */
   rate?: number
 }

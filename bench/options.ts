@@ -1,7 +1,7 @@
 /** Reads the values of command-line options. */
 import { existsSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { ofCommit } from '../test/campaigns/upgrade/builds.ts'
+import { ofCommit } from '../scripts/harness/builds.ts'
 
 /** Returns the choices that a comma-separated list names, or all of them. */
 export function choose<T>(flag: string, list: string | undefined, choices: Map<string, T>): T[] {

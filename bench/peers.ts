@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Fetch, fetched, run } from '../scripts/cache.ts'
-import type { Contestant } from './contestants.ts'
+import type { Contestant } from './contestant.ts'
 
 type Peer = Fetch & {
   /** The command line of a server whose data is on disk, in an empty folder. */

@@ -1,6 +1,6 @@
 /** GetRecords reads from a separate table with a stream. Every request asks for the same page. */
 
-import { until } from '../test/helpers/wait.ts'
+import { until } from '../scripts/harness/wait.ts'
 import { ask, Refusal } from './client.ts'
 import { type BenchTable, batchOf, createTable, OPERATIONS, type Operation, RECORDS } from './workload.ts'
 

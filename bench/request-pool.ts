@@ -1,20 +1,22 @@
 /** Requests are encoded before a turn, so that the load generator only has to send them. */
 import { encodeRequest } from './client.ts'
-import type { RunTask } from './load.ts'
 import { requesterOf } from './records.ts'
-import { OPERATIONS } from './workload.ts'
+import { type BenchTable, OPERATIONS, type Operation } from './workload.ts'
 
 export const POOL_BYTES = 32 * 1024 * 1024
 const MAX_POOL = 20_000
 const MIN_POOL = 50
 
+export type Requests = {
+  port: number
+  table: BenchTable
+  operation: Operation
+  /** These members are added to every request. */
+  more?: object
+}
+
 /** Returns as many requests as fit in the pool, for random items of the whole table. */
-export async function poolOf({
-  port,
-  table,
-  operation,
-  more,
-}: Pick<RunTask, 'port' | 'table' | 'operation' | 'more'>): Promise<Buffer[]> {
+export async function poolOf({ port, table, operation, more }: Requests): Promise<Buffer[]> {
   const { width } = OPERATIONS[operation]
   const request = await requesterOf(port, operation, table)
   const random = () => Math.floor(Math.random() * (table.items - width + 1))

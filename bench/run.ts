@@ -1,21 +1,13 @@
 /** `npm run bench` compares Tavola with other implementations of the API, on one core and on all. See README.md. */
+
 import { mkdir, writeFile } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Cell, cellOf, isPeer } from './cells.ts'
 import { ask, Refusal } from './client.ts'
-import {
-  type Contestant,
-  gather,
-  idleMemory,
-  launch,
-  memory,
-  NAMES,
-  type Running,
-  stopAll,
-  variant,
-} from './contestants.ts'
+import type { Contestant } from './contestant.ts'
+import { gather, idleMemory, launch, memory, NAMES, type Running, stopAll, variant } from './contestants.ts'
 import { CORES, isPinned, load, useAllCores } from './process.ts'
 import { requesterOf } from './records.ts'
 import { type Cost, costOf, markdown, matchupsOf, rowsOf, verdictsOf } from './report.ts'

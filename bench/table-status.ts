@@ -1,5 +1,5 @@
 /** Waits for tables to come and go. */
-import { until } from '../test/helpers/wait.ts'
+import { until } from '../scripts/harness/wait.ts'
 import { ask } from './client.ts'
 
 export async function areActive(port: number, names: string[]): Promise<void> {

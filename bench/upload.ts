@@ -3,15 +3,19 @@
  * Both start from the same file. The console's time runs from choosing it to the last write, and includes its check.
  */
 import { readFile, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { countItems, createPlainTable, writeInBatches } from '../test/console/sdk-batches.ts'
-import { clientOf } from '../test/helpers/clients.ts'
 import { openPage } from './chromium.ts'
+import { ask } from './client.ts'
 import { launch, stopAll, tavola } from './contestants.ts'
 import { unpin } from './process.ts'
 import { table as printed } from './report.ts'
 import { median } from './statistics.ts'
+import { areActive } from './table-status.ts'
+
+const CONNECTION = { region: 'us-east-1', credentials: { accessKeyId: 'any', secretAccessKey: 'any' } }
+const { DynamoDB } = createRequire(new URL('../test/package.json', import.meta.url))('@aws-sdk/client-dynamodb')
 
 const { values } = parseArgs({
   options: {
@@ -36,8 +40,7 @@ const endpoint = `http://127.0.0.1:${server.port}`
 const file = join(server.folder, 'items.jsonl')
 
 const METHODS: Record<string, (table: string) => Promise<number>> = {
-  SDK: table =>
-    secondsOf(async () => writeInBatches(clientOf(endpoint), table, await readItems(), Number(values.connections))),
+  SDK: table => secondsOf(async () => writeInBatches(table, await readItems())),
   'console, overwriting': table => uploadSeconds(table, true),
   'console, skipping': table => uploadSeconds(table, false),
 }
@@ -49,10 +52,10 @@ try {
   for (let round = 0; round < Number(values.rounds); round++)
     for (const [method, times] of seconds) {
       const table = `upload-${++tables}`
-      await createPlainTable(endpoint, table)
+      await createTable(table)
       times.push(await METHODS[method]!(table))
       console.log(`round ${round + 1}, ${method}: ${times[round]!.toFixed(1)} s`)
-      if ((await countItems(endpoint, table)) !== items.length) throw new Error(`Items are missing after: ${method}`)
+      if ((await countItems(table)) !== items.length) throw new Error(`Items are missing after: ${method}`)
     }
   const rows = [...seconds].map(([method, times]) => [
     method,
@@ -87,4 +90,33 @@ async function secondsOf(work: () => Promise<void>): Promise<number> {
   const start = performance.now()
   await work()
   return (performance.now() - start) / 1000
+}
+
+async function createTable(TableName: string): Promise<void> {
+  await ask(server.port, 'CreateTable', {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
+    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+  })
+  await areActive(server.port, [TableName])
+}
+
+async function writeInBatches(table: string, all: object[]): Promise<void> {
+  const client = new DynamoDB({ ...CONNECTION, endpoint })
+  let next = 0
+  async function write(): Promise<void> {
+    while (next < all.length) {
+      let requests: object[] | undefined = all.slice(next, (next += 25)).map(Item => ({ PutRequest: { Item } }))
+      while (requests)
+        requests = (await client.batchWriteItem({ RequestItems: { [table]: requests } })).UnprocessedItems?.[table]
+    }
+  }
+  await Promise.all(Array.from({ length: Number(values.connections) }, write))
+}
+
+async function countItems(TableName: string, ExclusiveStartKey?: object): Promise<number> {
+  const request = { TableName, Select: 'COUNT', ConsistentRead: true, ExclusiveStartKey }
+  const { Count, LastEvaluatedKey } = JSON.parse(String(await ask(server.port, 'Scan', request)))
+  return Count + (LastEvaluatedKey ? await countItems(TableName, LastEvaluatedKey) : 0)
 }

@@ -1,5 +1,5 @@
 /** `npm run bench -- vector-put [CHECKOUT]` measures the server's CPU time for a PutItem with 768 numbers. */
-import { randomOf } from '../test/helpers/random.ts'
+import { randomOf } from '../scripts/harness/random.ts'
 import { ask, Connection, encodeRequest } from './client.ts'
 import { launch, type Running, stopAll, tavola, variant } from './contestants.ts'
 import { cpuMicroseconds } from './process.ts'

@@ -4,9 +4,9 @@
  */
 import { basename, dirname } from 'node:path'
 import { parseArgs } from 'node:util'
+import { partitionOf, tenthCosts } from '../scripts/harness/vector-partition.ts'
+import { SHAPES, type Shape, shapeOf } from '../scripts/harness/vector-shapes.ts'
 import type { DistanceFunction } from '../server/data/model/schema.ts'
-import { partitionOf, tenthCosts } from '../test/helpers/vector-partition.ts'
-import { SHAPES, type Shape, shapeOf } from '../test/helpers/vector-shapes.ts'
 import { DISTANCES, readModel } from './vectors/dataset.ts'
 
 const { values, positionals } = parseArgs({

@@ -1,6 +1,6 @@
 /** Follows the latest restorable time of a table with many partitions, all of which are written in every round. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitFor } from '../../test/helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { ask } from '../client.ts'
 import { anyPlace, below, type Dataset, itemText, TABLE } from '../disk/dataset.ts'
 import { table } from '../report.ts'

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import { waitFor } from '../../test/helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from '../client.ts'
 import { drop, makeFolder } from '../process.ts'
 import { areActive } from '../table-status.ts'

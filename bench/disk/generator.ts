@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { allowTimeout, until } from '../../test/helpers/wait.ts'
+import { allowTimeout, until } from '../../scripts/harness/wait.ts'
 import { encodeRequest } from '../client.ts'
 import { now, type Request, type Sample, type StopTraffic, type Traffic } from './contestant.ts'
 import {

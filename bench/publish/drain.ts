@@ -1,7 +1,7 @@
 /** Measures how fast a backlog of changes is published. */
 import { jetstreamManager } from '@nats-io/jetstream'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { waitFor } from '../../test/helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { tavola } from '../contestants.ts'
 import { endServer, load, makeFolder, startServer } from '../process.ts'
 import { tableOf } from '../workload.ts'

@@ -1,7 +1,7 @@
 /** Measures the time from the acknowledgement of a write until another region returns it. */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitFor } from '../../test/helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { load, unpin } from '../process.ts'
 import { table as markdownTable } from '../report.ts'

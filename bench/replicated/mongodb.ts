@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
-import { waitFor } from '../../test/helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import type { Request } from '../disk/contestant.ts'
 import {
   anyPlace,

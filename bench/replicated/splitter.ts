@@ -1,4 +1,7 @@
 /** Starts a split on demand, with the commit that the controller makes when a partition has grown too large. */
+
+import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
+import { WatchingCatalog } from '../../scripts/harness/watching-catalog.ts'
 import { systemClock } from '../../server/base/clock.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
@@ -6,8 +9,6 @@ import { overNodes } from '../../server/cluster/state/placement.ts'
 import { isKnownEverywhere } from '../../server/cluster/state/protocol.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import type { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
-import { clusterMetadata } from '../../test/helpers/cluster-metadata.ts'
-import { WatchingCatalog } from '../../test/helpers/watching-catalog.ts'
 import { TABLE } from '../disk/dataset.ts'
 
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }

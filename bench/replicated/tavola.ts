@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import { issue } from '../../test/helpers/certificates.ts'
 import type { Dataset } from '../disk/dataset.ts'
 import { generate } from '../disk/generator.ts'
 import { beginBackup, CREDENTIALS, fill, fillTickets } from '../disk/tavola.ts'
 import { drop, makeFolder } from '../process.ts'
+import { issue } from './certificate.ts'
 import { beginIndex, countIndexed } from './new-index.ts'
 import { Splitter } from './splitter.ts'
 import type { Running } from './turn.ts'
@@ -33,7 +33,7 @@ export async function startCluster(setup: Setup, dataset: Dataset): Promise<Runn
   const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
   const key = join(folder, 'key')
   await writeFile(key, randomBytes(32).toString('base64'))
-  const tls = hasTls ? await issue(folder, 'bench') : undefined
+  const tls = hasTls ? issue(folder) : undefined
   const environment = {
     TAVOLA_CREDENTIALS: CREDENTIALS,
     TAVOLA_ENCRYPTION_KEY_FILE: key,

@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitFor, waitForSuccess } from '../../test/helpers/wait.ts'
+import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
 import { ask } from '../client.ts'
 import { type Dataset, QUERY_ITEMS, TABLE } from '../disk/dataset.ts'
 import { table } from '../report.ts'

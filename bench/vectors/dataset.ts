@@ -1,9 +1,9 @@
 /** The embeddings that embed.py writes, a larger set derived from them, and the true neighbours in both. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { randomOf } from '../../scripts/harness/random.ts'
 import type { DistanceFunction } from '../../server/data/model/schema.ts'
 import { dot } from '../../server/engine/vectors/distance.ts'
-import { randomOf } from '../../test/helpers/random.ts'
 
 export const MODELS = ['paraphrase-MiniLM-L3-v2', 'all-MiniLM-L6-v2']
 export const DISTANCES: DistanceFunction[] = ['COSINE', 'DOT_PRODUCT', 'EUCLIDEAN']

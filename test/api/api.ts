@@ -1,9 +1,9 @@
 import type { CreateTableCommandInput, DynamoDB, Projection } from '@aws-sdk/client-dynamodb'
 import { DynamoDBDocument, type NativeAttributeValue } from '@aws-sdk/lib-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { eventually, until } from '../../scripts/harness/wait.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { startTestNode, type TestNode, type TestNodeOptions } from '../helpers/node.ts'
-import { eventually, until } from '../helpers/wait.ts'
 
 /** An item as lib-dynamodb has it. */
 export type Plain = Record<string, NativeAttributeValue>

@@ -1,7 +1,7 @@
 /** Transactions over several partitions, in backups and at points in time: each is there as a whole, or not at all. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { active, makeTable, refusal, startOwnApi } from './api.ts'
 import { backedUp, itemsOf, protect } from './backups.ts'
 

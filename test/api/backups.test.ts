@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { until } from '../helpers/wait.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { active, drop, fill, indexed, invalid, makeTable, type Plain, refusal, startApi, startOwnApi } from './api.ts'
 import { backedUp, itemsOf, sorted } from './backups.ts'
 

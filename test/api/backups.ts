@@ -1,6 +1,6 @@
 import type { DynamoDB, PointInTimeRecoveryDescription } from '@aws-sdk/client-dynamodb'
 import type { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import type { Plain } from './api.ts'
 
 /** Enables point-in-time recovery, and resolves when there is something to recover. */

@@ -1,8 +1,8 @@
 /** Trigger targets, failures, windows and checkpoints. */
 import { createHmac } from 'node:crypto'
 import test from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { type Answered, type Received, Receiver } from '../helpers/receiver.ts'
-import { until } from '../helpers/wait.ts'
 import { makeTable, startApi, startOwnApi } from './api.ts'
 import { type Event, Mappings, numbersOf } from './mappings.ts'
 import { shardsOf, streamsClient, withStream } from './streams.ts'

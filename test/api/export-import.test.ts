@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import type { ExportTableToPointInTimeCommandInput, ImportTableCommandInput } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { until } from '../helpers/wait.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { active, fill, indexed, invalid, makeTable, type Plain, refusal, startApi } from './api.ts'
 import { itemsOf, protect, sorted } from './backups.ts'
 

@@ -1,6 +1,6 @@
 import type { QueryCommandInput } from '@aws-sdk/lib-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { fill, INVALID_PARAMETER, indexed, invalid, makeTable, type Plain, sharedTable, startApi } from './api.ts'
 
 const { db, docs } = await startApi()

@@ -1,7 +1,7 @@
 /** `GET /table-history`, also with several processes and with separate storage nodes. */
 import test from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import type { TableHistory } from '../../server/telemetry/history/cluster-history.ts'
-import { until } from '../helpers/wait.ts'
 import { makeTable, startApi } from './api.ts'
 
 const { node, db } = await startApi()

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { eventually, until } from '../helpers/wait.ts'
+import { eventually, until } from '../../scripts/harness/wait.ts'
 import {
   attributeDefinitions,
   drop,

@@ -1,7 +1,7 @@
 /** A single process hides the lag of global indexes, unless `--index-lag-ms` asks for it. */
 import test, { type ExecutionContext } from 'ava'
-import { spawnTavola } from '../helpers/process.ts'
-import { untilSuccess } from '../helpers/wait.ts'
+import { spawnTavola } from '../../scripts/harness/process.ts'
+import { untilSuccess } from '../../scripts/harness/wait.ts'
 import { connect, makeTable } from './api.ts'
 
 const LAG_MS = 200

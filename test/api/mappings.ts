@@ -8,8 +8,8 @@ import {
   type UpdateEventSourceMappingCommandInput,
 } from '@aws-sdk/client-lambda'
 import type { ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { clientConfig } from '../helpers/clients.ts'
-import { until } from '../helpers/wait.ts'
 
 export type EventRecord = {
   eventID: string

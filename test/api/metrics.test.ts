@@ -1,6 +1,6 @@
 /** The figures of `GET /metrics` after requests whose figures are known. */
 import test from 'ava'
-import { scrape } from '../helpers/metrics.ts'
+import { scrape } from '../../scripts/harness/metrics.ts'
 import { drop, fill, indexed, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { readAll, streamsClient, withStream } from './streams.ts'
 

@@ -5,6 +5,8 @@ import { CreateEventSourceMappingCommand } from '@aws-sdk/client-lambda'
 import test from 'ava'
 import { parse } from 'yaml'
 import { operatorMetrics } from '../../operator/metrics.ts'
+import { type Metrics, scrape } from '../../scripts/harness/metrics.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { replicationMetrics } from '../../server/services/global-tables/metrics.ts'
 import { problemMetrics } from '../../server/telemetry/problem-metrics.ts'
 import { requestMetrics } from '../../server/telemetry/request-metrics.ts'
@@ -14,8 +16,6 @@ import {
   installationMetrics,
   quorumMetrics,
 } from '../../server/telemetry/service-metrics.ts'
-import { type Metrics, scrape } from '../helpers/metrics.ts'
-import { until } from '../helpers/wait.ts'
 import { makeTable, startApi } from './api.ts'
 import { Mappings } from './mappings.ts'
 import { readAll, streamsClient, withStream } from './streams.ts'

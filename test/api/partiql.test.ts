@@ -1,6 +1,6 @@
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { decodeToken, encodeToken } from '../../server/services/dynamodb/statements/token.ts'
-import { eventually } from '../helpers/wait.ts'
 import { fill, invalid, makeTable, refusal, sharedTable, startApi } from './api.ts'
 import { call } from './http.ts'
 

@@ -1,7 +1,7 @@
 /** Point-in-time recovery against a recorded history, and the backup that a deleted table leaves. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { active, invalid, makeTable, type Plain, refusal, startApi } from './api.ts'
 import { itemsOf, protect } from './backups.ts'
 

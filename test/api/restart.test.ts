@@ -1,7 +1,7 @@
 import test from 'ava'
-import { spawnTavola } from '../helpers/process.ts'
+import { spawnTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 import {
   type Api,
   active,

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { invalid, makeTable, type Plain, sharedTable, startApi } from './api.ts'
 
 const { db, docs } = await startApi()

@@ -1,12 +1,12 @@
 /** Streams that are enabled, disabled, and outlive their tables. */
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { eventually, until } from '../../scripts/harness/wait.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { partitionKey } from '../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually, until } from '../helpers/wait.ts'
 import { type Api, gone, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { type Change, iteratorOf, readAll, readFrom, shardsOf, streamsClient, withStream } from './streams.ts'
 

@@ -2,9 +2,9 @@
 
 import type { AttributeValue } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { iteratorText } from '../../server/services/streams/iterator.ts'
 import { seekTime } from '../../server/services/streams/seek.ts'
-import { eventually } from '../helpers/wait.ts'
 import { fill, INVALID_PARAMETER, invalid, makeTable, refusal, sharedTable, startApi, startOwnApi } from './api.ts'
 import { type Change, iteratorOf, readAll, readFrom, shardsOf, streamsClient, withStream } from './streams.ts'
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { paginateListTables, waitUntilTableExists, waitUntilTableNotExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { eventually } from '../helpers/wait.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import {
   active,
   create,

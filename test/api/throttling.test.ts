@@ -1,7 +1,7 @@
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 import { active, drop, makeTable, refusal, startApi, startOwnApi, tableRequest } from './api.ts'
 import { apiHeaders } from './http.ts'
 

@@ -1,10 +1,10 @@
 /** Traces of a real process, as a collector receives them. */
 import { randomBytes } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
+import { spawnTavola, type TavolaProcess } from '../../scripts/harness/process.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { type ReceivedSpan, type Receiver, startReceiver } from '../helpers/otlp.ts'
-import { spawnTavola, type TavolaProcess } from '../helpers/process.ts'
 import { Receiver as Functions } from '../helpers/receiver.ts'
-import { until } from '../helpers/wait.ts'
 
 const SERVER = 2
 const FAILED = 2

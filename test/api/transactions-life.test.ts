@@ -1,8 +1,8 @@
 /** Tests transactions during table deletions and restarts. */
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 import { drop, makeTable, type Plain, refusal, startOwnApi, type TableSpec } from './api.ts'
 
 const SPEC: TableSpec = { key: 'id:S' }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { CancellationReason, TransactionCanceledException } from '@aws-sdk/client-dynamodb'
 import type { TransactWriteCommandInput } from '@aws-sdk/lib-dynamodb'
 import test from 'ava'
-import { until } from '../helpers/wait.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { indexed, invalid, makeTable, type Plain, refusal, sharedTable, startApi } from './api.ts'
 
 const { db, docs } = await startApi()

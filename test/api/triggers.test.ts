@@ -8,8 +8,8 @@ import {
   UpdateEventSourceMappingCommand,
 } from '@aws-sdk/client-lambda'
 import test from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { Receiver } from '../helpers/receiver.ts'
-import { until } from '../helpers/wait.ts'
 import { makeTable, startApi } from './api.ts'
 import { type Event, Mappings } from './mappings.ts'
 import { readAll, streamsClient, withStream } from './streams.ts'

@@ -1,7 +1,7 @@
 /** What the tests of vector search share. */
 import type { DynamoDB, SearchVectorsCommandInput, VectorIndex } from '@aws-sdk/client-dynamodb'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { LOADING } from '../../server/engine/partition/vector-search.ts'
-import { eventually } from '../helpers/wait.ts'
 import { attributeDefinitions, makeTable, projection } from './api.ts'
 
 export const IndexName = 'nearest'

@@ -7,7 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { randomOf } from '../helpers/random.ts'
+import { randomOf } from '../../scripts/harness/random.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
 import { Load } from './faults/load.ts'
 import { Verifier } from './faults/verifier.ts'

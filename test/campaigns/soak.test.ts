@@ -1,7 +1,7 @@
 /** Tests a short soak and the detection of drift. `npm run campaign -- soak` runs the long one. */
 import test from 'ava'
+import { randomOf } from '../../scripts/harness/random.ts'
 import { startTestNode } from '../helpers/node.ts'
-import { randomOf } from '../helpers/random.ts'
 import { checkContents } from './soak/check.ts'
 import { judge, type Window } from './soak/judge.ts'
 import { askOf, CREATE_TABLES, fillOf } from './soak/mix.ts'

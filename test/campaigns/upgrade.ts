@@ -5,8 +5,9 @@
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { next, ofCommit, own, VERSION_0_3, VERSION_0_4 } from './upgrade/builds.ts'
+import { ofCommit, own, VERSION_0_3, VERSION_0_4 } from '../../scripts/harness/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
+import { next } from './upgrade/next-build.ts'
 
 const PORTS = 60
 

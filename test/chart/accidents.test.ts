@@ -3,7 +3,7 @@ import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
 

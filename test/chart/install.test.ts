@@ -1,6 +1,6 @@
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
 import { Writer } from './writer.ts'

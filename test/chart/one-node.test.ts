@@ -1,7 +1,7 @@
 /** Tests the chart's advice for a cluster with one node. Run it with `npm run suite -- chart`. */
 import { join } from 'node:path'
 import test from 'ava'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 import { CHART } from './chart.ts'
 import { Installation, NAMESPACE } from './installation.ts'

@@ -1,6 +1,6 @@
 /** Runs a script in a pod, as an application would. */
 import { join } from 'node:path'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { CHECKOUT } from '../image/dockerfile.ts'
 import { type Image, tavolaImage } from '../kubernetes/kubelet/images.ts'
 import { type Installation, NAMESPACE } from './installation.ts'

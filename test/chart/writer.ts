@@ -1,7 +1,7 @@
 /** Writes items during a disruption, and verifies afterwards that all acknowledged ones exist. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type DynamoDB, paginateScan } from '@aws-sdk/client-dynamodb'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 
 const PAUSE_MS = 200
 

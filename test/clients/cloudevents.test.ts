@@ -1,11 +1,11 @@
 /** The CloudEvents SDK reads what a trigger sends. */
 import test from 'ava'
 import { type CloudEvent, HTTP } from 'cloudevents'
+import { until } from '../../scripts/harness/wait.ts'
 import { makeTable, startApi } from '../api/api.ts'
 import { type Event, Mappings, numbersOf } from '../api/mappings.ts'
 import { withStream } from '../api/streams.ts'
 import { Receiver } from '../helpers/receiver.ts'
-import { until } from '../helpers/wait.ts'
 
 const receiver = await Receiver.start()
 const { node, db, docs } = await startApi({ triggerHosts: ['127.0.0.1'] })

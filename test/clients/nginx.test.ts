@@ -5,6 +5,7 @@ import { Agent } from 'node:https'
 import type { ExecutionContext } from 'ava'
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
+import { untilSuccess } from '../../scripts/harness/wait.ts'
 import { keyOf, policyOf, tableOf, writeCredentials } from '../api/access.ts'
 import { create } from '../api/api.ts'
 import { issue } from '../helpers/certificates.ts'
@@ -12,7 +13,6 @@ import { clientOf } from '../helpers/clients.ts'
 import { startNginx } from '../helpers/nginx.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { untilSuccess } from '../helpers/wait.ts'
 
 async function startProxy(t: ExecutionContext, folder: string, upstream: string) {
   const [port, { ca, certificate, key }] = await Promise.all([freePorts(1), issue(folder, 'proxy')])

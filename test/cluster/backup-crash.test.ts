@@ -1,11 +1,11 @@
 /** Backups, restores and archives of a process that is killed in between. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { spawnTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { active, connect, fill, makeTable, type Plain } from '../api/api.ts'
 import { backedUp, itemsOf, protect, sorted } from '../api/backups.ts'
-import { spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 
 const COUNT = 1500
 const ITEMS: Plain[] = Array.from({ length: COUNT }, (_, i) => ({ pk: `p${i}`, g: i % 3, pad: 'x'.repeat(400) }))

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { openObjects } from '../../server/main/adapters/objects.ts'
 import { NO_STORE } from '../../server/ports/objects/objects.ts'
 import { active, drop, fill, makeTable, type Plain, startOwnApi } from '../api/api.ts'
@@ -13,7 +14,6 @@ import { backedUp, itemsOf, protect } from '../api/backups.ts'
 import type { TestNodeOptions } from '../helpers/node.ts'
 import { startS3 } from '../helpers/s3.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 const ITEMS: Plain[] = Array.from({ length: 100 }, (_, i) => ({ pk: `p${i}`, n: i }))
 

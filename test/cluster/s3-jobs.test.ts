@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import type { TableCreationParameters } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { makeTable, startApi, tableRequest } from '../api/api.ts'
 import { protect } from '../api/backups.ts'
-import { until } from '../helpers/wait.ts'
 
 // These settings keep the SDK from searching for credentials.
 process.env.AWS_ACCESS_KEY_ID = process.env.AWS_SECRET_ACCESS_KEY = 'test'

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { TableCreationParameters } from '@aws-sdk/client-dynamodb'
 import { marshall } from '@aws-sdk/util-dynamodb'
 import test from 'ava'
+import { eventually, until } from '../../scripts/harness/wait.ts'
 import { listSharedJobs } from '../../server/cluster/state/shared-jobs.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { QUOTAS, SHARED_JOBS, TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
@@ -13,7 +14,6 @@ import { active, connect, fill, makeTable, type Plain, tableRequest } from '../a
 import { backedUp, itemsOf, sorted } from '../api/backups.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { eventually, until } from '../helpers/wait.ts'
 
 const NODES = ['one', 'two', 'three']
 const ITEMS: Plain[] = Array.from({ length: 60 }, (_, n) => ({

@@ -7,12 +7,12 @@ import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
+import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
+import { launchTavola, spawnTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { LEADERS, NODES } from '../../server/ports/metadata/keys.ts'
 import { connect, makeTable, refusal } from '../api/api.ts'
-import { clusterMetadata } from '../helpers/cluster-metadata.ts'
-import { launchTavola, spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 
 async function startEtcd(t: ExecutionContext) {
   t.timeout(180_000)

@@ -1,10 +1,11 @@
 /** Generates the log entries of one partition, which change every table of its store. */
+
+import type { Random } from '../../scripts/harness/random.ts'
 import type { TableSchema } from '../../server/data/model/schema.ts'
 import type { Effect, EntryBody, IndexChange } from '../../server/engine/partition/entry.ts'
 import type { TransactionStep } from '../../server/engine/partition/transaction-steps.ts'
 import { sequenceOf } from '../../server/engine/store/changes.ts'
 import type { Image } from '../../server/engine/store/rows.ts'
-import type { Random } from '../helpers/random.ts'
 import { INDEXED, partitionSchema } from '../unit/partition/fixtures.ts'
 
 const START = 1_800_000_000_000

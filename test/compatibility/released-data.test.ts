@@ -1,11 +1,11 @@
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
-import { type Build, ofCommit, own, RELEASED } from '../campaigns/upgrade/builds.ts'
+import { type Build, ofCommit, own, RELEASED } from '../../scripts/harness/builds.ts'
+import { spawnTavola } from '../../scripts/harness/process.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { clientConfig, RETRYING } from '../helpers/clients.ts'
-import { spawnTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 const TableName = 'orders'
 const released = await ofCommit(RELEASED)

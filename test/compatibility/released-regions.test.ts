@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import test from 'ava'
+import { ofCommit } from '../../scripts/harness/builds.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { makeTable } from '../api/api.ts'
-import { ofCommit } from '../campaigns/upgrade/builds.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 import { changeApart, outcomeOf, RESOLVED } from '../regions/conflicts.ts'
 import { NAMES, type Region, replicate, startRegions } from '../regions/regions.ts'
 

@@ -3,12 +3,12 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Request } from 'playwright-core'
+import { until } from '../../scripts/harness/wait.ts'
 import { DataFiles } from '../../server/services/backup/exports/export-files.ts'
 import { numbers, search, vectorIndex } from '../api/vectors.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { Receiver } from '../helpers/receiver.ts'
-import { until } from '../helpers/wait.ts'
 import { PHONE, textOf } from './browser.ts'
 import { ADMIN, createTable, db, type Item, node, note, open, scenario, stored, temp, user } from './setup.ts'
 

@@ -1,24 +1,6 @@
-/** Writes and counts items with the AWS SDK, as the measure for the console's upload in `bench/upload.ts`. */
-import {
-  type AttributeValue,
-  type DynamoDB,
-  paginateScan,
-  type WriteRequest,
-  waitUntilTableExists,
-} from '@aws-sdk/client-dynamodb'
+/** Writes and counts items with the AWS SDK. */
+import { type AttributeValue, type DynamoDB, paginateScan, type WriteRequest } from '@aws-sdk/client-dynamodb'
 import { clientOf, RETRYING } from '../helpers/clients.ts'
-
-/** Its key is the string `id`. */
-export async function createPlainTable(endpoint: string, TableName: string): Promise<void> {
-  const client = clientOf(endpoint, RETRYING)
-  await client.createTable({
-    TableName,
-    BillingMode: 'PAY_PER_REQUEST',
-    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-  })
-  await waitUntilTableExists({ client, minDelay: 1, maxDelay: 1, maxWaitTime: 60 }, { TableName })
-}
 
 export async function countItems(endpoint: string, TableName: string): Promise<number> {
   const pages = paginateScan(

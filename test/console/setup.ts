@@ -1,9 +1,9 @@
 import type { AttributeValue } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { clientOf, RETRYING } from '../helpers/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 import { DESKTOP, launchBrowser, textOf, User } from './browser.ts'
 
 export type Item = Record<string, AttributeValue>

@@ -24,6 +24,7 @@ import {
   waitUntilTableNotExists,
 } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { silent } from '../../server/base/logger.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Database } from '../../server/engine/store/engines/engine.ts'
@@ -32,7 +33,6 @@ import { Clients, request } from '../cluster/failover/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 const SIZE = 24 * 1024 * 1024
 

@@ -1,12 +1,12 @@
 /** Lets a table of a single process split, and prints what is left of it. no-links.test.ts runs this. */
 import { join } from 'node:path'
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
+import { until } from '../../scripts/harness/wait.ts'
 import { systemFiles } from '../../server/base/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 const TableName = 'items'
 const folder = await makeTempFolder()

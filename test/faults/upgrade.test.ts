@@ -1,5 +1,5 @@
 import test from 'ava'
-import { VERSION_0_3 } from '../campaigns/upgrade/builds.ts'
+import { VERSION_0_3 } from '../../scripts/harness/builds.ts'
 import { passCampaign } from './campaign.ts'
 
 const STEPS = [

@@ -2,13 +2,13 @@
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
+import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { leaderKey, tableKey, tokensKey } from '../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { connect, makeTable } from '../api/api.ts'
-import { clusterMetadata } from '../helpers/cluster-metadata.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { waitFor } from '../helpers/wait.ts'
 
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 

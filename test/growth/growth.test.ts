@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Shard } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { active, makeTable, type Plain, startOwnApi } from '../api/api.ts'
 import { backedUp, itemsOf, protect } from '../api/backups.ts'
 import { type Change, iteratorOf, readFrom, shardsOf, streamsClient, withStream } from '../api/streams.ts'
 import { newKey, writeKeys } from '../encryption/helpers.ts'
 import type { TestNodeOptions } from '../helpers/node.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 const ACCOUNTS = 20
 /** The longest wait for the next split. */

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
 import { partitionKey } from '../../server/cluster/state/records.ts'
@@ -9,7 +10,6 @@ import type { PartitionSlice, TableRecord } from '../../server/data/model/table.
 import { RUNNERS } from '../../server/ports/metadata/keys.ts'
 import { Clients, rowsOf } from '../cluster/failover/clients.ts'
 import { Nodes } from '../helpers/nodes.ts'
-import { until } from '../helpers/wait.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
 import { item, put, S } from '../unit/partition/fixtures.ts'
 

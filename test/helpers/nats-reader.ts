@@ -1,7 +1,7 @@
 /** Reads JetStream streams with an independent client. */
 import { type JetStreamManager, jetstreamManager, type StoredMsg } from '@nats-io/jetstream'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
-import { waitForSuccess } from './wait.ts'
+import { waitForSuccess } from '../../scripts/harness/wait.ts'
 
 export type StoredMessage = {
   subject: string

@@ -1,6 +1,8 @@
 /** A cluster in the test's process: storage nodes that share in-memory logs and metadata, and one router. */
 
 import type { ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
+import { WatchingCatalog } from '../../scripts/harness/watching-catalog.ts'
 import type { BackgroundTask } from '../../server/base/background-task.ts'
 import type { Clock } from '../../server/base/clock.ts'
 import type { FileSystem } from '../../server/base/filesystem.ts'
@@ -38,8 +40,6 @@ import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { clock as realClock } from '../unit/replica/fakes.ts'
 import { GatedMetadata, gatedClock, gatedLogs, ProcessGate, type Reach } from './faults.ts'
 import { TidyEngine } from './stores.ts'
-import { until } from './wait.ts'
-import { WatchingCatalog } from './watching-catalog.ts'
 
 const WISH = { pool: 'default', replicas: 3, partitions: 2 }
 const PACES = { busyMs: 50, idleMs: 200, steadyMs: 300, joinAgainMs: 1000, leadAgainMs: 500 }

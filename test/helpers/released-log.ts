@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { pathToFileURL } from 'node:url'
+import { ofCommit, VERSION_0_3 } from '../../scripts/harness/builds.ts'
 import type { JetStreamLogStore } from '../../server/ports/log/jetstream/jetstream.ts'
-import { ofCommit, VERSION_0_3 } from '../campaigns/upgrade/builds.ts'
 
 /** Loads the JetStream adapter of version 0.3. It throws this version's errors, so that tests can recognize them. */
 export async function releasedLogStore(): Promise<typeof JetStreamLogStore> {

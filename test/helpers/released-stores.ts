@@ -1,7 +1,7 @@
 /** Writes stores with the code of the released versions, which is taken from the git history. */
 import { pathToFileURL } from 'node:url'
+import { ofCommit } from '../../scripts/harness/builds.ts'
 import type { LoggedEntry } from '../../server/ports/log/log.ts'
-import { ofCommit } from '../campaigns/upgrade/builds.ts'
 
 const FOLDERS = {
   '58eddbf': { engine: 'server', encryption: undefined },

@@ -1,10 +1,10 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePorts } from '../../scripts/cluster/ports.ts'
+import { untilSuccess } from '../../scripts/harness/wait.ts'
 import { launch } from '../../scripts/process.ts'
 import { s3BinaryHere } from '../../scripts/s3-server.ts'
 import { makeTempFolder } from './temp.ts'
-import { untilSuccess } from './wait.ts'
 
 export type TestS3 = { endpoint: string; close(): Promise<void> }
 

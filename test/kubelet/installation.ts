@@ -1,6 +1,7 @@
 /** The release `tavola` in the namespace `tavola`, as its administrator sees it. */
+
+import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
 import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
-import { waitFor, waitForSuccess } from '../helpers/wait.ts'
 import { commandsOf, type Terminal } from './terminal.ts'
 
 type Workload = {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DynamoDB, paginateScan, type WriteRequest } from '@aws-sdk/client-dynamodb'
-import { waitFor } from '../helpers/wait.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
 
 const TableName = 'orders'
 const LARGE_BYTES = 32 * 1024

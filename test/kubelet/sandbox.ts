@@ -5,9 +5,9 @@ import { mkdir, open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { cacheOf, type Fetch, present } from '../../scripts/cache.ts'
+import { waitForSuccess } from '../../scripts/harness/wait.ts'
 import { MACHINE_SYSTEM } from '../../scripts/kubelet/binaries.ts'
 import { launch } from '../../scripts/process.ts'
-import { waitForSuccess } from '../helpers/wait.ts'
 
 export const SCRIPTS = fileURLToPath(new URL('machine', import.meta.url))
 const START_MS = 15 * 60_000

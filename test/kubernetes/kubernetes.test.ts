@@ -1,5 +1,5 @@
 import test from 'ava'
-import { until } from '../helpers/wait.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { isRefused } from './client.ts'
 import { type Kubernetes, startKubernetes } from './kubernetes.ts'
 import type { Claim, EndpointSlice, Pod } from './objects.ts'

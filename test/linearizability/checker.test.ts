@@ -1,7 +1,7 @@
 import test from 'ava'
+import { randomOf } from '../../scripts/harness/random.ts'
 import { cpuMilliseconds } from '../helpers/cpu-time.ts'
 import fc from '../helpers/fast-check.ts'
-import { randomOf } from '../helpers/random.ts'
 import { check } from './checker.ts'
 import type { Op, Operation, Result, Value } from './history.ts'
 import { agrees, step } from './model.ts'

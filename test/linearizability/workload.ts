@@ -1,5 +1,5 @@
 /** Requests that make trouble visible: few keys, values that are never put twice, conditions that mostly hold. */
-import type { Random } from '../helpers/random.ts'
+import type { Random } from '../../scripts/harness/random.ts'
 import type { Op, Operation, Value } from './history.ts'
 
 export class Workload {

@@ -1,10 +1,10 @@
 /** Two teams lose etcd, NATS and the whole cluster. Run it with `npm run suite -- disasters`. */
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { s3BinaryHere } from '../../scripts/s3-server.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../chart/installation.ts'
 import { runPlugin } from '../chart/plugin.ts'
-import { waitFor } from '../helpers/wait.ts'
 import { startKubernetes } from '../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']

@@ -1,11 +1,11 @@
 /** Tests `tableReplicas` between the releases of two clusters. Run it with `npm run suite -- regions`. */
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
+import { waitFor } from '../../scripts/harness/wait.ts'
 import { KEYS } from '../chart/installation.ts'
 import { Region, TEAM } from '../chart/region.ts'
 import { runAsServer } from '../chart/script-pod.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { waitFor } from '../helpers/wait.ts'
 
 const TableName = 'orders'
 const ID = `${TEAM}/${TableName}`

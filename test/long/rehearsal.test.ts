@@ -6,15 +6,15 @@ import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import type { ProcessRecord } from '../../scripts/cluster/tavola.ts'
+import { launchTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { launch } from '../../scripts/process.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { FolderObjectStore } from '../../server/ports/objects/folder.ts'
 import { foreignCopies } from '../../server/services/backup/installations/stored-copy.ts'
 import { connect, makeTable } from '../api/api.ts'
 import { backedUp, itemsOf } from '../api/backups.ts'
-import { launchTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 
 const RUN = fileURLToPath(new URL('../../scripts/cluster/run.ts', import.meta.url))
 

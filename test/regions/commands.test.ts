@@ -1,11 +1,11 @@
 /** `tavola status` and `tavola remove-replica` with two single processes. */
 import test from 'ava'
+import { launchTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
 import { statusText } from '../../server/cluster/controller/status-text.ts'
 import { signRequest } from '../../server/gateway/signing/sign.ts'
 import { makeTable } from '../api/api.ts'
-import { launchTavola } from '../helpers/process.ts'
-import { eventually } from '../helpers/wait.ts'
 import { type Region, replicate, startRegions, statusOf } from './regions.ts'
 
 const { regions, isolate, close } = await startRegions(2, { timing: { timeoutMs: 2000 } })

@@ -1,8 +1,8 @@
 /** Idle global tables share one long poll for each region. */
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { HttpRegions } from '../../server/main/adapters/peers/http-regions.ts'
 import { makeTable } from '../api/api.ts'
-import { eventually } from '../helpers/wait.ts'
 import { itemsOf, type Region, removeByForce, replicate, startRegions, statusOf } from './regions.ts'
 
 type Call = { operation: string; input: { partitions?: { table: string }[] }; via: HttpRegions; region: string }

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
+import { scrape } from '../../scripts/harness/metrics.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { fill, makeTable, type Plain, type TableSpec } from '../api/api.ts'
 import { clientConfig, RETRYING } from '../helpers/clients.ts'
-import { scrape } from '../helpers/metrics.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 import {
   itemsOf,
   type Region,

@@ -2,14 +2,14 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { DynamoDB, UpdateTableCommandInput } from '@aws-sdk/client-dynamodb'
+import { type Route, routeOf, startDelayProxy } from '../../scripts/harness/delay-proxy.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { PEER_TARGET, REGION_ADMIN_TARGET } from '../../server/cluster/state/regions.ts'
 import { type Credentials, signRequest } from '../../server/gateway/signing/sign.ts'
 import type { Timing } from '../../server/services/global-tables/timing.ts'
 import { type Api, connect, type Plain } from '../api/api.ts'
-import { type Route, routeOf, startDelayProxy } from '../helpers/delay-proxy.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { eventually } from '../helpers/wait.ts'
 
 export type Region = Api & { name: string; peersFile: string }
 

@@ -2,9 +2,9 @@
 import { ApplicationAutoScaling } from '@aws-sdk/client-application-auto-scaling'
 import type { UpdateTableCommandInput } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { eventually } from '../../scripts/harness/wait.ts'
 import { active, attributeDefinitions, INVALID_PARAMETER, invalid, keySchema, makeTable, refusal } from '../api/api.ts'
 import { clientConfig, RETRYING } from '../helpers/clients.ts'
-import { eventually } from '../helpers/wait.ts'
 import { changeApart, indexOn, outcomeOf, RESOLVED } from './conflicts.ts'
 import { itemsOf, type Region, replicate, settled, startRegions, statusOf } from './regions.ts'
 

@@ -1,5 +1,5 @@
 /** Generates a script from a seed. Each run has its own mix of requests and faults, so rare mixes occur too. */
-import { type Random, randomOf } from '../helpers/random.ts'
+import { type Random, randomOf } from '../../scripts/harness/random.ts'
 import type { DisasterSetup } from './disaster.ts'
 import type { FaultStep } from './fault.ts'
 import { FAULT_KINDS, type FaultKind, faultOf, WITH_A_LOSS } from './faults.ts'

@@ -3,6 +3,7 @@
 import crypto from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import type { Random } from '../../scripts/harness/random.ts'
 import { partitionIds } from '../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { DataKey, HEADER_BYTES } from '../../server/ports/encryption/data-key.ts'
@@ -10,7 +11,6 @@ import { FileKeyProvider, type NamedKey } from '../../server/ports/encryption/pr
 import type { KeyRecord } from '../../server/ports/encryption/records.ts'
 import { TableKeys, type TableKeysDeps } from '../../server/ports/encryption/table-keys.ts'
 import { TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
-import type { Random } from '../helpers/random.ts'
 import type { CheckContext } from './checks/checks.ts'
 import type { World } from './world.ts'
 

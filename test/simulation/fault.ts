@@ -1,5 +1,5 @@
 /** A fault defines how it is drawn, started, ended and described. */
-import type { Random } from '../helpers/random.ts'
+import type { Random } from '../../scripts/harness/random.ts'
 import type { FaultKind } from './faults.ts'
 import type { Setup } from './script.ts'
 import type { World } from './world.ts'

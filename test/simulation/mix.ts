@@ -1,5 +1,5 @@
 /** Draws the request mix of a run: a few kinds are frequent, and some are absent. */
-import type { Random } from '../helpers/random.ts'
+import type { Random } from '../../scripts/harness/random.ts'
 import { ACCOUNTS, type Request, type Setup } from './script.ts'
 
 const KEYS = ['a', 'b', 'c', 'd', 'e']

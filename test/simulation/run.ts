@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { randomOf } from '../helpers/random.ts'
+import { randomOf } from '../../scripts/harness/random.ts'
 import { checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'
 import { Clients } from './clients.ts'

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { parseAllDocuments } from 'yaml'
+import { launchTavola } from '../../scripts/harness/process.ts'
 import { InvalidFile } from '../../server/base/text-file.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
 import { describeTable, readDefinition } from '../../server/tools/transfer/tables.ts'
 import { formatResources } from '../../server/tools/transfer/templates/table-resource.ts'
 import { readTemplate } from '../../server/tools/transfer/templates/template.ts'
 import { startTestNode } from '../helpers/node.ts'
-import { launchTavola } from '../helpers/process.ts'
 
 const pathOf = (name: string) => fileURLToPath(new URL(`templates/${name}`, import.meta.url))
 const sample = (name: string) => readFileSync(pathOf(name), 'utf8')

@@ -1,5 +1,6 @@
 /** `tavola copy --deny-writes` never leaves its source closed without saying how to open it. */
 import test, { type ExecutionContext } from 'ava'
+import { launchTavola } from '../../scripts/harness/process.ts'
 import { run } from '../../scripts/process.ts'
 import type { CopyOptions } from '../../server/tools/transfer/copy/options.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
@@ -7,7 +8,6 @@ import { createTable } from '../../server/tools/transfer/tables.ts'
 import { keyOf, policyOf, SHOP, tableOf, writeCredentials } from '../api/access.ts'
 import { refusal, startOwnApi } from '../api/api.ts'
 import { answerOf, type Json, refusalOf, startApiProxy } from '../helpers/api-proxy.ts'
-import { launchTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { DEFAULTS, startCopy } from './copying.ts'
 

@@ -1,9 +1,9 @@
 /** `tavola copy` has none of the faults that users of other migration tools have reported. */
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import type { Surroundings } from '../../server/tools/transfer/copy/context.ts'
 import { fill } from '../api/api.ts'
 import { answerOf, refusalOf } from '../helpers/api-proxy.ts'
-import { until } from '../helpers/wait.ts'
 import { itemsOf, STREAM, setUp, startSides } from './copying.ts'
 import { ScriptedStream } from './scripted-stream.ts'
 

@@ -1,6 +1,7 @@
 /** `tavola copy`: its plan, resuming, verification, the switch and the way back. */
 import { existsSync, readdirSync } from 'node:fs'
 import test from 'ava'
+import { launchTavola } from '../../scripts/harness/process.ts'
 import { digestOf } from '../../server/tools/transfer/copy/digest.ts'
 import { defaultReadCapacity } from '../../server/tools/transfer/copy/plan.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
@@ -8,7 +9,6 @@ import { createTable, describeTable, readDefinition } from '../../server/tools/t
 import { keyOf, policyOf, tableOf, writeCredentials } from '../api/access.ts'
 import { type Api, fill, makeTable, refusal, startOwnApi } from '../api/api.ts'
 import { refusalOf } from '../helpers/api-proxy.ts'
-import { launchTavola } from '../helpers/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { DEFAULTS, itemsOf, STREAM, setUp, startCopy, startSides } from './copying.ts'
 

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../scripts/harness/wait.ts'
 import type { Surroundings } from '../../server/tools/transfer/copy/context.ts'
 import type { CopyOptions } from '../../server/tools/transfer/copy/options.ts'
 import { runCopy } from '../../server/tools/transfer/copy/run.ts'
@@ -6,7 +7,6 @@ import { type Api, connect, fill, makeTable, type Plain, type TableSpec } from '
 import { startApiProxy } from '../helpers/api-proxy.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { until } from '../helpers/wait.ts'
 
 export const FAST = { pollMs: 20, listMs: 200, emptyPages: 3, lateWriteMs: 0, settleMs: 10, policyMs: 0 }
 export const DEFAULTS = { segments: 2, concurrency: 4, quietSeconds: 0 }

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict'
 import { zstdCompressSync } from 'node:zlib'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { deleteAll } from '../../../server/ports/objects/objects.ts'
 import { IMPORTED_ROWS } from '../../../server/services/backup/imports/import-source.ts'
 import type { LoadPlan } from '../../../server/services/backup/loading/plan.ts'
 import { READ_TABLE } from '../../../server/services/backup/loading/read-back.ts'
 import { RESTORED_ROWS } from '../../../server/services/backup/restores/restore-source.ts'
 import { FROZEN_ROWS, type FrozenPlan } from '../../../server/services/backup/snapshots/frozen-rows.ts'
-import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { checkItems, checkOneTime, ITEM_BYTES, itemAt, TABLE, WRITERS, Writer } from './history.ts'
 import { BUCKET, LONG, type Site, startSite } from './site.ts'
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
 import type { Api } from '../crash/api.ts'
 
 export const TABLE = 'Source'

@@ -2,8 +2,8 @@
 import { join } from 'node:path'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
-import { spawnTavola } from '../../helpers/process.ts'
-import type { Random } from '../../helpers/random.ts'
+import { spawnTavola } from '../../../scripts/harness/process.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 export type Deployment = {
   buckets: string

@@ -1,6 +1,6 @@
 /** Copy jobs that are requested during writes and verified after a restart. */
 import { join } from 'node:path'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { type Api, ApiError, TABLE } from '../crash/api.ts'
 import { CREATE } from '../crash/campaign.ts'
 import { exportedIn, requireSame, rowsOf, type Whole } from './table.ts'

@@ -1,5 +1,5 @@
+import { until } from '../../../scripts/harness/wait.ts'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
-import { until } from '../../helpers/wait.ts'
 
 const CREATE_MS = 60_000
 

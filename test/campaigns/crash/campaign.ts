@@ -3,10 +3,10 @@
  * acknowledged must be there, nothing may be half there, and every index must equal the table. Over and over on one folder.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
+import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
+import { allowTimeout, waitFor } from '../../../scripts/harness/wait.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { allowTimeout, waitFor } from '../../helpers/wait.ts'
 import { type Api, apiOf, CutOff, createTable, TABLE } from './api.ts'
 import { loadBallast } from './ballast.ts'
 import {

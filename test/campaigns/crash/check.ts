@@ -1,7 +1,7 @@
 /** Checks after a restart that every item has a possible state and that the indexes match the table. */
 import { isDeepStrictEqual } from 'node:util'
+import { eventually, waitFor } from '../../../scripts/harness/wait.ts'
 import { getOwn, type Item } from '../../../server/data/model/item.ts'
-import { eventually, waitFor } from '../../helpers/wait.ts'
 import { type Api, scanAll, TABLE } from './api.ts'
 import { checkBallast } from './ballast.ts'
 import type { Writer } from './writer.ts'

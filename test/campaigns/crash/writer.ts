@@ -2,8 +2,9 @@
  * A writer of its own keys, one request at a time, that remembers what each key may hold: after an acknowledgement one
  * state; after a request that was cut off two, the one before and the one after.
  */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { type Api, ApiError, COUNTER, CutOff, TABLE } from './api.ts'
 
 export type State = Item | undefined

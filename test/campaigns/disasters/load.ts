@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NativeAttributeValue } from '@aws-sdk/lib-dynamodb'
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { Receiver } from '../../helpers/receiver.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
 import { connect, makeTable } from './tables.ts'
 
 const ACCOUNTS = Array.from({ length: 12 }, (_, i) => `account-${i}`)

@@ -1,7 +1,7 @@
 import type { CreateTableCommandInput, DynamoDB } from '@aws-sdk/client-dynamodb'
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { clientOf } from '../../helpers/clients.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
 
 /** The clients never retry, so that an acknowledgement belongs to one request. */
 export function connect(endpoint: string): { db: DynamoDB; docs: DynamoDBDocument } {

@@ -1,10 +1,10 @@
 /** Checks what an administrator is told about a fault: by the status, the metrics of alerts, a client and the logs. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import type { Finding } from '../../../server/cluster/controller/diagnosis.ts'
 import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { closeClient, connectTo } from './clients.ts'
 import type { Diagnosis } from './fault.ts'

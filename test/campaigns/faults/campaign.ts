@@ -5,7 +5,7 @@
 
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Random, randomOf } from '../../helpers/random.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { Teller } from '../transactions/teller.ts'
 import { Administrator } from './administrator.ts'
 import { FAULTS } from './faults.ts'

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { waitForSuccess } from '../../helpers/wait.ts'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 
 const FILL = '.fill'
 /** The long commit interval ensures that only synced data reaches the image. */

@@ -1,6 +1,7 @@
 /** The interface of a fault. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
-import type { Random } from '../../helpers/random.ts'
 import type { Site } from './site.ts'
 
 /** What an administrator must be told while a fault lasts. */

@@ -1,7 +1,7 @@
 /** The load during faults: registers, counters, a probe per partition, and bank transactions. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { randomOf } from '../../helpers/random.ts'
-import { waitFor } from '../../helpers/wait.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { type Op, Recorder } from '../../linearizability/history.ts'
 import { Workload } from '../../linearizability/workload.ts'
 import type { Api } from '../crash/api.ts'

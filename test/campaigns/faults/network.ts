@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import type { Zone } from '../../../scripts/cluster/zone.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { type Launched, launch } from '../../../scripts/process.ts'
-import { until } from '../../helpers/wait.ts'
 
 const BRIDGE = 'tavola'
 const NOBODY = '02:00:00:00:ff:ff'

@@ -1,5 +1,7 @@
 /** Starts splits and merges on demand, as the controller does by size and load. */
 
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
+import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
@@ -8,8 +10,6 @@ import { isKnownEverywhere } from '../../../server/cluster/state/protocol.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
-import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { TABLE } from '../crash/api.ts'
 import { PARTITIONS } from './table.ts'
 

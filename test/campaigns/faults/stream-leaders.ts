@@ -1,6 +1,6 @@
 /** Moves the leaders of JetStream's streams. */
 import { connect, type NatsConnection } from '@nats-io/transport-node'
-import { allowTimeout, waitForSuccess } from '../../helpers/wait.ts'
+import { allowTimeout, waitForSuccess } from '../../../scripts/harness/wait.ts'
 
 const ASKING = { limitMs: 30_000, pauseMs: 200 }
 /** A damaged server may never lead some streams. */

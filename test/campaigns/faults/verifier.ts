@@ -1,7 +1,7 @@
 /** Verifies after each fault that no acknowledged write was lost and no answer was wrong. */
 import { isDeepStrictEqual } from 'node:util'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { check } from '../../linearizability/checker.ts'
 import type { Operation, Value } from '../../linearizability/history.ts'
 import { type Api, ApiError, apiOf, CutOff, scanAll, TABLE } from '../crash/api.ts'

@@ -1,5 +1,5 @@
 /** Generates valid, random and extreme expressions with their names and values. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { KeyAttribute, Table } from './tables.ts'
 import { indexedAttributes, keyValue, typedAttributes } from './tables.ts'
 import { type JsonObject, name, ordinaryNumber, ordinaryValue, type Value } from './values.ts'

@@ -1,5 +1,5 @@
 /** Generates corrupted and oversized request bodies. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 /** Corrupts the text in a few places. */
 export function garbleText(random: Random, text: string): Buffer {

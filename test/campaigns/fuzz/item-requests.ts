@@ -1,6 +1,6 @@
 /** Generates valid item requests. Their success depends on the table contents. */
 
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import {
   condition,
   keyCondition,

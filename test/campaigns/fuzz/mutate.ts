@@ -1,6 +1,7 @@
 /** Mutates the structure of a request while keeping it valid JSON. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import { setOwn } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { garbleExpression, hostileExpression, soup } from './expressions.ts'
 import { type ApiRequest, OPERATIONS, validRequest } from './requests.ts'
 import { TABLES } from './tables.ts'

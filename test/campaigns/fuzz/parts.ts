@@ -1,5 +1,5 @@
 /** What requests of several operations have in common. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Table } from './tables.ts'
 import type { JsonObject } from './values.ts'
 

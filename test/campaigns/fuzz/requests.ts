@@ -1,6 +1,6 @@
 /** A valid request of every operation. */
 
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import {
   backup,
   createBackup,

@@ -1,7 +1,7 @@
 /** Ordinary requests that set up and inspect the server during a campaign. */
 import { readFile } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { serviceOf } from './stream-requests.ts'
 import { TABLES } from './tables.ts'
 

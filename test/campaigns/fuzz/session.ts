@@ -1,6 +1,6 @@
 /** Runs a campaign on its own server and checks the final state. */
 import { isDeepStrictEqual } from 'node:util'
-import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
+import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { newTally, runCampaign, type Tally } from './campaign.ts'
 import { contents, removeStrays, residentMemory } from './service.ts'

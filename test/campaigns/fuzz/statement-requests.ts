@@ -1,5 +1,5 @@
 /** Generates valid PartiQL requests, including some of maximum depth or length. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { type Make, maybe, reports } from './parts.ts'
 import { itemOf, type KeyAttribute, keyOf, keyValue, type Table, typedAttributes } from './tables.ts'
 import { type JsonObject, name, ordinaryValue, type Value } from './values.ts'

@@ -1,6 +1,6 @@
 /** Valid requests for tables. */
 
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { arnOf, type Make, maybe, target } from './parts.ts'
 import type { Index, KeyAttribute, Table } from './tables.ts'
 import { type JsonObject, ordinaryNumber } from './values.ts'

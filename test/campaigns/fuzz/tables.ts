@@ -1,5 +1,5 @@
 /** A campaign uses a few fixed tables, so that requests touch the same items. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { name, ordinaryNumber, ordinaryValue, type Value } from './values.ts'
 
 type ScalarType = 'S' | 'N' | 'B'

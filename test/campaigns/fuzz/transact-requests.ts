@@ -1,5 +1,5 @@
 /** Generates valid transactions. Their success depends on the table contents. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { condition, newScope, parametersOf, projection, update } from './expressions.ts'
 import { type Make, maybe, reports, target } from './parts.ts'
 import { itemOf, keyOf, TABLES, type Table } from './tables.ts'

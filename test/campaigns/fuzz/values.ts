@@ -1,5 +1,5 @@
 /** Generates ordinary, unusual and invalid attribute values. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 export type Json = unknown
 export type Value = { [type: string]: Json }

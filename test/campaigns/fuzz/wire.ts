@@ -1,6 +1,6 @@
 /** Generates raw requests: valid HTTP with unusual headers and encodings, and malformed HTTP. */
 import { deflateRawSync, deflateSync, gzipSync } from 'node:zlib'
-import { type Random, randomOf } from '../../helpers/random.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { garbleText, hugeBody } from './garble.ts'
 import { mutate } from './mutate.ts'
 import { type ApiRequest, validRequest } from './requests.ts'

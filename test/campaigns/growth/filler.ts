@@ -1,7 +1,7 @@
 /** Fills a table, and scans it while its partitions are split and merged. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AttributeValue, DynamoDB, QueryCommandInput } from '@aws-sdk/client-dynamodb'
-import { waitForSuccess } from '../../helpers/wait.ts'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { TABLE } from '../crash/api.ts'
 import { INDEX, keyOf } from '../faults/table.ts'
 

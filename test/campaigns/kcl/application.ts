@@ -5,8 +5,8 @@ import { readFile } from 'node:fs/promises'
 import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
+import { allowTimeout, until } from '../../../scripts/harness/wait.ts'
 import { type Launched, launch } from '../../../scripts/process.ts'
-import { allowTimeout, until } from '../../helpers/wait.ts'
 
 /** `received` counts distinct records. `late` ones came after a newer change of the same item. */
 export type Tally = { received: number; late: number; repeated: number }

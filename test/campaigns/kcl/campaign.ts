@@ -1,8 +1,8 @@
 /** Reads a stream with the Kinesis Client Library while the table splits and merges, and across an upgrade. */
 import { join } from 'node:path'
-import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
+import { type Build, ofCommit, own } from '../../../scripts/harness/builds.ts'
+import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { type Build, ofCommit, own } from '../upgrade/builds.ts'
 import { Application, compile } from './application.ts'
 import { ChangingTable, SPLIT_BYTES } from './table.ts'
 

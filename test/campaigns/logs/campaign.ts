@@ -3,9 +3,9 @@
  * its position, no deposed writer may append after its successor, and followers must see the same log.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { LogStore, Position } from '../../../server/ports/log/log.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
-import { until } from '../../helpers/wait.ts'
 import { LogFollower } from './follower.ts'
 import { AppendLedger, check } from './ledger.ts'
 import { FAULTS, type Fault, type Subject } from './subjects.ts'

@@ -1,5 +1,5 @@
+import { until } from '../../../scripts/harness/wait.ts'
 import { type LogStore, LogUnavailable, type Position } from '../../../server/ports/log/log.ts'
-import { until } from '../../helpers/wait.ts'
 
 export class LogFollower {
   readonly seen = new Map<Position, string>()

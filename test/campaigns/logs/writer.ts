@@ -1,7 +1,7 @@
 /** A writer that repeatedly claims a partition and appends until it is deposed. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { type LogStore, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'
-import type { Random } from '../../helpers/random.ts'
 import type { AppendLedger, Written } from './ledger.ts'
 
 /** Appends on their way at once. */

@@ -1,8 +1,8 @@
 /** A table whose vectors spell the marker when they are stored as floats, and whose filter attribute contains it. */
 import assert from 'node:assert/strict'
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
+import { untilSuccess } from '../../../scripts/harness/wait.ts'
 import { MARKER } from '../../encryption/helpers.ts'
-import { untilSuccess } from '../../helpers/wait.ts'
 
 const TableName = 'vectors'
 const IndexName = 'nearest'

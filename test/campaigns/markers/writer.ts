@@ -1,7 +1,7 @@
 /** Writes the marker through every operation that changes items, and remembers what was acknowledged. */
 import type { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
+import { untilSuccess } from '../../../scripts/harness/wait.ts'
 import { MARKER } from '../../encryption/helpers.ts'
-import { untilSuccess } from '../../helpers/wait.ts'
 
 export const TableName = 'marked'
 

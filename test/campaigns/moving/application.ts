@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type AttributeValue, paginateScan, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { clientOf, RETRYING } from '../../helpers/clients.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 
 type Item = Record<string, AttributeValue>
 

@@ -1,7 +1,7 @@
 /** Makes a proxy behave like a busy AWS on a bad network. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { type Answer, answerOf, type Exchange, type Interceptor, refusalOf } from '../../helpers/api-proxy.ts'
-import type { Random } from '../../helpers/random.ts'
 
 type Fault = { chance: number; only?: string; apply(exchange: Exchange): ReturnType<Interceptor> }
 

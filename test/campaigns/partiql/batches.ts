@@ -1,6 +1,7 @@
 /** Compares batches of statements with the equivalent single requests. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { type Verdict, writtenAs } from './check.ts'
 import { canonical, expectEqual, type Json, type Send } from './client.ts'
 import { inExpression, inStatement } from './conditions.ts'

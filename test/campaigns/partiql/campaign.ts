@@ -1,5 +1,5 @@
 /** Compares random statements with the equivalent item requests. */
-import { type Random, randomOf } from '../../helpers/random.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { checkBatch } from './batches.ts'
 import { checkSelect, checkWrite } from './check.ts'
 import { Difference, type Send, senderOf } from './client.ts'

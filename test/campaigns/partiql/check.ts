@@ -1,6 +1,7 @@
 /** Runs a statement and its equivalent requests and compares the results. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import {
   answerOf,
   canonical,

@@ -1,6 +1,7 @@
 /** Generates random conditions and formats them as WHERE clauses and as expressions. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { AttributeValue } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import {
   expressionPath,
   expressionValue,

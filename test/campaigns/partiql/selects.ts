@@ -1,6 +1,7 @@
 /** Generates SELECT statements with the equivalent GetItem, Query or Scan requests. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import {
   ANY_TERMS,
   anyCondition,

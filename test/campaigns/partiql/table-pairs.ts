@@ -1,6 +1,7 @@
 /** Creates pairs of identical tables, one for item requests and one for statements. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item, ScalarType } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { answerOf, expectEqual, type Json, type Send, sorted } from './client.ts'
 import { keyValue, otherAttributes } from './values.ts'
 

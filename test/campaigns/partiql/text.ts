@@ -1,6 +1,7 @@
 /** Formats names and values for statements and for expressions. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { AttributeValue } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 
 export type Path = [string, ...(string | number)[]]
 

@@ -1,6 +1,7 @@
 /** Generates values, paths and items from small domains, so that conditions often match. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { AttributeValue, Item, ScalarType } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import type { Path } from './text.ts'
 
 const TEXTS = ['', 'a', 'ab', 'abc', 'b', "it's", 'ü']

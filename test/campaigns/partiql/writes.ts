@@ -1,6 +1,7 @@
 /** Generates INSERT, UPDATE and DELETE statements with the equivalent item requests. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { anyCondition, type Condition, inExpression, inStatement } from './conditions.ts'
 import { randomItem, randomKey, type TablePair } from './table-pairs.ts'
 import {

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import type { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import type { Zone } from '../../../scripts/cluster/zone.ts'
-import { type DelayProxy, Link, type Route, routeOf, startDelayProxy } from '../../helpers/delay-proxy.ts'
+import { type DelayProxy, Link, type Route, routeOf, startDelayProxy } from '../../../scripts/harness/delay-proxy.ts'
 
 export const SITES = [0, 1, 2]
 export const ZONE = { host: '127.0.0.1', front: '127.0.0.2', enter: [] } satisfies Zone

@@ -1,5 +1,5 @@
-import { randomOf } from '../../helpers/random.ts'
-import { eventually } from '../../helpers/wait.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
+import { eventually } from '../../../scripts/harness/wait.ts'
 
 type Answer = {
   Table: { TableStatus: string; LatestStreamArn: string }

@@ -1,7 +1,7 @@
 /** Checks after the soak that every acknowledged write is present. */
 import { isDeepStrictEqual } from 'node:util'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import { waitFor } from '../../helpers/wait.ts'
 import { type Api, apiOf } from '../crash/api.ts'
 import { GLOBAL, INDEXED, LOCAL, PLAIN } from './mix.ts'
 

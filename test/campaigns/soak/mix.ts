@@ -1,5 +1,5 @@
 /** The soak sends reads, puts, conditional updates, queries, batches and deletes to two tables, one with indexes. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 export const PLAIN = 'SoakPlain'
 export const INDEXED = 'SoakIndexed'

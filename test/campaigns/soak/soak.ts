@@ -1,7 +1,7 @@
 /** A soak fills the tables, measures the capacity, runs at half of it, and checks all acknowledged writes. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
-import { randomOf } from '../../helpers/random.ts'
+import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { checkContents } from './check.ts'
 import type { Window } from './judge.ts'

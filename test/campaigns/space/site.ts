@@ -8,11 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type DynamoDB, paginateScan } from '@aws-sdk/client-dynamodb'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { TavolaCluster, type TavolaClusterOptions } from '../../../scripts/cluster/tavola.ts'
+import { launchTavola, spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import type { Problem } from '../../../server/cluster/state/problems/problem.ts'
 import { clientOf } from '../../helpers/clients.ts'
-import { launchTavola, spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
-import { waitForSuccess } from '../../helpers/wait.ts'
 import { Disk } from '../faults/disk.ts'
 
 export type Setup = Pick<TavolaClusterOptions, 'limits' | 'log'> & { diskMb?: number; isSingle?: boolean }

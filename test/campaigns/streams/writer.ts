@@ -1,8 +1,9 @@
 /**
  * Writes a few shared items with every kind of write. Each write has a unique mark by which its records are counted.
  */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { type Api, ApiError, CutOff } from '../crash/api.ts'
 
 export const TABLE = 'Streamed'

@@ -1,8 +1,8 @@
 /** The tables of the campaign and their invariants. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
-import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, ApiError, createTable } from '../crash/api.ts'
 
 export const ACCOUNTS = 'Accounts'

@@ -4,9 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import type { Exit } from '../../../scripts/process.ts'
-import { spawnTavola, type TavolaProcess } from '../../helpers/process.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { type Api, apiOf, CutOff } from '../crash/api.ts'
 import { checkBank, openBank } from './bank.ts'

@@ -1,7 +1,7 @@
 /** One of several concurrent bank clients. After a crash, it retries its unanswered requests. */
 import { randomUUID } from 'node:crypto'
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
-import type { Random } from '../../helpers/random.ts'
 import { type Api, ApiError, CutOff } from '../crash/api.ts'
 import {
   ACCOUNT_COUNT,

@@ -3,10 +3,10 @@
  * reach every function in order or be reported as discarded (INV-S5), and be on NATS once (INV-S4).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { NatsReader } from '../../helpers/nats-reader.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { waitFor, waitForSuccess } from '../../helpers/wait.ts'
 import { type Api, apiOf, CutOff, createTable, HEADERS } from '../crash/api.ts'
 import { type Change, changesOf, shardsOf } from '../streams/consumer.ts'
 import { checkPublished, follow, type Truth } from './check.ts'

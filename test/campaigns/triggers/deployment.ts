@@ -6,7 +6,7 @@ import { NatsCluster } from '../../../scripts/cluster/nats.ts'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 export type Deployment = {
   /** The API endpoints, including those of killed processes. */

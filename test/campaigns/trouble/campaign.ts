@@ -2,6 +2,8 @@
  * Installs version 0.3 with the chart's defaults, and takes it through one step after another under load. The steps that
  * restart pods come first. The others are repeated for the rest of the time, so that a leak can show in the same processes.
  */
+
+import { VERSION_0_3 } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL } from '../../chart/installation.ts'
 import { CHECKOUT } from '../../helpers/manual.ts'
 import { Application } from '../../kubelet/application.ts'
@@ -9,7 +11,6 @@ import { startBuckets } from '../../kubelet/bucket.ts'
 import { RESERVED_NODE } from '../../kubelet/cluster.ts'
 import { Installation } from '../../kubelet/installation.ts'
 import { imageOf, Terminal } from '../../kubelet/terminal.ts'
-import { VERSION_0_3 } from '../upgrade/builds.ts'
 import { judgeLevels, MIN_SAMPLES, type Sample } from './leaks.ts'
 import { measureLevels } from './levels.ts'
 import { DISRUPTIONS, ROUTINE, type Scene, type Step, UPGRADE } from './steps.ts'

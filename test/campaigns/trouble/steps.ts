@@ -1,7 +1,7 @@
 /** What an administrator does to the installation, as the manual describes it, and what happens to it by accident. */
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { type Installation, SLOWLY } from '../../kubelet/installation.ts'
 import { commandsOf } from '../../kubelet/terminal.ts'
 import type { Team } from './team.ts'

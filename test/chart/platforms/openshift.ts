@@ -1,6 +1,6 @@
 /** Tests constraints that OpenShift imposes. The cluster is plain Kubernetes, without its SCCs and SELinux. */
 import test from 'ava'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL, type Installation, NAMESPACE } from '../installation.ts'
 import { runInPod } from '../script-pod.ts'
 

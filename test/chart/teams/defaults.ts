@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE } from '../installation.ts'
 import { runAsServer, runInPod } from '../script-pod.ts'
 

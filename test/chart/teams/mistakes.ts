@@ -1,7 +1,7 @@
 /** Replays the mistakes of a platform team's first day. Each must show its cause to the user. */
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE } from '../installation.ts'
 import { runPlugin } from '../plugin.ts'
 import { runAsServer } from '../script-pod.ts'

@@ -2,10 +2,10 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { request } from './clients.ts'
 
 /** The timeout is generous, because the machine may be busy. */

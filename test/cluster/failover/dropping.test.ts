@@ -3,11 +3,11 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { CREATED_STORES, PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 async function onDisk(t: ExecutionContext): Promise<{ root: string; nodes: Nodes }> {
   const root = await tempFolder(t)

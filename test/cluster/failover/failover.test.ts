@@ -2,9 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Nodes } from '../../helpers/nodes.ts'
-import { until } from '../../helpers/wait.ts'
 import { globalIndex } from '../../unit/cluster/fixtures.ts'
 import { item, put } from '../../unit/partition/fixtures.ts'
 import { clock } from '../../unit/replica/fakes.ts'

@@ -1,12 +1,12 @@
 /** Leadership transfers pass the key directly to the target and redirect callers. */
 
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { type LeaderRecord, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LEADERS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes, type StorageNode } from '../../helpers/nodes.ts'
-import { until } from '../../helpers/wait.ts'
 import { request } from './clients.ts'
 
 /** Records the successive holders of each leader key. */

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Page } from '../../../server/engine/store/rows.ts'
@@ -11,7 +12,6 @@ import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { Nodes, type NodesOptions } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { Clients, request } from './clients.ts'
 
 /** The timeout is generous, because the machine may be busy. */

@@ -1,9 +1,9 @@
 /** A node that can reach everything but the logs. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Nodes, type StorageNode } from '../../helpers/nodes.ts'
-import { until } from '../../helpers/wait.ts'
 import { item, put } from '../../unit/partition/fixtures.ts'
 import { request } from './clients.ts'
 

@@ -1,6 +1,6 @@
 /** The grid: scrolling, columns, editing in place and deleting. */
 import type { Locator } from 'playwright-core'
-import { until } from '../../helpers/wait.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { PHONE, textOf } from '../browser.ts'
 import { createTable, db, note, open, scenario, stored, user } from '../setup.ts'
 import { call, fillOrders, ORDERS } from './orders.ts'

@@ -1,7 +1,7 @@
 /** The table `orders` with 50,000 items. Scenarios share it, so they must leave it as they found it. */
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import type { ExecutionContext } from 'ava'
-import { until } from '../../helpers/wait.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { db, type Item, node, open } from '../setup.ts'
 
 export const ORDERS = 'orders'

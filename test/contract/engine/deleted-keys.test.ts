@@ -2,12 +2,12 @@
 import { readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { Change, Database, Span } from '../../../server/engine/store/engines/engine.ts'
 import { Gaps } from '../../../server/engine/store/engines/rocksdb/gaps.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 const QUEUE: Span = { from: 'iJOBS', to: 'iJOBT' }
 const DELETED = 60_000

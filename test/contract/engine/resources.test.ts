@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, constants, cpSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { Change, Database } from '../../../server/engine/store/engines/engine.ts'
 import { FileTurns } from '../../../server/engine/store/engines/rocksdb/file-turns.ts'
@@ -10,7 +11,6 @@ import { checkPath } from '../../../server/engine/store/engines/rocksdb/library.
 import { WriteBuffers } from '../../../server/engine/store/engines/rocksdb/write-buffers.ts'
 import { TidyEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 const MIB = 1024 * 1024
 const VALUE = Buffer.alloc(1000, 1)

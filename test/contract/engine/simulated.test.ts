@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { NodeDisk } from '../../simulation/environment/disk.ts'
 import { simulatedEngine } from '../../simulation/environment/engine.ts'

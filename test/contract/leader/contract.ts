@@ -1,6 +1,7 @@
 /** What a partition's leader does for those who ask it, be it in their process or in another. */
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
 import { hashRange } from '../../../server/data/codec/range.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
@@ -11,7 +12,6 @@ import { type PutCommand, writtenRecords } from '../../../server/engine/partitio
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
 import type { CommitRequest, PrepareRequest } from '../../../server/engine/partition/transaction.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
-import { until } from '../../helpers/wait.ts'
 import { INDEXED, item, key, N, partitionSchema, put, remove, S, update } from '../../unit/partition/fixtures.ts'
 import { type LedPartition, lead } from '../../unit/replica/fakes.ts'
 

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import {
   type LoggedEntry,
   type LogStore,
@@ -10,7 +11,6 @@ import {
   PositionConflict,
 } from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
-import { until } from '../../helpers/wait.ts'
 
 export type LogFixture = {
   store: LogStore

@@ -1,4 +1,4 @@
-import { randomOf } from '../../helpers/random.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { plainLine } from '../../simulation/environment/link.ts'
 import { LogGround, SimLogs } from '../../simulation/environment/logs.ts'
 import { clock } from '../../unit/replica/fakes.ts'

@@ -1,8 +1,8 @@
 /** What every adapter of the metadata port must do: INV-M1 to INV-M4. */
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { LeaseLost, type Metadata, type MetadataChange } from '../../../server/ports/metadata/metadata.ts'
-import { until } from '../../helpers/wait.ts'
 
 export type MetadataFixture = {
   metadata: Metadata

@@ -1,5 +1,5 @@
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { systemClock } from '../../../server/base/clock.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { plainLine } from '../../simulation/environment/link.ts'
 import { SimMetadata, TrueMetadata } from '../../simulation/environment/metadata.ts'
 import { clock } from '../../unit/replica/fakes.ts'

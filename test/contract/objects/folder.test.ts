@@ -2,11 +2,11 @@ import { watch } from 'node:fs'
 import { chmod, mkdir, readdir, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { FolderBuckets, FolderObjectStore } from '../../../server/ports/objects/folder.ts'
 import { BucketDenied, getWhole, NameRefused, ObjectMissing } from '../../../server/ports/objects/objects.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { objectsContract } from './contract.ts'
 
 const NOBODY = 65534

@@ -1,7 +1,7 @@
 /** Runs the image without the chart, on a read-only root. Run it with `npm run suite -- image`. */
 import test from 'ava'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { HEADERS } from '../../campaigns/crash/api.ts'
-import { waitFor } from '../../helpers/wait.ts'
 import { imageOf, Terminal } from '../../kubelet/terminal.ts'
 
 const IMAGE = imageOf('docs/operate/one-node.md')

@@ -1,7 +1,7 @@
 /** Overloads pods with small limits of CPU and memory on a real kubelet. Run it with `npm run suite -- limits`. */
 import test, { type ExecutionContext } from 'ava'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL } from '../../chart/installation.ts'
-import { waitFor } from '../../helpers/wait.ts'
 import { Application } from '../../kubelet/application.ts'
 import { startBuckets } from '../../kubelet/bucket.ts'
 import { Installation } from '../../kubelet/installation.ts'

@@ -1,6 +1,6 @@
 /** Follows the README on real kubelets in three zones, with the chart's defaults. Run it with `npm run suite -- three-zones`. */
 import test from 'ava'
-import { waitFor } from '../../helpers/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { Application } from '../../kubelet/application.ts'
 import { Installation, SLOWLY } from '../../kubelet/installation.ts'
 import { commandsOf, imageOf, stepOf, Terminal } from '../../kubelet/terminal.ts'

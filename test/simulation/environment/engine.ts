@@ -5,6 +5,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import pLimit from 'p-limit'
+import type { Random } from '../../../scripts/harness/random.ts'
 import { type Clock, sleep } from '../../../server/base/clock.ts'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import {
@@ -25,7 +26,6 @@ import { countIn, discardedIn } from '../../../server/engine/store/engines/memor
 import { damageError, stalledError } from '../../../server/engine/store/failure.ts'
 import { Keyspace } from '../../../server/engine/store/keyspace/keyspace.ts'
 import { SortedRows } from '../../../server/engine/store/keyspace/sorted-rows.ts'
-import type { Random } from '../../helpers/random.ts'
 import { bytesOf, commitsIn, recordOf } from './commit-file.ts'
 
 /** What an engine needs of its disk. */

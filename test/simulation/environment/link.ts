@@ -1,5 +1,5 @@
 /** The link from one process to the metadata or the logs. */
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 
 /** Schedules tasks in virtual or real time. */
 export type Timer = { after(ms: number, task: () => void): () => void }

@@ -1,4 +1,6 @@
 /** The simulated metadata: its true state, and each process's view. Each side expires leases by its own clock. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import { sleep } from '../../../server/base/clock.ts'
 import {
@@ -12,7 +14,6 @@ import {
   MetadataLost,
   MetadataUnavailable,
 } from '../../../server/ports/metadata/metadata.ts'
-import type { Random } from '../../helpers/random.ts'
 import { asked, type Line, type Timer } from './link.ts'
 
 /** The timeout of a call. */

@@ -1,7 +1,7 @@
 /** Simulates TCP. Data arrives in order unless the connection breaks. While a link is cut, data is delayed. */
 import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
-import type { Random } from '../../helpers/random.ts'
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Process } from './process.ts'
 import { TURN_MS, type VirtualTime } from './time.ts'
 

@@ -1,7 +1,8 @@
 /** A simulated process receives its events in order. It receives none while it is frozen or after it is killed. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import type { Random as Identities } from '../../../server/base/random.ts'
-import type { Random } from '../../helpers/random.ts'
 import { TURN_MS, type VirtualTime } from './time.ts'
 
 /** The true time at which the simulation starts. */

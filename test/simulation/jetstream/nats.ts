@@ -1,8 +1,9 @@
 /** Simulated JetStream: the true content of the streams, and each process's connection to it. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import type * as nats from '../../../server/ports/log/jetstream/streams.ts'
 import { unknown } from '../../../server/ports/log/jetstream/streams.ts'
 import { LogLost } from '../../../server/ports/log/log.ts'
-import type { Random } from '../../helpers/random.ts'
 import { asked, type Line } from '../environment/link.ts'
 import type { VirtualTime } from '../environment/time.ts'
 

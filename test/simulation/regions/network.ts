@@ -1,6 +1,7 @@
 /** The network between regions. Each direction can be cut by itself. */
+
+import type { Random } from '../../../scripts/harness/random.ts'
 import { PEER_TARGET, PeerError, type Regions } from '../../../server/cluster/state/regions.ts'
-import type { Random } from '../../helpers/random.ts'
 import type { Process } from '../environment/process.ts'
 import type { Json, World } from '../world.ts'
 import { REGIONS } from './script.ts'

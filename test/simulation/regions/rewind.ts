@@ -1,9 +1,9 @@
 /** One region goes back in time while another keeps writing, and then its original returns. */
 import { cpSync } from 'node:fs'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { outdatedOf } from '../../../server/data/model/replication-group.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { TABLES, traitsOf } from '../../../server/ports/metadata/keys.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { scan } from '../checks/indexes.ts'
 import type { Driver } from '../driver.ts'
 import { TrueLog } from '../environment/logs.ts'

@@ -1,5 +1,5 @@
 /** A run of three regions as plain data, and how it is drawn from a seed. */
-import { type Random, randomOf } from '../../helpers/random.ts'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import type { FaultStep } from '../fault.ts'
 import { type FaultKind, faultOf } from '../faults.ts'
 import type { Setup } from '../script.ts'

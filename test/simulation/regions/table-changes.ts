@@ -1,7 +1,7 @@
 /** Changes the table in several regions while they are cut off, and checks that all end with the later changes. */
 import { isDeepStrictEqual } from 'node:util'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import type { Driver } from '../driver.ts'
 import { TABLE } from '../requests.ts'
 import type { Json } from '../world.ts'

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { accountOfNamespace, derivedAccount, operatorCredentials } from '../../../server/gateway/access/accounts.ts'
 import { type AuditEntry, recipientsOf } from '../../../server/gateway/access/audit/audit-log.ts'
 import { BufferedSink, MAX_PENDING_ENTRIES } from '../../../server/gateway/access/audit/buffered-sink.ts'
@@ -15,7 +16,6 @@ import {
   userKey,
 } from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 
 const UNKNOWN = 'UnrecognizedClientException: The security token included in the request is invalid.'

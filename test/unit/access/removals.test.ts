@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL, roleArn } from '../../../server/gateway/access/records.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { BANK, SHOP, startAccess } from './harness.ts'
 
 const KEY = { accessKeyId: 'ann', secretAccessKey: 'hush' }

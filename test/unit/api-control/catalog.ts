@@ -1,6 +1,8 @@
 /** Runs the handlers of table operations on the catalog. No controller runs, so a status stays until `settle`. */
 
 import type { ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
+import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { type Clock, keepAliveClock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
@@ -16,8 +18,6 @@ import type { Structure } from '../../../server/gateway/shape/shape.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { BackupCall, BackupServices } from '../../../server/services/backup/services.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
-import { until } from '../../helpers/wait.ts'
-import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.
 export type Json = any

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { Streams } from '../../../server/cluster/router/streams.ts'
 import type { Database, Items } from '../../../server/cluster/state/database.ts'
@@ -12,7 +13,6 @@ import { JsonText, type Operation } from '../../../server/gateway/operation.ts'
 import { decode } from '../../../server/gateway/shape/decode.ts'
 import { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import { Nodes } from '../../helpers/nodes.ts'
-import { until } from '../../helpers/wait.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: answers are JSON, looked into by tests alone.
 export type Json = any

@@ -1,9 +1,9 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { fieldsOf, itemOfRow, RowRefused } from '../../../server/services/backup/formats/csv.ts'
 import { type Compression, linesOf } from '../../../server/services/backup/formats/lines.ts'
 import fc from '../../helpers/fast-check.ts'
-import { until } from '../../helpers/wait.ts'
 import { all } from './fixtures.ts'
 
 async function* pieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {

@@ -1,7 +1,7 @@
 /** The judge of the hour of trouble, with made-up levels. */
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { judgeLevels, MIN_SAMPLES } from '../../campaigns/trouble/leaks.ts'
-import { randomOf } from '../../helpers/random.ts'
 
 const MEMORY = 'storage memory, MiB'
 

@@ -13,9 +13,9 @@ import {
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { eventually } from '../../../scripts/harness/wait.ts'
 import { startTestNode } from '../../helpers/node.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { eventually } from '../../helpers/wait.ts'
 
 const TableName = 'Table'
 

@@ -1,9 +1,9 @@
 /** A process holds one lease at a time. A leaked second lease would keep its keys forever. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import type { Lease, Metadata } from '../../../server/ports/metadata/metadata.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 
 type FakeLease = Lease & { end(): void; isRevoked: boolean }

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { COPY_CONTEXT } from '../../../server/cluster/recovery/copies.ts'
@@ -26,7 +27,6 @@ import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata, MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { fencedStore, putFence } from '../../../server/services/backup/installations/stored-copy.ts'
-import { until } from '../../helpers/wait.ts'
 
 const ID = 'installation'
 const USER = `${USERS}app`

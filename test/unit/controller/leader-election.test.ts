@@ -1,6 +1,7 @@
 /** Background work that one process does at a time, and another one when that is gone. */
 
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { Signal } from '../../../server/base/signal.ts'
@@ -8,7 +9,6 @@ import { LeaderElection } from '../../../server/cluster/controller/leader-electi
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { GatedMetadata, gatedClock, ProcessGate } from '../../helpers/faults.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 
 const LEASE_MS = 300

@@ -4,10 +4,10 @@ import { gzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { flood, peakMb } from '../../../bench/large/flood.ts'
 import { batchOf, tableOf } from '../../../bench/workload.ts'
+import { spawnTavola } from '../../../scripts/harness/process.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { BytePool } from '../../../server/gateway/http/byte-pool.ts'
 import { MIB } from '../../../server/gateway/http/limits.ts'
-import { spawnTavola } from '../../helpers/process.ts'
-import { until } from '../../helpers/wait.ts'
 import { type Harness, requestText, start } from './harness.ts'
 
 const NEVER = 3_600_000

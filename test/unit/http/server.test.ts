@@ -8,8 +8,8 @@ import { join } from 'node:path'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import test from 'ava'
 import { Connection } from '../../../bench/client.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { issue, read } from '../../helpers/certificates.ts'
-import { until } from '../../helpers/wait.ts'
 import { AUTHORIZATION, Harness, requestText, start } from './harness.ts'
 
 const HEAD = `POST / HTTP/1.1\r\nHost: x\r\nX-Amz-Target: DynamoDB_20120810.Empty\r\nContent-Type: application/json\r\nAuthorization: ${AUTHORIZATION}\r\nX-Amz-Date: 20000101T000000Z\r\n`

@@ -1,10 +1,10 @@
 /** Plain JSON and DynamoDB JSON, in all their wrappers. */
 
 import test from 'ava'
+import { toPlainJson } from '../../../scripts/harness/plain-json.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import { validateItem } from '../../../server/data/model/value.ts'
 import fc from '../../helpers/fast-check.ts'
-import { toPlainJson } from '../../helpers/plain-json.ts'
 import { value } from '../model/arbitraries.ts'
 import { entriesOf, notesOn, read } from './reading.ts'
 

@@ -1,10 +1,10 @@
 /** Reads a text with the reader of item files. */
 
+import { toPlainJson } from '../../../scripts/harness/plain-json.ts'
 import { openItemFile } from '../../../server/data/item-files/item-file.ts'
 import { addTypes } from '../../../server/data/item-files/known-types.ts'
 import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/data/item-files/options.ts'
 import type { Item, ScalarType } from '../../../server/data/model/item.ts'
-import { toPlainJson } from '../../helpers/plain-json.ts'
 
 export type Settings = Omit<Choices, 'types'> & {
   /** The types of the key `id` and of index keys. */

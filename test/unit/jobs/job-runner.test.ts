@@ -1,9 +1,9 @@
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { JobRunner, type JobSource } from '../../../server/cluster/jobs/job-runner.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock, settled } from '../replica/fakes.ts'
 
 function world(source: JobSource) {

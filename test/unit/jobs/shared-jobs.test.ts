@@ -1,4 +1,5 @@
 import test from 'ava'
+import { eventually, until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { Aborted, abortedWhen, NEVER_ABORTED, type Signal } from '../../../server/base/signal.ts'
 import { PARTS_AT_ONCE } from '../../../server/cluster/jobs/shared/part-worker.ts'
@@ -6,7 +7,6 @@ import type { Part } from '../../../server/cluster/jobs/shared/records.ts'
 import { listSharedJobs } from '../../../server/cluster/state/shared-jobs.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { BucketMissing } from '../../../server/ports/objects/objects.ts'
-import { eventually, until } from '../../helpers/wait.ts'
 import { quickClock, sharedJobs, startServer } from './sharing.ts'
 
 type TestPart = Part<string, string>

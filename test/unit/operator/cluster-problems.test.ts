@@ -2,8 +2,8 @@
 import test from 'ava'
 import { ApiError } from '../../../operator/dataplane/api.ts'
 import { operatorMetrics } from '../../../operator/metrics.ts'
+import { Metrics } from '../../../scripts/harness/metrics.ts'
 import { scraper } from '../../../server/telemetry/scrape.ts'
-import { Metrics } from '../../helpers/metrics.ts'
 import { OPERATOR_METRICS } from '../../helpers/monitored-metrics.ts'
 import { OperatorSetup } from './setup.ts'
 

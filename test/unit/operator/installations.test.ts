@@ -4,10 +4,10 @@ import type { Api } from '../../../operator/dataplane/api.ts'
 import { KubeError } from '../../../operator/kube/errors.ts'
 import type { Transport } from '../../../operator/kube/transport.ts'
 import { startOperator } from '../../../operator/operator.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { until } from '../../helpers/wait.ts'
 import { STORAGE } from './tables.ts'
 
 test('an operator requests objects only from its own namespaces', async t => {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { Queue } from '../../../operator/queue/queue.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import fc from '../../helpers/fast-check.ts'
-import { until } from '../../helpers/wait.ts'
 
 const nothing = () => {}
 

@@ -2,12 +2,12 @@
 
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
 import { create } from '../../api/api.ts'
 import { clientOf, RETRYING } from '../../helpers/clients.ts'
 import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`)
 const TABLE = {

@@ -1,11 +1,11 @@
 import { copyFile, readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { readTls } from '../../../server/main/adapters/cluster-adapters.ts'
 import { issue } from '../../helpers/certificates.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 test('changed certificates are reloaded once they match their key', async t => {
   const folder = await tempFolder(t)

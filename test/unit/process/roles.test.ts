@@ -3,6 +3,8 @@
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
+import { scrape } from '../../../scripts/harness/metrics.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
@@ -15,8 +17,6 @@ import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { create, drop } from '../../api/api.ts'
 import { clientOf } from '../../helpers/clients.ts'
 import { type InProcessCluster, makeCluster } from '../../helpers/in-process-cluster.ts'
-import { scrape } from '../../helpers/metrics.ts'
-import { until } from '../../helpers/wait.ts'
 
 const text = (S: string) => ({ S })
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`)

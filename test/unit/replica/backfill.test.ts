@@ -1,11 +1,11 @@
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { SMALL_PAGE } from '../../../server/base/scheduler/policy.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { readPage } from '../../helpers/stores.ts'
-import { until } from '../../helpers/wait.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
   ALL_HASHES,

@@ -1,10 +1,10 @@
 /** Tests TTL deletion on the leader. */
 
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import { expired, expiryOf } from '../../../server/engine/partition/expiry.ts'
 import { readPage } from '../../helpers/stores.ts'
-import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, BY_PHASE, item, key, N, PLAIN, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { movableClock } from '../transactions/partition-group.ts'
 import { type LedPartition, lead, settled } from './fakes.ts'

@@ -1,13 +1,13 @@
 /** A replica that follows its log. */
 
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Applier } from '../../../server/engine/replica/applier.ts'
 import { Follower } from '../../../server/engine/replica/follower.ts'
 import { Behind } from '../../../server/engine/replica/log-recovery.ts'
 import { LogUnavailable, type PartitionLog } from '../../../server/ports/log/log.ts'
 import { memoryStore } from '../../helpers/stores.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from './fakes.ts'
 
 test('a follower reports that it is behind if the log was trimmed to its end', async t => {

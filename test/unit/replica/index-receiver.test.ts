@@ -1,6 +1,6 @@
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
-import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead, NotedIndexes, settled, watch } from './fakes.ts'
 

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
@@ -19,7 +20,6 @@ import { HeldDatabase } from '../../helpers/held-database.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { storeOn } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { alone, clock, endless, epoch, NotedIndexes } from './fakes.ts'
 

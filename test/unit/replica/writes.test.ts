@@ -1,11 +1,11 @@
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { DynamoError } from '../../../server/data/model/errors.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import { Interrupted, LeaderError, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import fc from '../../helpers/fast-check.ts'
-import { until } from '../../helpers/wait.ts'
 import { item, key, N, PLAIN, partitionSchema, put, remove, S, update } from '../partition/fixtures.ts'
 import { type LedPartition, lead, settled, watch } from './fakes.ts'
 

@@ -1,6 +1,8 @@
 /** A server checks the metadata before it reports a table as missing. */
 
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
+import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { SingleFlight } from '../../../server/base/single-flight.ts'
 import { AllTables } from '../../../server/cluster/router/all-tables.ts'
@@ -14,8 +16,6 @@ import { type Metadata, MetadataUnavailable } from '../../../server/ports/metada
 import { findByArn } from '../../../server/services/backup/api/table-arn.ts'
 import type { BackupCall } from '../../../server/services/backup/services.ts'
 import { findForControl, findForData } from '../../../server/services/dynamodb/tables/find.ts'
-import { until } from '../../helpers/wait.ts'
-import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock, settled } from '../replica/fakes.ts'
 

@@ -1,13 +1,13 @@
 /** How the catalog commits changes to tables. */
 
 import test, { type ExecutionContext } from 'ava'
+import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type Commit, type Metadata, MetadataUnavailable } from '../../../server/ports/metadata/metadata.ts'
-import { WatchingCatalog } from '../../helpers/watching-catalog.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 

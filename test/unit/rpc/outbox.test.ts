@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { FrameReader, FrameSplitter, MAX_FRAME, RESULT } from '../../../server/cluster/rpc/frames.ts'
 import { Outbox } from '../../../server/cluster/rpc/outbox.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 
 const SIZES = [10, 21_000, 3, 70_000, 900, 300_000, 21_000]

@@ -1,10 +1,10 @@
 /** The client remembers which nodes are slow or down. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { RpcClient } from '../../../server/cluster/rpc/client.ts'
 import { remoteReader } from '../../../server/cluster/rpc/leader.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 import { KEY, listen, nodeWith, upgraded } from './fakes.ts'
 import { connect } from './wire.ts'

@@ -5,7 +5,10 @@ import test from 'ava'
 
 const ROOT = join(import.meta.dirname, '../../..')
 
-const sources = globSync(['test/**/*.ts', 'bench/**/*.ts'], { cwd: ROOT, exclude: ['**/node_modules'] })
+const sources = globSync(['test/**/*.ts', 'bench/**/*.ts', 'scripts/harness/*.ts'], {
+  cwd: ROOT,
+  exclude: ['**/node_modules'],
+})
   .filter(file => join(ROOT, file) !== import.meta.filename)
   .map(file => ({ file, text: readFileSync(join(ROOT, file), 'utf8') }))
 
@@ -17,11 +20,15 @@ function matching(pattern: RegExp, exempt: string[]): string[] {
 }
 
 test('the tests and the benchmarks are found', t => {
-  t.deepEqual(matching(/^export function until\b/m, []), ['test/helpers/wait.ts'])
+  t.deepEqual(matching(/^export function until\b/m, []), ['scripts/harness/wait.ts'])
   t.true(sources.some(({ file }) => file === 'bench/process.ts'))
 })
 
-test('no loop only sleeps or keeps its own deadline, because helpers/wait.ts does that', t => {
+test('benchmarks and their harness import nothing from the tests', t => {
+  t.deepEqual(matching(/ from '(\.\.\/)+test\//, ['test/']), [])
+})
+
+test('no loop only sleeps or keeps its own deadline, because scripts/harness/wait.ts does that', t => {
   const onlySleeps = /^( *)(while|for) \(.*\)( |\n\1 +)await (sleep\(|.*setTimeout)/m
   const hasDeadline = /^ *for \((const|let) (end|deadline) = (Date\.|performance\.)?now\(\).*(; ;|await)/m
   // The ramp's loop paces a load.
@@ -38,6 +45,6 @@ test('child processes are started with scripts/process.ts', t => {
 test('clients of the AWS SDK get their endpoint from helpers/clients.ts', t => {
   const hasEndpoint =
     /\bnew (DynamoDB|DynamoDBStreams|Lambda|S3|STS|ApplicationAutoScaling)(Client)?\(\{[^}]*\bendpoint\b/
-  // This test uses the settings that the manual shows.
-  t.deepEqual(matching(hasEndpoint, ['test/clients/timeouts.test.ts']), [])
+  // This test uses the settings that the manual shows, and benchmarks import no tests.
+  t.deepEqual(matching(hasEndpoint, ['test/clients/timeouts.test.ts', 'bench/']), [])
 })

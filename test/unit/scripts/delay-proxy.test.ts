@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { routeOf, startDelayProxy } from '../../helpers/delay-proxy.ts'
-import { until } from '../../helpers/wait.ts'
+import { routeOf, startDelayProxy } from '../../../scripts/harness/delay-proxy.ts'
+import { until } from '../../../scripts/harness/wait.ts'
 
 const ROUND_TRIP_MS = 40
 

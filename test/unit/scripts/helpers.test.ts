@@ -1,7 +1,14 @@
 /** The helpers on which other tests rely to fail. */
 import test from 'ava'
+import {
+  allowTimeout,
+  eventually,
+  until,
+  untilSuccess,
+  waitFor,
+  waitForSuccess,
+} from '../../../scripts/harness/wait.ts'
 import { launch, run } from '../../../scripts/process.ts'
-import { allowTimeout, eventually, until, untilSuccess, waitFor, waitForSuccess } from '../../helpers/wait.ts'
 
 const refuse = () => Promise.reject(new Error('refused'))
 

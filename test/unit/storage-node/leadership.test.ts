@@ -1,6 +1,7 @@
 /** The progress reports in a partition's leader key. */
 
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { type LeaderRecord, leaderKey } from '../../../server/cluster/state/records.ts'
@@ -8,7 +9,6 @@ import { LeaderKey } from '../../../server/cluster/storage-node/leader-key.ts'
 import { SchemaAdoption } from '../../../server/cluster/storage-node/schema-adoption.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Lease } from '../../../server/ports/metadata/metadata.ts'
-import { until } from '../../helpers/wait.ts'
 import { ALL_HASHES, BY_OWNER, INDEXED, item, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { lead, settled } from '../replica/fakes.ts'
 

@@ -2,6 +2,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { leaderKey, partitionKey } from '../../../server/cluster/state/records.ts'
@@ -12,7 +13,6 @@ import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import fc from '../../helpers/fast-check.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 import { ID, startHost } from './host.ts'
 
 const RECORD = { key: partitionKey(ID), value: JSON.stringify({ id: ID, tableId: ID, node: 'local' }) }

@@ -1,12 +1,12 @@
 /** A live node is always registered. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { type NodeRecord, nodeKey } from '../../../server/cluster/state/records.ts'
 import { NodeRegistration } from '../../../server/cluster/storage-node/node-registration.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 
 const RECORD: NodeRecord = { node: 'n1', zone: 'a', pool: 'default', role: 'storage' }

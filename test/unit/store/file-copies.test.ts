@@ -2,10 +2,10 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { isDamage } from '../../../server/engine/store/failure.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { filesIn, filesWith } from '../../encryption/helpers.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 

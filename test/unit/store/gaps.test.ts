@@ -1,10 +1,10 @@
 /** The spans that ranges skip, and those in which they leave the request thread. */
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import type { Change, Span } from '../../../server/engine/store/engines/engine.ts'
 import { Gaps, type Watch } from '../../../server/engine/store/engines/rocksdb/gaps.ts'
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
 import { SlowSpans } from '../../../server/engine/store/engines/rocksdb/slow-spans.ts'
-import { randomOf } from '../../helpers/random.ts'
 
 const VALUE = Buffer.of(1)
 const keyOf = (number: number) => `k${String(number).padStart(6, '0')}`

@@ -1,7 +1,7 @@
 /** The lowest and the highest key of a partition. */
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { storeOn } from '../../helpers/stores.ts'
 
 const IMAGE = { json: 'x'.repeat(5000), size: 5000 }

@@ -1,12 +1,12 @@
 /** Items are stored in pieces under escaped keys. These tests use the real engine and its threads. */
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { globalIndexKey } from '../../../server/data/codec/key.ts'
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
 import { isDamage } from '../../../server/engine/store/failure.ts'
 import type { Image, Page, RowRange } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { ALL_ROWS, memoryStore, readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { index } from '../partition/fixtures.ts'

@@ -1,12 +1,12 @@
 /** The keyspace and its loader against a map, while commits land, fail and are repeated. */
 import test from 'ava'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { RESIDENT, type Row, type Span } from '../../../server/engine/store/engines/engine.ts'
 import { damageError, isStalled } from '../../../server/engine/store/failure.ts'
 import { Keyspace } from '../../../server/engine/store/keyspace/keyspace.ts'
 import { Loader } from '../../../server/engine/store/keyspace/loader.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { watch } from '../replica/fakes.ts'
 
 const EVERYTHING = { from: RESIDENT.from, to: '\xff' }

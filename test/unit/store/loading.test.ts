@@ -1,6 +1,7 @@
 /** Rows that are not in memory are read by threads, and repeatedly read ones are kept. */
 import { join } from 'node:path'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { Thread } from '../../../server/base/thread.ts'
 import { RangeThreads } from '../../../server/engine/store/engines/rocksdb/range-threads.ts'
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
@@ -8,7 +9,6 @@ import { Store } from '../../../server/engine/store/store.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
 import { ALL_ROWS, readPage, rocksEngine, storeOn } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { until } from '../../helpers/wait.ts'
 
 const keyOf = (hash: number, sort = 0) => Buffer.of(0, 0, hash >> 8, hash & 0xff, sort)
 const imageOf = (text: string) => ({ json: JSON.stringify(text), size: text.length })

@@ -1,9 +1,9 @@
 /** A replica's most recent entries. */
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { isDamage } from '../../../server/engine/store/failure.ts'
 import type { LogTail } from '../../../server/engine/store/log-tail.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { memoryStore, storeOn } from '../../helpers/stores.ts'
 
 const positionsIn = (tail: LogTail) => tail.read(0, 1e9).map(({ position }) => position)

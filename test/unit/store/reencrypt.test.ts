@@ -1,5 +1,6 @@
 /** Rewriting a store with a new data key. test/encryption/ has the tests of single cells and of whole servers. */
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { loadPageToReencrypt } from '../../../server/engine/store/reencrypt.ts'
 import type { Image } from '../../../server/engine/store/rows.ts'
 import type { Store } from '../../../server/engine/store/store.ts'
@@ -7,7 +8,6 @@ import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../../server/ports/encryption/records.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { readPage, storeOn } from '../../helpers/stores.ts'
 
 const ROWS = 300

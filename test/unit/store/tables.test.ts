@@ -1,13 +1,13 @@
 /** The tables other than items: their order, the gap of a queue, their numbers, and clearing them. */
 
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { Cleanup } from '../../../server/engine/store/cleanup.ts'
 import type { Store } from '../../../server/engine/store/store.ts'
 import type { Rows } from '../../../server/engine/store/tables/definitions.ts'
 import { encodeKey, endOf } from '../../../server/engine/store/tables/keys.ts'
 import fc from '../../helpers/fast-check.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { memoryStore, storeOn } from '../../helpers/stores.ts'
 
 const keyOf = (n: number) => Buffer.from(String(n).padStart(4, '0'))

@@ -2,10 +2,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { NatsLink } from '../../../server/ports/nats/link.ts'
 import { NatsMessenger } from '../../../server/services/triggers/call/nats-messenger.ts'
-import { until } from '../../helpers/wait.ts'
 
 async function muteServer(t: ExecutionContext, port = 0) {
   const sockets = new Set<Socket>()

@@ -1,8 +1,8 @@
 /** Publishing to a bus that loses messages or is unreachable. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Publisher } from '../../../server/services/streams/publish/publisher.ts'
-import { until } from '../../helpers/wait.ts'
 import { clock } from '../replica/fakes.ts'
 import { Bus, Leader, PARTITION, STREAM } from './fixtures.ts'
 

@@ -1,8 +1,8 @@
 import test from 'ava'
+import { Metrics } from '../../../scripts/harness/metrics.ts'
 import { DURATIONS, Histogram } from '../../../server/base/histogram.ts'
 import { textOf } from '../../../server/telemetry/text.ts'
 import fc from '../../helpers/fast-check.ts'
-import { Metrics } from '../../helpers/metrics.ts'
 
 const values = fc.array(fc.oneof(fc.double({ min: 0, max: 20, noNaN: true }), fc.constantFrom(...DURATIONS)))
 

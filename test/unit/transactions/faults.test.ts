@@ -3,6 +3,7 @@
  * and have no effect if it was refused.
  */
 import test, { type ExecutionContext } from 'ava'
+import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LeaderClient, sliceOf } from '../../../server/cluster/router/leader-client.ts'
@@ -16,7 +17,6 @@ import { Interrupted, LeaderError, NotLeading } from '../../../server/engine/rep
 import type { Held } from '../../../server/engine/replica/transactions/peers.ts'
 import type { Transactions } from '../../../server/engine/replica/transactions/transactions.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
-import { type Random, randomOf } from '../../helpers/random.ts'
 import { table } from '../cluster/fixtures.ts'
 import { key, N, put, update } from '../partition/fixtures.ts'
 import { clock } from '../replica/fakes.ts'

@@ -1,9 +1,9 @@
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { DynamoError } from '../../../server/data/model/errors.ts'
 import { LeaderError, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
 import { readPage } from '../../helpers/stores.ts'
-import { until } from '../../helpers/wait.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
   ALL_HASHES,

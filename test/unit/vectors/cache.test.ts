@@ -1,5 +1,6 @@
 /** The SIMD kernel against the plain one, and the candidates of a cache against exact costs. */
 import test from 'ava'
+import { randomOf } from '../../../scripts/harness/random.ts'
 import { encodeFloats, vectorRow, vectorRowKey } from '../../../server/data/codec/vector-row.ts'
 import type { DistanceFunction, IndexSchema, KeySchema } from '../../../server/data/model/schema.ts'
 import { costFrom } from '../../../server/engine/vectors/distance.ts'
@@ -7,7 +8,6 @@ import { BITS, type Kernel, plainKernel, simdKernel } from '../../../server/engi
 import { KERNEL_BASE64 } from '../../../server/engine/vectors/kernel-bytes.ts'
 import { KeySlots, NONE } from '../../../server/engine/vectors/key-slots.ts'
 import { VectorCache } from '../../../server/engine/vectors/vector-cache.ts'
-import { randomOf } from '../../helpers/random.ts'
 import { compileKernel } from '../../helpers/vector-kernel.ts'
 
 const TABLE: KeySchema = { hash: [{ name: 'id', type: 'N' }], range: [] }

@@ -1,5 +1,7 @@
 /** The search of a partition: its recall, its second scan, its turns, and its refusal while the vectors are being loaded. */
 import test from 'ava'
+import { partitionOf as filled } from '../../../scripts/harness/vector-partition.ts'
+import { shapeOf } from '../../../scripts/harness/vector-shapes.ts'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
@@ -11,8 +13,6 @@ import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { type SearchDeps, searchPartition } from '../../../server/engine/replica/vectors/search.ts'
 import { simdKernel } from '../../../server/engine/vectors/kernel.ts'
 import { type CandidateRequest, VectorCache } from '../../../server/engine/vectors/vector-cache.ts'
-import { partitionOf as filled } from '../../helpers/vector-partition.ts'
-import { shapeOf } from '../../helpers/vector-shapes.ts'
 import { inlineVectorThreads } from '../../simulation/vectors.ts'
 
 const TABLE: KeySchema = { hash: [{ name: 'id', type: 'N' }], range: [] }

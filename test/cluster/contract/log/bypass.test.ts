@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../../scripts/cluster/nats.ts'
+import { until, waitFor } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { systemRandom } from '../../../../server/base/random.ts'
 import { JetStream } from '../../../../server/ports/log/jetstream/connection.ts'
@@ -11,7 +12,6 @@ import { LOG_CLAIMS } from '../../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../../server/ports/metadata/local/local.ts'
 import { startNats, type TestCluster } from '../../../helpers/cluster.ts'
 import { releasedLogStore } from '../../../helpers/released-log.ts'
-import { until, waitFor } from '../../../helpers/wait.ts'
 
 const Released = await releasedLogStore()
 let cluster: TestCluster<NatsCluster>

@@ -1,6 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../../scripts/cluster/nats.ts'
+import { until, waitFor } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { chainHash } from '../../../../server/ports/log/chain.ts'
 import { JetStream } from '../../../../server/ports/log/jetstream/connection.ts'
@@ -8,7 +9,6 @@ import { type JetStreamLogOptions, JetStreamLogStore } from '../../../../server/
 import { LogDiverged, LogLost, LogUnavailable, PositionConflict } from '../../../../server/ports/log/log.ts'
 import { logContract } from '../../../contract/log/contract.ts'
 import { startNats, type TestCluster } from '../../../helpers/cluster.ts'
-import { until, waitFor } from '../../../helpers/wait.ts'
 
 let cluster: TestCluster<NatsCluster>
 

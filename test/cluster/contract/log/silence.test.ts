@@ -1,12 +1,12 @@
 /** Waiting readers notice when the servers of a log stall and recover. */
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
+import { until } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { EtcdLogStore } from '../../../../server/ports/log/etcd/etcd.ts'
 import { JetStreamLogStore } from '../../../../server/ports/log/jetstream/jetstream.ts'
 import type { LogStore } from '../../../../server/ports/log/log.ts'
 import { startEtcd, startNats } from '../../../helpers/cluster.ts'
-import { until } from '../../../helpers/wait.ts'
 
 const PATIENCE_MS = 50_000
 

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../../../scripts/cluster/ports.ts'
+import { eventually } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { silent } from '../../../../server/base/logger.ts'
 import { failureExplainer } from '../../../../server/cluster/state/full-etcd.ts'
@@ -21,7 +22,6 @@ import { connect as connectApi, makeTable, refusal } from '../../../api/api.ts'
 import { metadataContract } from '../../../contract/metadata/contract.ts'
 import { startEtcd, type TestCluster } from '../../../helpers/cluster.ts'
 import { tempFolder } from '../../../helpers/temp.ts'
-import { eventually } from '../../../helpers/wait.ts'
 
 let cluster: TestCluster<EtcdCluster>
 

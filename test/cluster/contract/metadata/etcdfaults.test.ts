@@ -3,12 +3,12 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { EtcdCluster } from '../../../../scripts/cluster/etcd.ts'
+import { until, waitFor, waitForSuccess } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { EtcdClient, EtcdUnavailable } from '../../../../server/ports/etcd/client.ts'
 import { EtcdMetadata } from '../../../../server/ports/metadata/etcd/etcd.ts'
 import { MetadataUnavailable } from '../../../../server/ports/metadata/metadata.ts'
 import { startEtcd, type TestCluster } from '../../../helpers/cluster.ts'
-import { until, waitFor, waitForSuccess } from '../../../helpers/wait.ts'
 
 const LEASE_MS = 5000
 

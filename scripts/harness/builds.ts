@@ -1,13 +1,11 @@
-/** Prepares three builds: an older commit, this checkout, and a simulated future version. */
+/** Prepares builds of Tavola: this checkout, and older commits. */
 import { spawnSync } from 'node:child_process'
-import { symlink } from 'node:fs/promises'
+import { mkdtemp, rm, symlink } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { FORMAT } from '../../../server/engine/store/format.ts'
-import { makeTempFolder } from '../../helpers/temp.ts'
-import { plant } from '../faults/planted.ts'
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** The commits of the first released version, of the last with SQLite files, and of the first with RocksDB. */
 export const RELEASED = '58eddbf'
@@ -21,16 +19,10 @@ export const own: Build = { main: join(ROOT, 'bin', 'tavola.js'), remove: async 
 
 /** Extracts a commit's program from the history, and the files in `more`. */
 export async function ofCommit(commit: string, more: string[] = []): Promise<Build> {
-  const { path, remove } = await makeTempFolder()
+  const path = await mkdtemp(join(tmpdir(), 'tavola-build-'))
   const archive = `git -C '${ROOT}' archive '${commit}' server bin package.json ${more.join(' ')} | tar -x -C '${path}'`
   const { status, stderr } = spawnSync('bash', ['-o', 'pipefail', '-c', archive], { encoding: 'utf8' })
   if (status !== 0) throw new Error(`The git history lacks ${commit}. Try "git fetch --unshallow". ${stderr}`)
   await symlink(join(ROOT, 'node_modules'), join(path, 'node_modules'))
-  return { main: join(path, 'bin', 'tavola.js'), remove }
-}
-
-/** Returns a build that supports one more format version. */
-export function next(): Promise<Build> {
-  const [from, to] = [FORMAT, FORMAT + 1].map(format => `export const FORMAT = ${format}`) as [string, string]
-  return plant({ changes: [{ file: 'server/engine/store/format.ts', from, to }] })
+  return { main: join(path, 'bin', 'tavola.js'), remove: () => rm(path, { recursive: true, force: true }) }
 }
