@@ -4,13 +4,14 @@ import crypto from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import type { Random } from '../../scripts/harness/random.ts'
+import { holdersOf, parsePartition } from '../../server/cluster/state/records.ts'
 import { partitionIds } from '../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { DataKey, HEADER_BYTES } from '../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider, type NamedKey } from '../../server/ports/encryption/providers/file.ts'
 import type { KeyRecord } from '../../server/ports/encryption/records.ts'
 import { TableKeys, type TableKeysDeps } from '../../server/ports/encryption/table-keys.ts'
-import { TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
+import { PARTITIONS, TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
 import type { CheckContext } from './checks/checks.ts'
 import type { World } from './world.ts'
 
@@ -89,15 +90,29 @@ export function checkEncryption(world: World, { wait }: CheckContext): void {
     }
     return tables().every(isEncrypted)
   })
+  const formerReplicas: [node: string, partition: string][] = []
   for (const partition of tables().flatMap(partitionIds)) {
     if (world.logs.logs.get(partition)?.entries.some(entry => Buffer.from(entry).includes(ITEM_TEXT)))
       throw new Error(`the log of ${partition} contains an item in clear text`)
-    for (const [node, { host }] of world.nodes) {
-      const { folder } = world.disk(node)
-      const all = host.replica(partition) ? readdirSync(folder, { recursive: true, encoding: 'utf8' }) : []
-      const files = all.filter(file => file.startsWith(partition) && file.includes('/'))
-      const readable = files.find(file => readFileSync(`${folder}/${file}`).includes(ITEM_TEXT))
-      if (readable) throw new Error(`${readable} on ${node} contains an item in clear text`)
+    const [record] = world.metadata.list(PARTITIONS + partition)
+    const holders = holdersOf(parsePartition(record!.value))
+    for (const node of world.nodes.keys()) {
+      const readable = readableFileOf(world, node, partition)
+      if (readable && holders.includes(node)) throw new Error(`${readable} on ${node} contains an item in clear text`)
+      if (readable) formerReplicas.push([node, partition])
     }
   }
+  // A replica that has left does not count for the completion. Its store is deleted, or encrypted if it joins again.
+  if (formerReplicas.length === 0) return
+  wait('former replicas have no items in clear text', () =>
+    formerReplicas.every(([node, partition]) => !readableFileOf(world, node, partition)),
+  )
+}
+
+function readableFileOf(world: World, node: string, partition: string): string | undefined {
+  if (!world.nodes.get(node)?.host.replica(partition)) return undefined
+  const { folder } = world.disk(node)
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter(file => file.startsWith(partition) && file.includes('/'))
+    .find(file => readFileSync(`${folder}/${file}`).includes(ITEM_TEXT))
 }
