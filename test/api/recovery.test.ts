@@ -77,7 +77,7 @@ test('refusals', async t => {
   await protect(db, TableName)
   t.regex(
     await refusal(restore({ RestoreDateTime: new Date(Date.now() - 3600_000) })),
-    /^InvalidRestoreTimeException: RestoreDateTime '\S+Z' must be within EarliestRestorableDateTime '\S+Z' and LatestRestorableDateTime '\S+Z'$/,
+    /^InvalidRestoreTimeException: RestoreDateTime '\S+Z' must be within EarliestRestorableDateTime '\S+Z' and LatestRestorableDateTime '\S+Z' for table '\S+'$/,
   )
   t.regex(
     await refusal(restore({ RestoreDateTime: new Date(Date.now() + 3600_000) })),

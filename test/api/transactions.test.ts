@@ -113,7 +113,7 @@ test('a failed condition cancels the transaction, and each failure has its own r
   t.is(await item(A, { pk: 'cancel', sk: 2 }), undefined)
 })
 
-test('an action that is invalid for its item is the only ValidationError reason', async t => {
+test('an action that is invalid for its item does not hide the other reasons', async t => {
   await docs.put({ TableName: B, Item: { id: 'text', n: 'x' } })
   const increment = (id: string) => ({
     Update: {
@@ -127,7 +127,8 @@ test('an action that is invalid for its item is the only ValidationError reason'
   const none = { Code: 'None' }
   const actions = [put(A, { pk: 'cancel', sk: 9 }), put(B, { id: 'text' }, ifNew('id')), increment('text 2')]
   const missing = 'The provided expression refers to an attribute that does not exist in the item'
-  t.deepEqual(await reasons(write(actions)), [none, none, { Code: 'ValidationError', Message: missing }])
+  const failed = { Code: 'ConditionalCheckFailed', Message: 'The conditional request failed' }
+  t.deepEqual(await reasons(write(actions)), [none, failed, { Code: 'ValidationError', Message: missing }])
   t.deepEqual(await reasons(write([increment('text'), ...actions.slice(0, 1)])), [wrong, none])
   t.is(await item(A, { pk: 'cancel', sk: 9 }), undefined)
 })

@@ -27,18 +27,13 @@ export function inOrder<T>(parts: Part<unknown>[], values: T[][]): T[] {
   return all
 }
 
-/**
- * Returns the cancellation error with the reasons of all refused actions, if there are any. Like DynamoDB, it reports
- * only the first ValidationError if there is one.
- */
+/** Returns the cancellation error with the reasons of all refused actions, if there are any. */
 export function refusalOf(verdicts: ActionsResult[]): Error | undefined {
   const reasons = new Map<number, CancellationReason>()
   for (const [place, verdict] of verdicts.entries()) {
     if (!('refusal' in verdict)) continue
     const { code, message, item } = verdict.refusal
-    const reason = { Code: code, Message: message, ...(item && { Item: item }) }
-    if (code === 'ValidationError') return canceledFor(verdicts.length, new Map([[place, reason]]))
-    reasons.set(place, reason)
+    reasons.set(place, { Code: code, Message: message, ...(item && { Item: item }) })
   }
   return reasons.size === 0 ? undefined : canceledFor(verdicts.length, reasons)
 }

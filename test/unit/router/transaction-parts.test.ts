@@ -30,7 +30,7 @@ test('splitting by partition and reassembling preserves the order', t => {
   )
 })
 
-test('all cancellation reasons are reported, except that a ValidationError stands alone', t => {
+test('all cancellation reasons are reported', t => {
   const fine: ActionsResult = { outcome: { units: { table: 1, indexes: {} } }, size: 1 }
   const refused = (
     code: 'ConditionalCheckFailed' | 'TransactionConflict' | 'ValidationError',
@@ -49,8 +49,8 @@ test('all cancellation reasons are reported, except that a ValidationError stand
     { Code: 'ConditionalCheckFailed', Message: 'of ConditionalCheckFailed', Item: item },
   ])
   const wrong = refused('ValidationError')
-  t.deepEqual(reasons(refused('ConditionalCheckFailed'), wrong, wrong), [
-    none,
+  t.deepEqual(reasons(refused('ConditionalCheckFailed'), wrong, fine), [
+    { Code: 'ConditionalCheckFailed', Message: 'of ConditionalCheckFailed' },
     { Code: 'ValidationError', Message: 'of ValidationError' },
     none,
   ])

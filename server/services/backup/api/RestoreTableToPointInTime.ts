@@ -89,6 +89,6 @@ async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTi
   const [iso, earliest, latest] = [time, window.earliest, window.latest].map(value => new Date(value).toISOString())
   throw dynamo(
     'InvalidRestoreTimeException',
-    `RestoreDateTime '${iso}' must be within EarliestRestorableDateTime '${earliest}' and LatestRestorableDateTime '${latest}'`,
+    `RestoreDateTime '${iso}' must be within EarliestRestorableDateTime '${earliest}' and LatestRestorableDateTime '${latest}' for table '${source.name}'`,
   )
 }
