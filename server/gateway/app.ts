@@ -13,6 +13,7 @@ import {
   NOT_FOUND,
   pathOf,
   type Reply,
+  reasonOf,
 } from './http/message.ts'
 import { finishReply } from './http/reply.ts'
 import { newRequestId } from './http/request-id.ts'
@@ -84,9 +85,10 @@ function statusReply(request: HttpRequest, path: string, options: AppOptions): R
 function send({ res }: Context, reply: Reply, requestId: string): void {
   const { status, type, body, headers = [] } = reply
   if (reply.closes) res.shouldKeepAlive = false
-  res.writeHead(status, [
+  res.writeHead(status, reasonOf(status), [
     ...['Server', 'Server', 'x-amzn-RequestId', requestId, 'x-amz-crc32', String(crc32(body))],
-    ...(status === 204 ? [] : ['Content-Type', type, 'Content-Length', String(Buffer.byteLength(body))]),
+    ...(status === 204 || type === '' ? [] : ['Content-Type', type]),
+    ...(status === 204 ? [] : ['Content-Length', String(Buffer.byteLength(body))]),
     ...headers,
   ])
   res.end(body, reply.onSent)

@@ -18,6 +18,7 @@ export type HttpRequest = {
 
 export type Reply = {
   status: number
+  /** The content type. It is not sent if it is empty. */
   type: string
   body: string | Buffer
   /** Names and values of additional headers alternate. The lean path writes them unchecked: never pass it user text. */
@@ -60,4 +61,9 @@ export function pathOf(url: string): string {
   const end = url.indexOf('?')
   const path = end < 0 ? url : url.slice(0, end)
   return path.startsWith('/') ? path : path.replace(/^https?:\/\/[^/]*/i, '') || '/'
+}
+
+/** Returns the reason phrase of a status. DynamoDB uses an older one for 413 than Node.js does. */
+export function reasonOf(status: number): string | undefined {
+  return status === 413 ? 'Request Entity Too Large' : process.getBuiltinModule('node:http').STATUS_CODES[status]
 }

@@ -13,6 +13,8 @@ const TYPE_1_0 = 'application/x-amz-json-1.0'
 const TYPE_1_1 = 'application/x-amz-json-1.1'
 /** Every valid request of version 1.1 is smaller, and such a body is parsed without delaying other requests. */
 const MAX_1_1_BYTES = 256 * 1024
+/** DynamoDB refuses an oversized body with the status alone. */
+const TOO_LARGE: Reply = { status: 413, type: '', body: '' }
 
 export const DYNAMODB_JSON = awsJson10('DynamoDB_20120810', 'dynamodb')
 
@@ -81,6 +83,7 @@ export function textOf(answer: Answer): string {
 }
 
 function refusal({ request }: Exchange, error: DynamoError): Reply {
+  if (error.status === TOO_LARGE.status) return TOO_LARGE
   return { status: error.status, type: jsonType(request) ?? TYPE_1_0, body: error.toBody() }
 }
 

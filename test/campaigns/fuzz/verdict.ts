@@ -45,7 +45,6 @@ const ERROR_TYPES = new Set([
     'InvalidSignatureException',
     'UnrecognizedClientException',
     'AccessDeniedException',
-    'RequestEntityTooLargeException',
   ].map(code => `com.amazon.coral.service#${code}`),
   'com.amazon.coral.availability#ThrottlingException',
 ])
@@ -66,6 +65,7 @@ export function judge(reply: Reply, kind: Sent['kind'], expected: Expected | und
   if (reply.head) return 'HEAD'
   if (reply.headers.get('x-amz-crc32') !== String(crc32(reply.body))) fail('x-amz-crc32 is not that of the body', reply)
   const text = decoded(reply)
+  if (reply.status === 413 && text === '') return 'too large'
   if (reply.headers.get('content-type') === 'text/plain') {
     if (kind === 'api' || !PLAIN.includes(text)) fail('an answer that is not for API requests', reply)
     return 'plain'
@@ -97,7 +97,7 @@ function judgeError(reply: Reply, text: string): string {
   const words = message ?? Message
   if (words !== undefined && typeof words !== 'string') fail('an error whose message is no text', reply)
   const code = (type as string).split('#')[1]!
-  if (reply.status !== (code === 'RequestEntityTooLargeException' ? 413 : 400)) fail(`status ${reply.status}`, reply)
+  if (reply.status !== 400) fail(`status ${reply.status}`, reply)
   return code
 }
 

@@ -32,7 +32,7 @@ test('a body may have 16 MB, before and after decompression', async t => {
   const plain = await harness.send('Echo', { body: padded(MAX + 1) })
   t.is(plain.status, 413)
   t.is(plain.headers.connection, 'close')
-  t.regex(plain.body.toString(), /RequestEntityTooLargeException/)
+  t.deepEqual([plain.body.length, plain.headers['content-type']], [0, undefined])
   const chunked = { 'Content-Length': undefined, 'Transfer-Encoding': 'chunked' }
   t.is((await harness.send('Echo', { body: padded(MAX + 1), headers: chunked })).status, 413)
   for (const framing of [{}, chunked]) {
@@ -51,7 +51,7 @@ test('an absurd Content-Length is refused at once', async t => {
   const harness = await start(t)
   const head = 'POST / HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 99999999999\r\n\r\n'
   const answer = await harness.raw(head)
-  t.regex(answer, /^HTTP\/1\.1 413 /)
+  t.regex(answer, /^HTTP\/1\.1 413 Request Entity Too Large\r/)
   t.is(answer.split('HTTP/1.1 ').length, 2)
 })
 

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { crc32 } from 'node:zlib'
 import { SMALL_BODY_BYTES } from '../limits.ts'
-import type { Reply } from '../message.ts'
+import { type Reply, reasonOf } from '../message.ts'
 
 const HEAD_ROOM = 1024
 const SLAB_BYTES = 2 * SMALL_BODY_BYTES
@@ -40,10 +40,11 @@ export function writeReply(socket: Socket, reply: Reply, requestId: string, conn
 
 function headOf(reply: Reply, requestId: string, checksum: number, length: number, connection: string): string {
   const { status, type, headers } = reply
-  const result = status === 200 ? '200 OK' : `${status} ${process.getBuiltinModule('node:http').STATUS_CODES[status]}`
+  const result = status === 200 ? '200 OK' : `${status} ${reasonOf(status)}`
   let head =
     `HTTP/1.1 ${result}\r\nServer: Server\r\nx-amzn-RequestId: ${requestId}\r\nx-amz-crc32: ${checksum}` +
-    `\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n`
+    (type === '' ? '' : `\r\nContent-Type: ${type}`) +
+    `\r\nContent-Length: ${length}\r\n`
   if (headers !== undefined) for (let i = 0; i < headers.length; i += 2) head += `${headers[i]}: ${headers[i + 1]}\r\n`
   return head + dateLine() + connection
 }
