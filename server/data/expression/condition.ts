@@ -97,9 +97,8 @@ function compileBoth(a: Operand, b: Operand, test: (a: AttributeValue, b: Attrib
   }
 }
 
-const COMPARISONS: Record<Comparator, (a: AttributeValue, b: AttributeValue) => boolean> = {
+const COMPARISONS: Record<Exclude<Comparator, '<>'>, (a: AttributeValue, b: AttributeValue) => boolean> = {
   '=': equalValues,
-  '<>': (a, b) => !equalValues(a, b),
   // Values without a common order yield NaN, with which every comparison is false.
   '<': (a, b) => order(a, b) < 0,
   '<=': (a, b) => order(a, b) <= 0,
@@ -112,8 +111,8 @@ function order(a: AttributeValue, b: AttributeValue): number {
 }
 
 function compileComparison(comparator: Comparator, left: Operand, right: Operand): Test {
-  // A missing attribute is unequal to everything, but every comparison with an undefined size is false.
-  if (comparator === '<>' && !('size' in left) && !('size' in right)) {
+  // A missing attribute is unequal to everything, and so is the size of a value that has none.
+  if (comparator === '<>') {
     const equal = compileBoth(left, right, equalValues)
     return item => !equal(item)
   }

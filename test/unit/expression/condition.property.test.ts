@@ -173,10 +173,8 @@ function expected(node: Tree, from: Item): boolean {
     case 'compare': {
       const a = read(node.left, from)
       const b = read(node.right, from)
-      const noSize = ('size' in node.left && a === undefined) || ('size' in node.right && b === undefined)
-      const sizes = 'size' in node.left || 'size' in node.right
       if (node.sign === '=') return same(a, b)
-      if (node.sign === '<>') return !noSize && !(sizes && (a === undefined || b === undefined)) && !same(a, b)
+      if (node.sign === '<>') return !same(a, b)
       const sign = Math.sign(order(a, b))
       return { '<': [-1], '<=': [-1, 0], '>': [1], '>=': [0, 1] }[node.sign]!.some(wanted => wanted === sign)
     }
