@@ -237,3 +237,8 @@ for (const [rule, spec, message] of REFUSED) {
     )
   })
 }
+
+test('the standard table class is described if the request names it', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S', more: { TableClass: 'STANDARD' } })
+  t.deepEqual((await db.describeTable({ TableName })).Table!.TableClassSummary, { TableClass: 'STANDARD' })
+})

@@ -51,7 +51,10 @@ test('invalid definitions are refused', async t => {
   t.regex(await refused([...several(1), vectorIndex({ Dimensions: 4 })]), /Conflicting attribute definition for 'v'/)
   t.regex(await refused([vectorIndex({}, 'tenant')]), /One element in SearchSchema is not defined/)
   t.regex(await refused([vectorIndex(), vectorIndex()]), /Duplicate index name: nearest$/)
-  t.regex(await refused([vectorIndex({ SearchSchema: hashes })], 'a:S b:S'), /HASH count less than or equal to 1$/)
+  t.regex(
+    await refused([vectorIndex({ SearchSchema: hashes })], 'a:S b:S'),
+    /Value '2' at 'SearchSchema' .* HASH count less than or equal to 1$/,
+  )
   t.regex(await refused([vectorIndex({ VectorAttribute: { AttributeName: 'pk' } })]), /must not be a key/)
   t.regex(await refused([vectorIndex({ Projection: projection(twenty) })]), /exceeds the limit of 20/)
   t.regex(await refused([vectorIndex()], 'unused:S'), /Some AttributeDefinitions are not used/)

@@ -109,7 +109,7 @@ test('a mistake in a statement is marked where it is', t => {
     'SELECT * FROM t |LIMIT| 5': 'Unexpected token after expression.',
     'SELECT * FROM t WHERE a = ||': 'The statement is incomplete.',
     'INSERT INTO t VALUE {|"id"|: 1}': 'Unexpected term.',
-    'UPDATE |t|.i SET a = 1': 'FROM clause may only contain a single table name in data manipulation statements.',
+    'UPDATE |t|.i SET a = 1': 'This operation is not supported on an index.',
     'UPDATE t SET |""| = 1 WHERE id = 1': 'Path component cannot be an empty string.',
   }
   for (const [text, message] of Object.entries(mistakes)) {

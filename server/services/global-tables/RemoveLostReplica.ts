@@ -18,7 +18,7 @@ export const removeLostReplica = operation({
   ],
   async handle({ TableName, RegionName }, call) {
     const changed = await call.database.tables.change(findForControl(call, TableName).name, current => {
-      checkGlobal(current, RegionName)
+      checkGlobal(current)
       const { id } = peerIn(current, RegionName)
       return { ...current, group: withStatus(current.group, id, 'REMOVED') }
     })

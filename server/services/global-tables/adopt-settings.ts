@@ -140,7 +140,7 @@ export function withNextIndexChange(table: GlobalTable, call: Call): GlobalTable
   if (secondary) checkGlobalIndex(secondary as GlobalIndexRequest, definitions)
   const index = secondary
     ? defineGlobalIndex(secondary as GlobalIndexRequest, { billingMode: table.billingMode, call, uuid }, 'UpdateTable')
-    : vector && defineVectorIndex(vector as VectorIndexRequest, 'vector', definitions, uuid())
+    : vector && defineVectorIndex(vector as VectorIndexRequest, definitions, uuid())
   const isNew = table.status === 'CREATING'
   const next =
     index && withIndexes(table, [...table.globalIndexes, isNew ? index : { ...index, backfilling: false }], definitions)

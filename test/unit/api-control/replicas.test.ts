@@ -28,12 +28,12 @@ const refusals: [what: string, request: object, message: string][] = [
   [
     'the end of a replica that is not there',
     { ReplicaUpdates: [remove('us-east-1')] },
-    'Update global table operation failed because one or more replicas were not part of the global table. Please retry the request without these replicas: [us-east-1].',
+    'Replica specified in the Replica Update or Replica Delete action of the request was not found.',
   ],
   [
     'a change of a replica that is not there',
     { ReplicaUpdates: [{ Update: { RegionName: 'us-east-1', TableClassOverride: 'STANDARD' } }] },
-    'Update global table operation failed because one or more replicas were not part of the global table. Please retry the request without these replicas: [us-east-1].',
+    'Replica specified in the Replica Update or Replica Delete action of the request was not found.',
   ],
   [
     'no action',
@@ -112,7 +112,7 @@ test('settings of global tables are refused for a regional table, not ignored', 
   const Disassociate = { RegionName: 'eu-west-1', DisassociationMode: 'WAIT_FOR_REPLICATION' }
   for (const [request, message] of [
     [{ DisassociationProtectionEnabled: false }, /only on a global table/],
-    [{ ReplicaUpdates: [{ Disassociate }] }, /not part of the global table/],
+    [{ ReplicaUpdates: [{ Disassociate }] }, /of the request was not found/],
     [{ ...other, MultiRegionConsistency: 'STRONG' }, /^MultiRegionConsistency is not supported/],
     [{ ...other, GlobalTableWitnessUpdates: [add('us-east-1')] }, /^GlobalTableWitnessUpdates is not supported/],
   ] as const)

@@ -47,7 +47,7 @@ export async function checkWithPeers(table: TableRecord, request: UpdateRequest,
   if (Disassociate) await call.regionChecks!.checkReachable(table)
   if (Create) await call.regionChecks!.checkNew(table, Create.RegionName, Create.KMSMasterKeyId)
   if (!Delete) return
-  checkGlobal(table, Delete.RegionName)
+  checkGlobal(table)
   await call.regionChecks!.checkDeletable(table, peerIn(table, Delete.RegionName))
 }
 
@@ -83,7 +83,7 @@ function create(change: Change, action: MemberRequest, request: UpdateRequest, {
 
 function update(change: Change, action: MemberRequest, { call, now }: Context): Change {
   const { record } = change
-  checkGlobal(record, action.RegionName)
+  checkGlobal(record)
   const id = action.RegionName === call.region ? record.group.self : peerIn(record, action.RegionName).id
   checkSettled(record)
   const parts = [action, ...(action.GlobalSecondaryIndexes ?? [])]
@@ -99,7 +99,7 @@ function update(change: Change, action: MemberRequest, { call, now }: Context): 
 function remove(change: Change, region: string, { call, now }: Context): Change {
   const { record } = change
   checkOtherRegion(region, call)
-  checkGlobal(record, region)
+  checkGlobal(record)
   const { id } = peerIn(record, region)
   checkSettled(record)
   checkNotSource(record, id, now)
@@ -108,7 +108,7 @@ function remove(change: Change, region: string, { call, now }: Context): Change 
 
 function disassociate(change: Change, region: string, { call, now }: Context): Change {
   const { record } = change
-  checkGlobal(record, region)
+  checkGlobal(record)
   if (region !== call.region)
     throw validation(`A replica can be disassociated only in its own region. Send this request to ${region}.`)
   const group = record.group
@@ -182,8 +182,9 @@ export function checkNotSource(table: TableRecord, id: string, now: number): voi
 }
 
 /** A regional table has no peers. Errors: ValidationException. */
-export function checkGlobal(table: TableRecord, region: string): asserts table is GlobalTable {
-  if (!isGlobal(table)) throw noReplica(region)
+export function checkGlobal(table: TableRecord): asserts table is GlobalTable {
+  if (!isGlobal(table))
+    throw validation('Replica specified in the Replica Update or Replica Delete action of the request was not found.')
 }
 
 /** Errors: ValidationException. */

@@ -50,8 +50,7 @@ export function defineTable(name: string, request: CreateRequest, call: Call): T
     sse: defineEncryption(request.SSESpecification, call),
     ...defineKeySalt(request, call),
     ...defineThroughput(request, call, now),
-    tableClass:
-      request.TableClass === 'STANDARD_INFREQUENT_ACCESS' ? { class: request.TableClass, updates: [] } : undefined,
+    tableClass: request.TableClass && { class: request.TableClass, updates: [] },
     ...INITIAL_PLAIN_VALUES,
     ...plainValuesOfRequest(request),
     tags: mergeTags([], request.Tags ?? []),
@@ -86,8 +85,8 @@ function defineIndexes(request: CreateRequest, { attributeDefinitions, keySchema
   }
   const localIndexes = defineLocalIndexes(request.LocalSecondaryIndexes, keySchema, context)
   const globalIndexes = defineGlobalIndexes(request.GlobalSecondaryIndexes, localIndexes, context)
-  for (const [i, index] of (request.VectorIndexes ?? []).entries()) {
-    globalIndexes.push(defineVectorIndex(index, `vectorIndexes.${i + 1}.member`, attributeDefinitions, context.uuid()))
+  for (const index of request.VectorIndexes ?? []) {
+    globalIndexes.push(defineVectorIndex(index, attributeDefinitions, context.uuid()))
     checkNames([...localIndexes, ...globalIndexes].map(({ name }) => ({ IndexName: name })))
     checkVectorIndexes({ globalIndexes, billingMode: context.billingMode, attributeDefinitions })
   }

@@ -1,6 +1,5 @@
 /** The definitions of vector indexes: their shapes, their rules and their descriptions. */
-import { violationsText } from '../../../data/model/error-texts.ts'
-import { invalidParameter, validation } from '../../../data/model/errors.ts'
+import { invalidParameter } from '../../../data/model/errors.ts'
 import {
   type AttributeDefinition,
   type GlobalIndexRecord,
@@ -52,12 +51,11 @@ export const vectorIndexUpdates = list(
 )
 
 /**
- * Builds the record in status CREATING, without partitions. `path` names the request's member in errors.
+ * Builds the record in status CREATING, without partitions.
  * @throws ValidationException
  */
 export function defineVectorIndex(
   request: VectorIndexRequest,
-  path: string,
   definitions: AttributeDefinition[],
   id: string,
 ): GlobalIndexRecord {
@@ -66,7 +64,9 @@ export function defineVectorIndex(
   for (const [type, most] of Object.entries(MAX_ELEMENTS)) {
     if (elementsOf(type).length <= most) continue
     const constraint = `Member must have ${type} count less than or equal to ${most}`
-    throw validation(violationsText([`Value at '${path}.searchSchema' failed to satisfy constraint: ${constraint}`]))
+    throw invalidParameter(
+      `Value '${elementsOf(type).length}' at 'SearchSchema' failed to satisfy constraint: ${constraint}`,
+    )
   }
   if (Dimensions > MAX_DIMENSIONS)
     throw invalidParameter(`Number of dimensions must be between 1 and ${MAX_DIMENSIONS} inclusive.`)

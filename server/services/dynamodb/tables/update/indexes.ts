@@ -52,7 +52,7 @@ export function changeVectorIndexes(change: Change, request: UpdateRequest, { ca
   if (!Create) return change
   checkCreatable(record, Create.IndexName)
   const definitions = mergeDefinitions(record, request.AttributeDefinitions ?? [])
-  const index = defineVectorIndex(Create, 'vectorIndexUpdates.1.member.create', definitions, call.database.uuid())
+  const index = defineVectorIndex(Create, definitions, call.database.uuid())
   return add(change, index, definitions)
 }
 
