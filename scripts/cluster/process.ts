@@ -74,12 +74,12 @@ export class Server {
   }
 
   /** Sends the signal, and SIGKILL if the process does not exit in time. */
-  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+  async stop(signal: NodeJS.Signals = 'SIGTERM', graceMs = STOP_TIMEOUT_MS): Promise<void> {
     const child = this.#child
     if (!child) return
     // The server's own children may keep its output open, so this waits only for the process.
     const exit = once(child, 'exit')
-    void this.#launched!.kill(signal, STOP_TIMEOUT_MS)
+    void this.#launched!.kill(signal, graceMs)
     // A frozen process must be resumed to handle the signal.
     child.kill('SIGCONT')
     await exit

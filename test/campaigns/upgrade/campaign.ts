@@ -48,6 +48,8 @@ const PATIENCE_MS = 180_000
 const LOOKED_MS = 7000
 /** After this time, partitions and streams are led from their own zones. */
 const PULLED_MS = 25_000
+/** The chart gives a pod this long to transfer its leaderships and stop. */
+const GRACE_MS = 60_000
 const RAISED = 'all nodes read the later format'
 const CONVERTED = 'a partition file was converted'
 const NOT_CONVERTED = 'the old file is kept'
@@ -204,7 +206,7 @@ class Roll {
       for (const build of builds) {
         for (const process of processes) {
           this.#builds.set(process.name, build)
-          await process.stop()
+          await process.stop('SIGTERM', GRACE_MS)
           await process.start()
           await load.recovered(PATIENCE_MS)
           await sleep(PEACE_MS)
