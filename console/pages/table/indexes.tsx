@@ -6,7 +6,7 @@ import type { FormValues, Index, Table } from '../../model/types.ts'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { Card, Grid, State } from '../../ui/layout.tsx'
 import { CapacityFields, IndexFields } from './fields.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 import { VectorIndexes } from './vector-indexes.tsx'
 
 export function IndexesTab(props: TabProps) {

@@ -9,9 +9,7 @@ import { tableLink, useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Empty, lazy, NavLink, PageTitle, State } from '../../ui/layout.tsx'
 import { resumed } from '../../ui/route.ts'
 import { JobProgress } from '../job-progress.tsx'
-
-/** `onChange` loads the table's description again. */
-export type TabProps = { table: Table; onChange(): void }
+import type { TabProps } from './tab-props.ts'
 
 const TABS: [id: string, title: string, content: ComponentType<TabProps>][] = [
   ['items', 'Items', lazy(async () => (await import('../items/tab.tsx')).ItemsTab)],

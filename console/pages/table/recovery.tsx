@@ -9,7 +9,7 @@ import { Await, Card } from '../../ui/layout.tsx'
 import { Backups, openRestoredTable } from '../backups.tsx'
 import { JobProgress } from '../job-progress.tsx'
 import { NameField } from './fields.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 
 type Recovery = {
   PointInTimeRecoveryStatus: string

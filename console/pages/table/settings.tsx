@@ -8,7 +8,7 @@ import { RequestButton, type RequestProps } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
 import { BILLING_MODES, CapacityFields, EncryptionFields, STREAM_VIEWS, TABLE_CLASSES, UnitsField } from './fields.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 import { ResourcePolicy, Tags } from './tags-and-policy.tsx'
 
 export function SettingsTab({ table, onChange }: TabProps) {

@@ -10,7 +10,7 @@ import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card, Code, Empty, Grid, State } from '../../ui/layout.tsx'
 import { Changes } from '../items/changes.tsx'
 import { STREAM_VIEWS } from './fields.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 
 export const POSITIONS = { LATEST: 'Now', TRIM_HORIZON: 'Oldest record' }
 

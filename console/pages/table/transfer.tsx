@@ -10,7 +10,7 @@ import { Await, Card, Failure, Grid } from '../../ui/layout.tsx'
 import { BucketFields, EXPORT_FORMATS, JobState, SHOWN_JOBS } from '../imports.tsx'
 import { UploadButton } from '../items/upload-button.tsx'
 import { type Progress as ExportProgress, ProgressBar } from '../job-progress.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 
 type Export = ExportProgress & {
   ExportArn: string

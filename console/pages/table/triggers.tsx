@@ -8,8 +8,8 @@ import { RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Badge, Card, Grid, State } from '../../ui/layout.tsx'
 import { UnitsField } from './fields.tsx'
-import type { TabProps } from './page.tsx'
 import { NoStream, POSITIONS } from './stream.tsx'
+import type { TabProps } from './tab-props.ts'
 
 const PROBLEM = /^PROBLEM: /
 const LAG = 'lag:'

@@ -8,7 +8,7 @@ import { Input, Row, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { Card, Grid, State } from '../../ui/layout.tsx'
 import { NameField, ProjectionFields } from './fields.tsx'
-import type { TabProps } from './page.tsx'
+import type { TabProps } from './tab-props.ts'
 
 const DISTANCES = { COSINE: 'Cosine', EUCLIDEAN: 'Euclidean', DOT_PRODUCT: 'Dot product' }
 

@@ -6,7 +6,7 @@ import type { Extension } from '@codemirror/state'
 import { jsonTree } from '../../model/json-tree.ts'
 import { statementProblem } from '../../model/statement-problem.ts'
 import { problemOf, type TextProblem } from '../../model/text-problem.ts'
-import type { CodeEditorProps } from '../code-editor.tsx'
+import type { CodeEditorProps } from './props.ts'
 
 type Names = () => NonNullable<CodeEditorProps['completions']>
 type Language = { support(names: Names): Extension; check(text: string): TextProblem | undefined }

@@ -7,8 +7,8 @@ import type { Extension } from '@codemirror/state'
 import { EditorView, keymap, lineNumbers, placeholder } from '@codemirror/view'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { placeOf, TextError } from '../../model/text-problem.ts'
-import type { CodeEditorProps } from '../code-editor.tsx'
 import { LANGUAGES } from './languages.ts'
+import type { CodeEditorProps } from './props.ts'
 import { THEME } from './theme.ts'
 
 const CHECK_DELAY_MS = 500
