@@ -1,6 +1,9 @@
 /** The parts that all transfer commands share: the client, the writer, the scan and table definitions. */
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ApplicationAutoScalingClient } from '@aws-sdk/client-application-auto-scaling'
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb'
+import { DynamoDBStreamsClient } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
 import type { Item } from '../../server/data/model/item.ts'
 import { awsAddressOf, serviceUrl } from '../../server/tools/transfer/address.ts'
@@ -57,6 +60,21 @@ test('the URLs of AWS are recognized, and others are not', async t => {
     t.is(await awsAddressOf(url), undefined)
     t.is(await serviceUrl(url, 'streams'), url)
   }
+})
+
+test('the hosts of streams and auto scaling are those of the SDK in every partition', async t => {
+  const [tables, streams, scaling] = [DynamoDBClient, DynamoDBStreamsClient, ApplicationAutoScalingClient].map(
+    Client => new Client({ region: 'us-east-1' }).config.endpointProvider,
+  )
+  const isolated = ['us-iso-east-1', 'us-isob-east-1', 'eu-isoe-west-1', 'us-isof-south-1']
+  for (const Region of ['eu-west-1', 'cn-north-1', 'us-gov-west-1', 'eusc-de-east-1', ...isolated])
+    for (const UseFIPS of [false, true])
+      for (const UseDualStack of [false, true]) {
+        const place = { Region, UseFIPS, UseDualStack }
+        const { origin } = tables!(place).url
+        t.is(await serviceUrl(origin, 'streams'), streams!(place).url.origin)
+        t.is(await serviceUrl(origin, 'scaling'), scaling!({ ...place, UseFIPS: false }).url.origin)
+      }
 })
 
 test('streams can have their own URL, and requests can go through a proxy', async t => {

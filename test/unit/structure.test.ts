@@ -55,8 +55,6 @@ const HOMES: Record<string, string[]> = {
   'ion-js': ['services/backup'],
   '@aws-sdk/client-kms': ['ports/encryption'],
   '@aws-sdk/core': ['tools/transfer'],
-  '@aws-sdk/client-dynamodb-streams': ['tools/transfer'],
-  '@aws-sdk/client-application-auto-scaling': ['tools/transfer'],
   '@aws-sdk/credential-provider-ini': ['tools/transfer'],
   '@aws-sdk/credential-provider-node': ['tools/transfer'],
   'prom-client': ['telemetry'],
@@ -81,11 +79,12 @@ type Source = { file: string; folder: string; text: string; imports: string[] }
 
 const sources = sourcesIn(server)
 const operatorSources = sourcesIn(operator)
+const consoleSources = sourcesIn(fileURLToPath(new URL('../../console', import.meta.url)))
 
 function sourcesIn(home: string): Source[] {
   return readdirSync(home, { recursive: true, withFileTypes: true })
     .filter(({ parentPath }) => !relative(home, parentPath).split(sep).includes('node_modules'))
-    .filter(entry => entry.isFile() && entry.name.endsWith('.ts'))
+    .filter(entry => entry.isFile() && /\.tsx?$/.test(entry.name))
     .map(entry => {
       const path = join(entry.parentPath, entry.name)
       const file = relative(home, path)
@@ -134,8 +133,8 @@ test('a folder imports only those before it', t => {
   t.deepEqual(wrong, [])
 })
 
-test('no file imports itself through others, not even for a type', t => {
-  const byFile = new Map(sources.map(source => [source.file, source]))
+function circlesIn(all: Source[]): string[] {
+  const byFile = new Map(all.map(source => [source.file, source]))
   const done = new Set<string>()
   const circles: string[] = []
   function visit(source: Source, path: string[]): void {
@@ -145,8 +144,13 @@ test('no file imports itself through others, not even for a type', t => {
     for (const target of source.imports.flatMap(specifier => byFile.get(targetOf(source, specifier)) ?? []))
       visit(target, [...path, source.file])
   }
-  for (const source of sources) visit(source, [])
-  t.deepEqual(circles, [])
+  for (const source of all) visit(source, [])
+  return circles
+}
+
+test('no file imports itself through others, not even for a type', t => {
+  t.deepEqual(circlesIn(sources), [])
+  t.deepEqual(circlesIn(consoleSources), [])
 })
 
 test('adapters are imported by the composition root alone', t => {
