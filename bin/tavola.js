@@ -1,10 +1,9 @@
 #!/usr/bin/env node
-// The `tavola` command. With a Node.js that is too old, it runs again with the `node` package of its installation.
-import { realpathSync } from 'node:fs'
+// The `tavola` command. With a Node.js that is too old, it runs again with the one that was installed with it.
 import { createRequire } from 'node:module'
-import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { runModule } from './load.js'
+import { installedNode, isSupported } from './runtime.js'
 
 const require = createRequire(import.meta.url)
 
@@ -15,31 +14,17 @@ process.env.UV_THREADPOOL_SIZE = String(Math.max(64, Number(process.env.UV_THREA
 if (isSupported(process.versions)) {
   if (process.env.TAVOLA_RELAUNCHED) stopWithLauncher()
   await runModule('command')
+} else if (process.env.TAVOLA_RELAUNCHED) {
+  refuse()
 } else {
   relaunch(installedNode() ?? refuse())
-}
-
-/** SQLite before 3.51.3 can corrupt a file when it resets the write-ahead log. Early Node.js 25 releases contain it too. */
-function isSupported({ node, sqlite = '0' }) {
-  const rank = version => version.split('.').reduce((sum, part) => sum * 1000 + Number.parseInt(part, 10), 0)
-  return rank(node) >= rank('24.15.0') && rank(sqlite) >= rank('3.51.3')
-}
-
-/** Returns the program of the `node` package, unless it is missing or has been tried. */
-function installedNode() {
-  if (process.env.TAVOLA_RELAUNCHED) return undefined
-  try {
-    const manifest = require.resolve('node/package.json')
-    return realpathSync(join(dirname(manifest), require(manifest).bin.node))
-  } catch {
-    return undefined
-  }
 }
 
 function refuse() {
   console.error(
     `tavola: Node.js 24.15 or newer with SQLite 3.51.3 or newer is needed; this is ${process.versions.node}. ` +
-      'Upgrade Node.js, or reinstall Tavola with install scripts enabled so that it brings its own.',
+      'Upgrade Node.js, or allow the install script of Tavola and run `npm rebuild tavola --foreground-scripts`, ' +
+      'which fetches a Node.js for Tavola alone. In a checkout, run `npm install`.',
   )
   process.exit(1)
 }

@@ -69,7 +69,10 @@ const PARTS: Choices = {
   ],
   processes: [PROCESSES, 'Part of cluster: API tests and two campaigns with three processes.'],
   tools: [fetching('clients', ava(folders('clients', 'transfer'))), 'Part of clients: all but the package.'],
-  package: [ava(`--timeout=10m ${folders('package')}`), 'Part of clients: the installed npm package.'],
+  package: [
+    fetching('clients', ava(`--timeout=10m ${folders('package')}`)),
+    'Part of clients: the installed npm package.',
+  ],
   'operator+chart': [
     onKubernetes(folders('chart', 'operator', 'kubernetes', 'image')),
     'Part of kubernetes: the newest version.',

@@ -8,8 +8,8 @@ import { CHECKOUT, contentsOf, copiesOf, readDockerfile, settingOf } from './doc
 const stages = readDockerfile()
 const last = stages.at(-1)!
 const read = (file: string) => readFileSync(join(CHECKOUT, file), 'utf8')
-type Package = { dependencies: Record<string, string> }
-const { dependencies } = JSON.parse(read('package.json')) as Package
+type Package = Record<'dependencies' | 'devDependencies', Record<string, string>>
+const { devDependencies } = JSON.parse(read('package.json')) as Package
 const operator = (JSON.parse(read('operator/package.json')) as Package).dependencies
 
 test('every copied path exists, is in the build context, and is copied once', t => {
@@ -49,7 +49,7 @@ test('the image has one Node.js, of version 24.15 or newer', t => {
 
 test('the lock files match the declared dependencies', t => {
   const locked = (file: string) => (JSON.parse(read(file)) as { packages: Record<string, Package> }).packages['']!
-  t.deepEqual(locked('package-lock.json').dependencies, dependencies)
+  t.deepEqual(locked('package-lock.json').devDependencies, devDependencies)
   t.deepEqual(locked('operator/package-lock.json').dependencies, operator)
 })
 
@@ -89,5 +89,7 @@ function isInside(file: string, specifier: string, isType: boolean, folders: str
   }
   if (specifier.startsWith('node:')) return builtinModules.includes(specifier.slice(5)) || specifier === 'node:sqlite'
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/')
-  return isType || Object.hasOwn(dependencies, name) || (file.startsWith('operator/') && Object.hasOwn(operator, name))
+  return (
+    isType || Object.hasOwn(devDependencies, name) || (file.startsWith('operator/') && Object.hasOwn(operator, name))
+  )
 }

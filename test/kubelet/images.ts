@@ -74,7 +74,7 @@ async function fillNpmCache(checkout: string, home: string): Promise<void> {
   const project = join(home, 'project')
   for (const path of MANIFESTS) await cp(join(checkout, path), join(project, path))
   const registry = outputOf('npm', 'config', 'get', 'registry')
-  const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', `--registry=${registry}`, `--cache=${home}/cache`]
+  const flags = ['--ignore-scripts', '--no-audit', `--registry=${registry}`, `--cache=${home}/cache`]
   for (const cwd of [project, join(project, 'operator')]) await run('npm', ['install', ...flags], { cwd })
   await rm(project, { recursive: true })
   await writeFile(join(home, 'npmrc'), `offline=true\nregistry=${registry}\n`)

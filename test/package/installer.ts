@@ -1,9 +1,9 @@
-/** Packs and installs the package outside the checkout, with Node 20 on the PATH. */
+/** Packs and installs the package outside the checkout, with Node 20 or this process's Node on the PATH. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { cp, mkdir, readdir, writeFile } from 'node:fs/promises'
-import { delimiter, join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
@@ -18,14 +18,15 @@ export class Installer {
   readonly #folder: string
 
   /** Everything is written to `folder`. */
-  constructor(folder: string) {
+  constructor(folder: string, node: 'old' | 'current' = 'old') {
     this.#folder = folder
     this.clone = join(folder, 'clone')
     const systemPath = process.env.PATH!.split(delimiter).filter(folder => !folder.includes('node_modules'))
+    const nodeFolder = node === 'old' ? join(folder, 'node-20', 'node_modules', '.bin') : dirname(process.execPath)
     this.env = {
       // The variables that `npm run` sets would point the installations at this checkout.
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|NODE$|INIT_CWD$)/.test(name))),
-      PATH: [join(folder, 'node-20', 'node_modules', '.bin'), ...systemPath].join(delimiter),
+      PATH: [nodeFolder, ...systemPath].join(delimiter),
       npm_config_prefer_offline: 'true',
       npm_config_audit: 'false',
     }
@@ -50,12 +51,12 @@ export class Installer {
     return join(this.clone, (await readdir(this.clone)).find(name => name.endsWith('.tgz'))!)
   }
 
-  /** Creates a project that depends on `source`, and resolves with its path. */
-  async install(name: string, source: string): Promise<string> {
+  /** Creates a project, runs `npm install` with `args` in it, and resolves with its path. */
+  async install(name: string, ...args: string[]): Promise<string> {
     const project = join(this.#folder, name)
     await mkdir(project)
     await writeFile(join(project, 'package.json'), '{"private":true}')
-    await this.run(project, 'npm', 'install', source)
+    await this.run(project, 'npm', 'install', ...args)
     return project
   }
 

@@ -1,11 +1,9 @@
-/** Serves the files of the web console. Each one is compiled and compressed on its first request and kept in memory. */
+/** Serves the files of the web console. Each one is read and compressed on its first request and kept in memory. */
 import { hash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { transform } from 'sucrase'
-import { findSources } from './console-sources.ts'
+import { readBundle } from './console-bundle.ts'
 import { type HttpRequest, NOT_FOUND, type Reply } from './message.ts'
 
 type ServedFile = { type: string; text: string; gzipped: Buffer; etag: string; headers: string[] }
@@ -29,56 +27,44 @@ const HEADERS = Object.entries({
   'X-Content-Type-Options': 'nosniff',
 }).flat()
 
-/** Requests are looked up in this list, so a URL never becomes a path. */
-const { paths, imports } = await findSources()
+/** A checkout compiles the console's sources. The npm package, whose server is JavaScript, has them compiled. */
+const { files, imports } =
+  extname(import.meta.url) === '.ts' ? await (await import('./console-sources.ts')).findSources() : await readBundle()
 const IMPORT_MAP = JSON.stringify({ imports })
 const cache = new Map<string, Promise<ServedFile>>()
 
-export async function fileReply(request: HttpRequest, name: string): Promise<Reply> {
-  const path = paths.get(name || 'index.html')
-  if (path === undefined || !(extname(path) in TYPES)) return NOT_FOUND
-  const { type, text, gzipped, etag, headers } = await cached(path)
+/** Names are looked up in a list, so a URL never becomes a path. */
+export async function fileReply(request: HttpRequest, requested: string): Promise<Reply> {
+  const name = requested || 'index.html'
+  if (!files.has(name) || !(extname(name) in TYPES)) return NOT_FOUND
+  const { type, text, gzipped, etag, headers } = await cached(name)
   if (request.headers['if-none-match'] === etag) return { status: 304, type, body: '', headers }
   const acceptsGzip = /\bgzip\b(?!;\s*q=0(\.0*)?\s*(,|$))/.test(request.headers['accept-encoding'] ?? '')
   if (!acceptsGzip) return { status: 200, type, body: text, headers }
   return { status: 200, type, body: gzipped, headers: [...headers, 'Content-Encoding', 'gzip'] }
 }
 
-function cached(path: string): Promise<ServedFile> {
-  let file = cache.get(path)
+function cached(name: string): Promise<ServedFile> {
+  let file = cache.get(name)
   if (!file) {
-    cache.set(path, (file = load(path)))
+    cache.set(name, (file = load(name)))
     // The request gets the error, and the next one tries again.
-    file.catch(() => cache.delete(path))
+    file.catch(() => cache.delete(name))
   }
   return file
 }
 
-async function load(path: string): Promise<ServedFile> {
-  const extension = extname(path)
-  const text = forBrowser(await readFile(path, 'utf8'), extension)
+async function load(name: string): Promise<ServedFile> {
+  const extension = extname(name)
+  const source = await files.get(name)!()
+  const text =
+    extension === '.html'
+      ? source.replace('<!-- import map -->', `<script type="importmap">${IMPORT_MAP}</script>`)
+      : source
   const etag = `W/"${hash('sha256', text, 'base64url')}"`
   const policy = extension === '.html' ? ['Content-Security-Policy', securityPolicy()] : []
   const headers = [...HEADERS, ...policy, 'ETag', etag]
   return { type: TYPES[extension]!, text, gzipped: await promisify(gzip)(text), etag, headers }
-}
-
-function forBrowser(source: string, extension: string): string {
-  if (extension.startsWith('.ts')) return compile(source, extension === '.tsx')
-  if (extension === '.html')
-    return source.replace('<!-- import map -->', `<script type="importmap">${IMPORT_MAP}</script>`)
-  // Libraries expect a bundler to replace this.
-  return source.replaceAll(/\bprocess\.env\.NODE_ENV\b/g, '"production"')
-}
-
-function compile(source: string, hasJsx: boolean): string {
-  return transform(source, {
-    transforms: hasJsx ? ['typescript', 'jsx'] : ['typescript'],
-    jsxRuntime: 'automatic',
-    jsxImportSource: 'preact',
-    production: true,
-    disableESTransforms: true,
-  }).code
 }
 
 /** The import map is the only inline script. Trusted Types make the browser refuse to parse any string as HTML. */

@@ -1,8 +1,10 @@
-/** Lists the files that the console's URLs stand for, and the import map that leads a browser to them. */
+/** Finds the console's files in a checkout, compiles them for a browser, and makes the import map that leads to them. */
 import { readdir, readFile } from 'node:fs/promises'
 import { findPackageJSON } from 'node:module'
 import { dirname, extname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { transform } from 'sucrase'
+import type { ConsoleFiles } from './console-bundle.ts'
 
 /**
  * What the console may import from npm. A library must ship ES modules; its dependencies are added automatically. A
@@ -45,29 +47,40 @@ type Exports = string | undefined | { [subpathOrCondition: string]: Exports }
 type Manifest = { exports?: Exports; module?: string; main?: string; dependencies?: Record<string, string> }
 
 /** `paths` has the path of each file by its name below `/console/`. */
-export type Sources = { paths: Map<string, string>; imports: Record<string, string> }
+type Sources = { paths: Map<string, string>; imports: Record<string, string> }
 
 const SERVER = fileURLToPath(new URL('../..', import.meta.url))
-/** The npm package contains the server as JavaScript. */
-const SERVER_EXTENSION = extname(import.meta.url)
 
-export async function findSources(): Promise<Sources> {
+export async function findSources(): Promise<ConsoleFiles> {
   const sources: Sources = { paths: new Map(), imports: {} }
-  await addFolder(sources, join(dirname(findPackageJSON(import.meta.url)!), 'console'), '')
+  await addFolder(sources, join(SERVER, '..', 'console'), '')
   await addShared(sources)
   await addLibraries(sources)
-  return sources
+  const files = new Map([...sources.paths].map(([name, path]) => [name, () => compile(path)]))
+  return { files, imports: sources.imports }
+}
+
+async function compile(path: string): Promise<string> {
+  const source = await readFile(path, 'utf8')
+  const extension = extname(path)
+  // Libraries expect a bundler to replace this.
+  if (!extension.startsWith('.ts')) return source.replaceAll(/\bprocess\.env\.NODE_ENV\b/g, '"production"')
+  return transform(source, {
+    transforms: extension === '.tsx' ? ['typescript', 'jsx'] : ['typescript'],
+    jsxRuntime: 'automatic',
+    jsxImportSource: 'preact',
+    production: true,
+    disableESTransforms: true,
+  }).code
 }
 
 /** A relative import of `server/` leaves `/console/`, so the import map leads it back. */
 async function addShared({ paths, imports }: Sources): Promise<void> {
   for (const entry of SHARED) {
-    const files = entry.endsWith('/')
-      ? (await filesIn(join(SERVER, entry))).map(file => entry + file)
-      : [entry.replace(/\.ts$/, SERVER_EXTENSION)]
-    for (const file of files.filter(name => name.endsWith(SERVER_EXTENSION))) {
+    const files = entry.endsWith('/') ? (await filesIn(join(SERVER, entry))).map(file => entry + file) : [entry]
+    for (const file of files.filter(name => name.endsWith('.ts'))) {
       paths.set(`server/${file}`, join(SERVER, file))
-      imports[`../server/${file.replace(/\.js$/, '.ts')}`] = `./server/${file}`
+      imports[`../server/${file}`] = `./server/${file}`
     }
   }
 }
