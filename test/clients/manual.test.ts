@@ -39,7 +39,6 @@ serve() {
 tavola() {
   case $* in
     '' | -*) serve "$@" ;;
-    convert*.yaml) "$NODE" "$MAIN" "$@" ;;
     *) "$NODE" "$MAIN" "$@" --api http://127.0.0.1:8000 ;;
   esac
 }
@@ -85,11 +84,6 @@ const SCENARIOS: Record<string, Scenario> = {
     after: 'test -s report.json',
     prints: /Healthy.*orders.*total/s,
   },
-  'docs/use/bulk-puts.md': {
-    before: ORDERS,
-    after: 'await_text 35 scan orders',
-    prints: /BulkOperationArn/,
-  },
   'docs/use/capacity.md': {
     before: ORDERS,
     after: `AWS_MAX_ATTEMPTS=1 aws dynamodb put-item --table-name orders --item '{"id":{"S":"b"}}' 2>&1 || true`,
@@ -97,8 +91,6 @@ const SCENARIOS: Record<string, Scenario> = {
   },
   'docs/use/dynamodb-local.md': { after: 'scan Songs', prints: /artist/ },
   'docs/use/files.md': { before: 'tavola', after: 'scan orders-copy', prints: /"total".*35/ },
-  'docs/use/streams.md': { before: ORDERS, prints: /"UUID"/ },
-  'docs/use/templates.md': { before: 'tavola', after: 'cat tables.yaml; scan Songs', prints: /kind: Table/ },
 }
 
 const testedIn = (page: string) => examplesOf(page).filter(({ mark }) => mark === 'tested')

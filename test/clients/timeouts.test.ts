@@ -20,7 +20,7 @@ test('the documented JavaScript client recovers from a connection that never ans
     for (const socket of sockets) socket.destroy()
   })
   const page = await readFile(new URL('../../docs/use/timeouts.md', import.meta.url), 'utf8')
-  const settings: DynamoDBClientConfig = new Function(`return ${/^new DynamoDB(\(.*?^\}\))/ms.exec(page)![1]}`)()
+  const settings: DynamoDBClientConfig = new Function(`return ${/new DynamoDB(\(.*?^\}\))/ms.exec(page)![1]}`)()
   const db = new DynamoDB({
     ...settings,
     endpoint: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
