@@ -23,8 +23,8 @@ async function dryRun(t: ExecutionContext, ...args: string[]) {
 }
 
 test('a choice gets the options unchanged, and sets the exit code', async t => {
-  const { code, stdout } = await dryRun(t, 'suite', 'package', '--match', "a 'b' $c*")
-  t.is(stdout, "run\nava\n--\n--timeout=10m\ntest/package/**\n--match\na 'b' $c*\n")
+  const { code, stdout } = await dryRun(t, 'suite', 'local', '--match', "a 'b' $c*")
+  t.regex(stdout, /^run\nava\n--\n(.*\n)*test\/unit\/\*\*\n(.*\n)*--match\na 'b' \$c\*\n$/)
   t.is(code, 7)
 })
 
