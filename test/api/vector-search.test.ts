@@ -205,7 +205,9 @@ test('every write path refuses an invalid vector, HASH value or filter', async t
   t.is(await put(marshall({ v: [1, 2] })), validation(short))
   t.is(
     await put(marshall({ v: 'text' })),
-    validation(`${opening}Invalid type for parameter v, Expected: L, Actual: S. IndexName: nearest`),
+    validation(
+      'One or more parameter values were invalid. Invalid type for parameter v, Expected: 32-bit floating point number list IndexName: nearest',
+    ),
   )
   t.is(
     await put({ v: { L: numbers([1, 3.5e38, 1]) } }),

@@ -118,10 +118,10 @@ export function resolveKeyCondition(
   }
   const used = [...hash, ...range]
   if (used.length < terms.length) throw notSupported()
-  if (hash.some(term => term.operator !== '=')) throw notSupported()
   for (const [i, attribute] of [...key.hash, ...key.range].slice(0, used.length).entries()) {
     checkConstants(attribute, used[i]!.values)
   }
+  if (hash.some(term => term.operator !== '=')) throw notSupported()
   return {
     hash: hash.map(term => term.values[0]!),
     range: range.map(({ operator, values }) => ({ operator, values })),

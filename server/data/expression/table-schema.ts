@@ -33,6 +33,11 @@ export function checkPaths(schema: DataSchema, paths: Path[]): void {
   checkKeyAccess(paths, schema.indexKeyNames, 'IndexKey:')
 }
 
+/** In a filter, the keys of indexes other than the one being read are ordinary attributes. `key` is the one being read. */
+export function checkFilterAccess(schema: DataSchema, key: KeySchema, paths: Path[]): void {
+  checkPaths({ ...schema, indexKeyNames: namesOf(key) }, paths)
+}
+
 /** Works like `checkPaths`, in the wording of PartiQL. */
 export function checkStatementPaths(schema: DataSchema, paths: Path[]): void {
   checkKeyAccess(paths, schema.keyNames, 'Key')

@@ -19,7 +19,9 @@ export function vectorProblem({ name: index, vector }: IndexSchema, item: Item):
       `One or more parameter values are not valid. One or more parameter values were invalid . ${text}. IndexName: ${index}`,
     )
   const list = value.L
-  if (!list) return invalid(`Invalid type for parameter ${attribute}, Expected: L, Actual: ${typeOf(value)}`)
+  const mistyped = (text: string) =>
+    validation(`One or more parameter values were invalid. Invalid type for parameter ${text} IndexName: ${index}`)
+  if (!list) return mistyped(`${attribute}, Expected: 32-bit floating point number list`)
   if (list.length !== dimensions)
     return invalid(`Invalid size for parameter ${attribute}, Expected: ${dimensions}, Actual: ${list.length}`)
   const at = list.findIndex(({ N }) => N === undefined || (N.length >= SURELY_IN_RANGE && !isFloat(N)))
@@ -29,9 +31,7 @@ export function vectorProblem({ name: index, vector }: IndexSchema, item: Item):
     return invalid(
       `Invalid value for parameter ${attribute}[${at}], Value: ${scientific(element.N)} is outside valid range [-3.4028235E38, 3.4028235E38]`,
     )
-  return validation(
-    `One or more parameter values were invalid. Invalid type for parameter ${attribute}[${at}], Expected: 32-bit floating point number, Actual: ${typeOf(element)}. IndexName: ${index}`,
-  )
+  return mistyped(`${attribute}[${at}], Expected: 32-bit floating point number, Actual: ${typeOf(element)}.`)
 }
 
 /** Converts a list of valid numbers. */

@@ -1,6 +1,7 @@
 import test from 'ava'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
 import { query as queryOperation } from '../../../server/services/dynamodb/items/Query.ts'
+import { scan } from '../../../server/services/dynamodb/items/Scan.ts'
 import fc from '../../helpers/fast-check.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
 import { type Handlers, handlersOn, type Json } from './handlers.ts'
@@ -270,8 +271,11 @@ test('a filter may not use the queried key attributes', async t => {
     await game.refusal(queryOperation, board({ FilterExpression: 'score = :u' })),
     text('Filter Expression', 'score'),
   )
+  const intoBoard = { TableName: 'Games', FilterExpression: 'attribute_exists(board.a)' }
+  t.is(await game.refusal(queryOperation, query(intoBoard)), 'none')
+  t.is(await game.refusal(scan, intoBoard), 'none')
   t.is(
-    await game.refusal(queryOperation, query({ FilterExpression: 'board.a = :u' })),
+    await game.refusal(scan, { ...intoBoard, IndexName: 'byBoard' }),
     "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: IndexKey: board",
   )
   const eq = { ComparisonOperator: 'EQ', AttributeValueList: [S('ann')] }

@@ -104,6 +104,11 @@ const unresolved: [string, KeySchema, string][] = [
   ['pk = :s AND a = :s', COMPOSITE, 'Query condition missed key schema element: sk'],
   ['pk = :s AND a = :s', HASH_ONLY, 'Query key condition not supported'],
   ['pk > :s', COMPOSITE, 'Query key condition not supported'],
+  [
+    'pk > :n',
+    COMPOSITE,
+    'One or more parameter values were invalid: Condition parameter type does not match schema type',
+  ],
   ['pk > :s AND sk = :n', COMPOSITE, 'Query key condition not supported'],
   [
     'pk = :s AND sk = :n AND a = :n',

@@ -12,7 +12,7 @@ import {
 } from '../../../data/expression/legacy.ts'
 import { checkFilterPaths, conditionPaths } from '../../../data/expression/paths.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
-import { checkPaths, namesOf } from '../../../data/expression/table-schema.ts'
+import { checkFilterAccess, checkPaths, namesOf } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
 import { reworded } from '../../../data/model/error-texts.ts'
 import { validation } from '../../../data/model/errors.ts'
@@ -117,6 +117,6 @@ function validate(input: Input): Validated {
 function checkFilter(source: Source, filter: Condition, input: Input): void {
   const label = input.QueryFilter === undefined ? 'Filter Expression' : 'QueryFilter'
   checkFilterPaths(filter, namesOf(source.key), label)
-  checkPaths(source.schema, conditionPaths(filter))
+  checkFilterAccess(source.schema, source.key, conditionPaths(filter))
   checkFilterCarried(source, filter)
 }

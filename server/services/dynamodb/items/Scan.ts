@@ -8,7 +8,7 @@ import { attributesToGet as attributesToGetOf, filterCondition } from '../../../
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkValueContents } from '../../../data/expression/scope.ts'
-import { checkPaths } from '../../../data/expression/table-schema.ts'
+import { checkFilterAccess, checkPaths } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
 import { INVALID_START, reworded } from '../../../data/model/error-texts.ts'
 import { validation } from '../../../data/model/errors.ts'
@@ -67,7 +67,7 @@ export const scan = operation({
     const table = findForData(call, input.TableName)
     const consistent = input.ConsistentRead === true
     const source = sourceOf(table, input.IndexName, consistent, 'Scan')
-    if (filter !== undefined) checkPaths(source.schema, conditionPaths(filter))
+    if (filter !== undefined) checkFilterAccess(source.schema, source.key, conditionPaths(filter))
     if (projection !== undefined) checkPaths(source.schema, projection)
     const fetch = needsItems(source, input.Select, projection)
     const keys = segmentKeys(input)
