@@ -88,6 +88,13 @@ test('a deleted backup is gone', async t => {
   t.deepEqual((await db.listBackups({ TableName: source })).BackupSummaries, [])
 })
 
+test('of concurrent deletions of a backup, all but one do not find it', async t => {
+  const BackupArn = await backedUp(db, await makeTable(db, { key: 'pk:S' }))
+  const results = await Promise.allSettled(Array.from({ length: 6 }, () => db.deleteBackup({ BackupArn })))
+  const errors = results.flatMap(result => (result.status === 'rejected' ? result.reason.name : []))
+  t.deepEqual(errors, Array(5).fill('BackupNotFoundException'))
+})
+
 test('a backup outlives its table, and restores under its name', async t => {
   const source = await makeTable(db, SPEC)
   await fill(docs, source, ITEMS.slice(0, 10))

@@ -58,6 +58,13 @@ test('a table can be recovered to each of several points in time', async t => {
   t.deepEqual(await itemsOf(docs, `${TableName}-now`), history.at(-1)!.items)
 })
 
+test('the latest restorable time of a new archive can be restored at once', async t => {
+  const SourceTableName = await makeTable(db, { key: 'pk:S' })
+  const RestoreDateTime = (await protect(db, SourceTableName)).LatestRestorableDateTime
+  const request = { SourceTableName, TargetTableName: `${SourceTableName}-first`, RestoreDateTime }
+  t.is((await db.restoreTableToPointInTime(request)).TableDescription!.TableStatus, 'CREATING')
+})
+
 test('refusals', async t => {
   const TableName = await makeTable(db, { key: 'pk:S' })
   const restore = (more: object) =>

@@ -17,8 +17,11 @@ export const deleteBackup = operation({
       throw validation(
         `Invalid Request: User is not allowed to delete the system backup with arn ${BackupArn}. It will automatically expire on ${new Date(record.expiresAt!).toISOString()}`,
       )
-    const isUsed = record.status === 'CREATING' || backups.users(record).length > 0
-    if (isUsed || !(await backups.delete(record))) {
+    if (backups.users(record).length > 0)
+      throw dynamo('BackupInUseException', `Backup is being used to restore table: ${BackupArn}`)
+    if (record.status === 'CREATING' || !(await backups.delete(record))) {
+      // Another request may have deleted it.
+      await findBackup(call, BackupArn)
       throw dynamo('BackupInUseException', `Backup is in use: ${BackupArn}`)
     }
     return { BackupDescription: describeBackup(record, call, 'DELETED') }

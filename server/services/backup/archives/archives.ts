@@ -1,4 +1,5 @@
 /** Reads archives: the restorable period of a table, and its state at a time within that period. */
+import { sleep } from '../../../base/clock.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Position } from '../../../ports/log/log.ts'
@@ -25,6 +26,7 @@ export const DAY_MS = 24 * 3600 * 1000
 const SETTLE_MS = 2000
 const REACH_MS = 30_000
 const CHECK_MS = 250
+const SECOND_MS = 1000
 
 export class Archives {
   readonly #deps: ArchiveDeps
@@ -40,7 +42,11 @@ export class Archives {
 
   /** Works like `window`, but waits longer for the archive to reach `time`. */
   async windowUpTo(table: TableRecord, time: number): Promise<Window | undefined> {
-    return this.#window(table, Math.min(time, this.#deps.clock.now()), REACH_MS)
+    const { clock } = this.#deps
+    // A new archive reports the next whole second as its latest restorable time. Timers can fire a millisecond early.
+    const aheadMs = time - clock.now()
+    if (aheadMs > 0 && aheadMs <= SECOND_MS) await sleep(clock, aheadMs + 1)
+    return this.#window(table, Math.min(time, clock.now()), REACH_MS)
   }
 
   /** Returns the archive from before a disaster that covers `time`, if there is one. */
