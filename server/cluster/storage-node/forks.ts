@@ -91,7 +91,13 @@ export class Forks {
     const { stores, logger } = this.#deps
     const incoming = stores.incoming(child)!
     await stores.begin(child)
-    await stores.fileSystem.rename(stores.clone(parent, child), incoming)
+    try {
+      await stores.fileSystem.rename(stores.clone(parent, child), incoming)
+    } catch (error) {
+      // The parent deletes its clones when the split has ended without this replica, or has been given up.
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
+      throw error
+    }
     try {
       await stores.change(incoming, child, store => inherit(store, parent, child))
       await stores.install(incoming, stores.path(child))
