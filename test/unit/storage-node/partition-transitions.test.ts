@@ -188,7 +188,7 @@ const LISTED: [Condition, Step, Given, string][] = [
   [open, failed('damage'), { isLeading: true }, `stopped(other): ${STOPS}, retry 3000`],
   [open, failed('diverged'), {}, `stopped(diverged): ${STOPS}, retry 0`],
   [open, failed('chain'), {}, `stopped(diverged): ${STOPS}, retry 0`],
-  [open, failed('behind'), {}, 'open(behind): log, close-file, give-up, retry 20'],
+  [open, failed('behind'), {}, 'open(behind): log, close-store, give-up, retry 20'],
   [open, failed('behind'), { isAlone: true }, `stopped(behind): ${STOPS}, retry 3000`],
   [open, failed('damage'), { ownership: 'dropped' }, 'open:'],
   [open, STEPS.cancelled, {}, 'open:'],
@@ -200,7 +200,7 @@ const LISTED: [Condition, Step, Given, string][] = [
   [stopped, STEPS['store-closed'], {}, 'rebuilding(other):'],
   [stopped, failed('lost'), {}, 'stopped(other): retry 3000'],
   [stopped, failed('diverged'), {}, `stopped(diverged): ${STOPS}, retry 0`],
-  [stopped, failed('behind'), {}, 'stopped(behind): log, close-file, give-up, retry 20'],
+  [stopped, failed('behind'), {}, 'stopped(behind): log, close-store, give-up, retry 20'],
   [stopped, STEPS.cancelled, {}, 'stopped(other):'],
   [stopped, STEPS.remove, dropping, 'stopped(other): cancel-retry, remove'],
 
