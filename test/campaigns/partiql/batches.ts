@@ -9,6 +9,11 @@ import type { TablePair } from './table-pairs.ts'
 import { placeholderMembers, placeholders, statementName, writer } from './text.ts'
 import { anyWrite, type WritePair, wherePair } from './writes.ts'
 
+/** A ValidationError names the table if the stored item has caused it. */
+const OF_ITEM = /does not exist in the item|has an incorrect data type|document path provided in the update/
+/** A literal or the stored item can cause these, and the equivalent request does not tell which. */
+const OF_EITHER = /[Ii]ndex [Kk]ey|Number (over|under)flow|significant digits|Nesting Levels|Item size/
+
 /** @throws Difference */
 export async function checkBatch(send: Send, random: Random, tables: TablePair): Promise<Verdict> {
   return random.chance(0.5) ? checkReads(send, random, tables) : checkWrites(send, random, tables)
@@ -23,7 +28,10 @@ async function checkWrites(send: Send, random: Random, tables: TablePair): Promi
   }))
   const spoken = await send('BatchExecuteStatement', { Statements })
   const expected: Json[] = []
-  for (const [i, pair] of distinct.entries()) expected.push(await entryOf(send, tables, pair, Statements[i]!))
+  for (const [i, pair] of distinct.entries()) {
+    const namesTable = spoken.answer?.Responses?.[i]?.TableName !== undefined
+    expected.push(await entryOf(send, tables, pair, Statements[i]!, namesTable))
+  }
   expectEqual('batch', canonical(spoken), canonical({ answer: { Responses: expected } }))
   return 'done'
 }
@@ -32,13 +40,20 @@ function keyText(item: Item, { key }: TablePair): string {
   return JSON.stringify(key.map(({ name }) => item[name]))
 }
 
-async function entryOf(send: Send, { spoken }: TablePair, pair: WritePair, options: object): Promise<Json> {
+async function entryOf(
+  send: Send,
+  { spoken }: TablePair,
+  pair: WritePair,
+  options: object,
+  namesTable: boolean,
+): Promise<Json> {
   const { ReturnValuesOnConditionCheckFailure } = options as { ReturnValuesOnConditionCheckFailure: string }
   const native = await send(pair.operation, { ...pair.request, ReturnValuesOnConditionCheckFailure })
   const { items, error } = writtenAs(pair, native)
   if (!error) return { TableName: spoken, ...(items!.length > 0 ? { Item: items![0] } : {}) }
   const Code = error.code === 'ValidationException' ? 'ValidationError' : error.code.replace('Exception', '')
-  const TableName = Code === 'ValidationError' ? {} : { TableName: spoken }
+  const hasReachedItem = OF_ITEM.test(error.message) || (namesTable && OF_EITHER.test(error.message))
+  const TableName = Code === 'ValidationError' && !hasReachedItem ? {} : { TableName: spoken }
   return { ...TableName, Error: { Code, Message: error.message, ...(error.item ? { Item: error.item } : {}) } }
 }
 
