@@ -215,7 +215,12 @@ const RULES: [user: string, values: [string, string], requests: (x: string) => [
   ['blue', ['orders', 'other'], x => [['Scan', { TableName: arnOf(x) }]]],
   ['tagger', ['blue', 'red'], Value => [['CreateTable', tableOf(Value, { Tags: [{ Key: 'team', Value }] })]]],
   ['parts', ['."byN"', ''], x => [['ExecuteStatement', sql(ALL + x)]]],
-  ['parts', ['DescribeStream', 'TagResource'], x => [[x, { StreamArn, ResourceArn: StreamArn, Tags }]]],
+  ['parts', ['DescribeStream', 'DescribeTable'], x => [[x, { StreamArn }]]],
+  [
+    'parts',
+    ['stream', 'table'],
+    x => [['TagResource', { ResourceArn: x === 'stream' ? StreamArn : arnOf(TableName), Tags }]],
+  ],
 ]
 
 for (const [user, [allowed, denied], requests] of RULES)
