@@ -82,7 +82,7 @@ test('reading rows and printing a long vector continue in later turns', async t 
   t.is((await many.search(100)).length, 100)
   t.true(Math.max(...many.counts.rowsByTurn) <= 6, `${many.counts.rowsByTurn}`)
   const long = partitionOf(2, 4000, 1)
-  t.deepEqual(await long.search(1, [['v']]), [{ v: { L: Array(4000).fill({ N: '1' }) } }])
+  t.deepEqual(await long.search(1, [['v']]), [{ v: { L: Array(4000).fill({ N: '1.0' }) } }])
   t.true(long.counts.rowsByTurn.length >= 4)
 })
 
