@@ -16,8 +16,7 @@ const PATIENCE = { limitMs: 600_000, pauseMs: 500 }
 const DATASET: Dataset = { items: 1_000_000, bytes: 1000, perKey: 1, order: 'collections' }
 
 export function timeArchive(partitions: number): Promise<string> {
-  const environment = { TAVOLA_PARTITIONS: String(partitions) }
-  return withSite({ storageNodes: 3, servers: 2, environment }, async ({ port }) => {
+  return withSite({ storageNodes: 3, servers: 2, partitions }, async ({ port, table: record }) => {
     const until = (operation: string, part: string) => {
       const read = async () => String(await ask(port, operation, { TableName: TABLE }))
       return waitFor(`${operation} shows ${part}`, read, text => text.includes(part), PATIENCE)
@@ -40,7 +39,8 @@ export function timeArchive(partitions: number): Promise<string> {
     traffic.stop()
     await running
     lags.sort((a, b) => a - b)
-    const figures = [partitions, requests / seconds, failures, lags[SAMPLES / 2]!, lags.at(-1)!].map(n => n.toFixed(0))
+    const archived = (await record()).partitions.length
+    const figures = [archived, requests / seconds, failures, lags[SAMPLES / 2]!, lags.at(-1)!].map(n => n.toFixed(0))
     return table(
       ['archived partitions', 'writes/s', 'failed', 'median lag s', 'longest lag s', 'goal'],
       [[...figures, lags.at(-1)! > GOAL_SECONDS ? 'MISSED' : 'met']],

@@ -26,7 +26,7 @@ export type Site = {
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 
 export async function withSite<T>(
-  setup: { storageNodes: number; servers: number; environment?: Record<string, string> },
+  setup: { storageNodes: number; servers: number; partitions?: number; environment?: Record<string, string> },
   work: (site: Site) => Promise<T>,
 ): Promise<T> {
   const [port, folder] = [await freePorts(60), await makeFolder()]
