@@ -1,6 +1,8 @@
 /** Follows the latest restorable time of a table with many partitions, all of which are written in every round. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitFor } from '../../scripts/harness/wait.ts'
+import { readArchive } from '../../server/services/backup/archives/latest-time.ts'
+import { archiveKey } from '../../server/services/backup/records.ts'
 import { ask } from '../client.ts'
 import { anyPlace, below, type Dataset, itemText, TABLE } from '../disk/dataset.ts'
 import { table } from '../report.ts'
@@ -16,20 +18,20 @@ const PATIENCE = { limitMs: 600_000, pauseMs: 500 }
 const DATASET: Dataset = { items: 1_000_000, bytes: 1000, perKey: 1, order: 'collections' }
 
 export function timeArchive(partitions: number): Promise<string> {
-  return withSite({ storageNodes: 3, servers: 2, partitions }, async ({ port, table: record }) => {
+  return withSite({ storageNodes: 3, servers: 2, partitions }, async ({ port, metadata, table: record }) => {
     const until = (operation: string, part: string) => {
       const read = async () => String(await ask(port, operation, { TableName: TABLE }))
       return waitFor(`${operation} shows ${part}`, read, text => text.includes(part), PATIENCE)
-    }
-    const lagSeconds = async () => {
-      const { ContinuousBackupsDescription } = JSON.parse(await until('DescribeContinuousBackups', 'LatestRestorable'))
-      return Date.now() / 1000 - ContinuousBackupsDescription.PointInTimeRecoveryDescription.LatestRestorableDateTime
     }
     await ask(port, 'CreateTable', createTable({ name: TABLE, ...DATASET }))
     await until('DescribeTable', '"TableStatus":"ACTIVE"')
     const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
     await ask(port, 'UpdateContinuousBackups', { TableName: TABLE, PointInTimeRecoverySpecification })
-    await lagSeconds()
+    await until('DescribeContinuousBackups', 'LatestRestorable')
+    // DescribeContinuousBackups would prompt a round of the archive, so its record is read instead.
+    const { id, pointInTimeRecovery } = await record()
+    const key = archiveKey(id, pointInTimeRecovery!.id)
+    const lagSeconds = async () => (Date.now() - (await readArchive(metadata, key))!.record.latest) / 1000
 
     const traffic = new Traffic(port, put)
     const running = traffic.atRate(RATE)
