@@ -16,7 +16,7 @@ import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import { type Placement, tableChanges } from '../state/placement.ts'
+import type { Placement } from '../state/placement.ts'
 import { requireEverywhere } from '../state/protocol.ts'
 import {
   type PartitionRecord,
@@ -28,6 +28,7 @@ import {
   tablesPrefix,
 } from '../state/records.ts'
 import { withVersionForAll } from '../state/schema-versions.ts'
+import { tableChanges } from '../state/table-changes.ts'
 import { createTableKeys } from '../state/table-encryption.ts'
 import { childrenOf, indexPartitionIds, roomForIndexes, slices } from '../state/table-partitions.ts'
 

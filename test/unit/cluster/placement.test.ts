@@ -1,7 +1,7 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
-import { onOneNode, overNodes, partitionChanges, spread } from '../../../server/cluster/state/placement.ts'
+import { onOneNode, overNodes, spread } from '../../../server/cluster/state/placement.ts'
 import {
   drainKey,
   type NodeRecord,
@@ -11,6 +11,7 @@ import {
   placementKey,
 } from '../../../server/cluster/state/records.ts'
 import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
+import { partitionChanges } from '../../../server/cluster/state/table-changes.ts'
 import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
