@@ -6,6 +6,7 @@ import { Retries } from '../../base/retry.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError, resourceNotFound, validation } from '../../data/model/errors.ts'
+import { placeOfHash } from '../../data/model/slices.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { RangeTarget, Tables } from '../state/database.ts'
@@ -163,8 +164,7 @@ async function waitForLeader(leaders: Leaders, clock: Clock, partition: string, 
 /** Returns the partition that holds the key. */
 export function sliceOf(slices: PartitionSlice[], key: Buffer): PartitionSlice {
   if (slices.length === 1) return slices[0]!
-  const hash = hashOfRow(key)
-  return slices.find(slice => hash >= slice.from && hash < slice.to)!
+  return slices[placeOfHash(slices, hashOfRow(key))]!
 }
 
 /** Finds a global index by its ID. */
