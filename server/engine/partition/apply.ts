@@ -82,6 +82,7 @@ export function applyEntry(
       invariant(!schema?.sealed, 'a log entry adds rows to a sealed partition')
       for (const effect of entry.effects) applyEffect(writer, state, effect)
       writer.saveConsumed(entry.source, entry.position)
+      for (const [source, position] of entry.others ?? []) writer.saveConsumed(source, position)
   }
 }
 

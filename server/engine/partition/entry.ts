@@ -19,6 +19,7 @@ import {
   ENCRYPTED,
   FORK_FORMAT,
   FORMAT,
+  JOINT_FEED_FORMAT,
   STAMP_FORMAT,
   VECTOR_FORMAT,
 } from '../store/format.ts'
@@ -88,8 +89,10 @@ export type EntryBody =
   | { kind: 'recount'; correction: Totals }
   /** Raises the format of the log and the files; see engine/store/format.ts. */
   | { kind: 'format'; format: number }
-  /** Carries the index rows produced by the entries of partition `source` up to `position`. */
-  | { kind: 'feed'; source: string; position: number; effects: Effect[] }
+  /** Carries the index rows produced by the entries of partition `source` up to `position`, and by those of `others`. */
+  | { kind: 'feed'; source: string; position: number; effects: Effect[]; others?: SourcePosition[] }
+
+export type SourcePosition = [source: string, position: number]
 
 export type Entry = EntryBody & { epoch: number; previous: string }
 
@@ -98,9 +101,9 @@ const packer = new Packr({ useRecords: false, variableMapSize: true })
 
 /**
  * In an encrypted entry, the body is a ciphertext, and the format number includes ENCRYPTED. An entry with cells has
- * them beside its body, one after the other.
+ * them beside its body, one after the other. A feed of several sources has this form even without cells.
  */
-type PackedEntry = [...Head, body: Body | [Body, Buffer]]
+type PackedEntry = [...Head, body: Body | [Body, Buffer?]]
 type Head = [version: number, epoch: number, previous: string, kind: Entry['kind']]
 type Body = unknown[] | Buffer
 
@@ -114,10 +117,12 @@ type Cells = { bytes: Buffer; at: number; cipher?: Cipher }
 export function encodeEntry(entry: Entry, cipher?: Cipher, format = 0): Buffer {
   const { epoch, previous, kind } = entry
   const cells = format >= CELL_FORMAT ? addCells(entry, cipher) : undefined
-  const head: Head = [(cells ? CELL_FORMAT : versionOf(entry)) + (cipher ? ENCRYPTED : 0), epoch, previous, kind]
+  const isJoint = kind === 'feed' && entry.others !== undefined
+  const version = isJoint ? JOINT_FEED_FORMAT : cells ? CELL_FORMAT : versionOf(entry)
+  const head: Head = [version + (cipher ? ENCRYPTED : 0), epoch, previous, kind]
   const plain = encodeBody(entry, cells !== undefined)
   const body = cipher ? cipher.encrypt(packIfLarge(packer.pack(plain)), contextOf(head, cells)) : plain
-  return packer.pack([...head, cells ? [body, cells] : body])
+  return packer.pack([...head, cells ? [body, cells] : isJoint ? [body] : body])
 }
 
 /** Gives the effects their cells, and returns those. A large entry has none, because ciphertext does not compress. */
@@ -160,8 +165,10 @@ function unpackEntry(bytes: Uint8Array): { head: Head; body: Body; cells?: Buffe
   // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
   const [version, epoch, previous, kind, rest] = packer.unpack(asBuffer(bytes)) as PackedEntry
   const head: Head = [version, epoch, previous, kind]
-  if (version % ENCRYPTED !== CELL_FORMAT || kind === 'format') return { head, body: rest }
-  const [body, cells] = rest as [Body, Buffer]
+  const format = version % ENCRYPTED
+  const mayHaveCells = format === CELL_FORMAT ? kind !== 'format' : format === JOINT_FEED_FORMAT && kind === 'feed'
+  if (!mayHaveCells) return { head, body: rest }
+  const [body, cells] = rest as [Body, Buffer?]
   return { head, body, cells }
 }
 
@@ -221,7 +228,7 @@ function encodeBody(body: EntryBody, hasCells: boolean): unknown[] {
     case 'format':
       return [body.format]
     case 'feed':
-      return [body.source, body.position, effects(body.effects)]
+      return [body.source, body.position, effects(body.effects), ...(body.others ? [body.others] : [])]
   }
 }
 
@@ -256,8 +263,8 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | und
     case 'format':
       return { kind, format: body[0] as number }
     case 'feed': {
-      const [source, position, effects] = body as [string, number, PackedEffect[]]
-      return { kind, source, position, effects: decodeEffects(effects) }
+      const [source, position, effects, others] = body as [string, number, PackedEffect[], SourcePosition[]?]
+      return { kind, source, position, effects: decodeEffects(effects), ...(others && { others }) }
     }
   }
 }

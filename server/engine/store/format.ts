@@ -6,12 +6,15 @@ import { NewerFormatError } from '../../base/fatal-error.ts'
 
 /**
  * The newest format that this version reads. Format 5 added vector indexes and global tables, 6 RocksDB and cells, and 7
- * forks.
+ * forks and joint feeds.
  */
 export const FORMAT = 7
 
 /** A split needs this format to clone its parent. Earlier versions would serve the foreign rows (tables/own-range.ts). */
 export const FORK_FORMAT = 7
+
+/** From this format on, one entry can carry the index rows of several sources. */
+export const JOINT_FEED_FORMAT = 7
 
 /** From this format on, a node keeps its partitions in RocksDB. Earlier ones have SQLite files (conversion/). */
 export const ROCKSDB_FORMAT = 6

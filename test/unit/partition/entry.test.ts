@@ -90,6 +90,13 @@ const body: fc.Arbitrary<EntryBody> = fc.oneof(
   ),
   fc.record({ kind: fc.constant('backfill' as const), index: fc.uuid(), rows: fc.array(row), cursor: maybe(bytes) }),
   fc.record({ kind: fc.constant('feed' as const), source: fc.uuid(), position, effects }),
+  fc.record({
+    kind: fc.constant('feed' as const),
+    source: fc.uuid(),
+    position,
+    effects,
+    others: fc.array(fc.tuple(fc.uuid(), position), { minLength: 1 }),
+  }),
 )
 
 test('every entry reads back as it was written', t => {

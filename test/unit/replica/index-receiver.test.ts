@@ -1,6 +1,9 @@
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { Applier } from '../../../server/engine/replica/applier.ts'
 import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
+import { JOINT_FEED_FORMAT } from '../../../server/engine/store/format.ts'
+import { memoryStore } from '../../helpers/stores.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead, NotedIndexes, settled, watch } from './fakes.ts'
 
@@ -109,4 +112,76 @@ test('calls wait for a limited time while successors are unreachable', async t =
   await until(() => next.outcome === 'done')
   await until(() => indexes.rows('heir').size === 2)
   t.is(leader.consumed('s'), 2)
+})
+
+/**
+ * Lets each source send five calls, one after the other, to a receiver whose log takes one append at a time, as NATS
+ * does. Returns the number of appends, and the most that any call has waited for.
+ */
+async function feedFromMany(sources: number, maxFormat: number) {
+  const led = await lead({ store: memoryStore('p', { maxFormat }) })
+  const { leader, log } = led
+  log.depth = 1
+  log.close()
+  let [appends, longestWait] = [0, 0]
+  async function send(source: string) {
+    for (let position = 1; position <= 5; position++) {
+      const sentAt = appends
+      await leader.feed(source, position, [row(source, `${position}`), row(`${source}/${position}`, 'x')])
+      longestWait = Math.max(longestWait, appends - sentAt)
+    }
+  }
+  const sent = watch(Promise.all(Array.from({ length: sources }, (_, i) => send(`source ${i}`))))
+  await settled()
+  while (sent.outcome === 'pending') {
+    appends += 1
+    await log.pass(1)
+  }
+  if (sent.outcome !== 'done') throw sent.outcome
+  return { ...led, appends, longestWait }
+}
+
+test('the rows of 500 sources wait for at most two appends', async t => {
+  const { store, log, appends, longestWait } = await feedFromMany(500, JOINT_FEED_FORMAT)
+  t.deepEqual({ appends, longestWait }, { appends: 10, longestWait: 2 })
+  const follower = memoryStore()
+  await new Applier(follower).replayNext(await log.read(0, 1e9))
+  for (const { reader } of [store, follower]) {
+    t.deepEqual(Object.values(reader.allConsumed()), Array(500).fill(5))
+    t.is(reader.get(key('source 499'))!.json, '{"v":{"S":"5"}}')
+    t.is(reader.state().items, 3000)
+  }
+})
+
+test('while a replica may run an earlier version, each call has its own entry', async t => {
+  t.like(await feedFromMany(50, JOINT_FEED_FORMAT - 1), { appends: 250, longestWait: 50 })
+})
+
+test('calls share an entry only up to its size', async t => {
+  const { leader, log } = await lead()
+  log.depth = 1
+  const before = log.end()
+  await Promise.all([...'abcde'].map(source => leader.feed(source, 1, [row(source, 'x'.repeat(200_000))])))
+  t.is(log.end() - before, 3)
+})
+
+test('waiting calls are refused once the partition is sealed, or its leader has failed', async t => {
+  for (const end of ['sealed', 'failed']) {
+    const { leader, log, store } = await lead()
+    log.depth = 1
+    log.close()
+    const feeds = [...'abc'].map(source => watch(leader.feed(source, 1, [row(source, '1')])))
+    await settled()
+    if (end === 'failed') await log.lose(new Error('lost'))
+    else {
+      const sealing = leader.adopt({ ...partitionSchema(PLAIN), version: 9, sealed: true })
+      await settled()
+      await Promise.all([log.pass(), sealing])
+    }
+    t.deepEqual(
+      feeds.map(({ outcome }) => (outcome as Error).name ?? outcome),
+      [end === 'sealed' ? 'done' : 'Interrupted', 'NotLeading', 'NotLeading'],
+    )
+    t.deepEqual(store.reader.allConsumed(), end === 'sealed' ? { a: 1 } : {})
+  }
 })

@@ -91,7 +91,7 @@ test('a sender asks seldom and does not warn while no row waits, and at once whe
   const deps = { log, indexes: { consumed, feed: indexes.feed.bind(indexes) }, clock, logger }
   const row = { key: Buffer.from('0123'), image: undefined }
   const start = () =>
-    new IndexSender({ ...deps, maxFormat: FORMAT }, 'source', { id: 'all', ...ALL_HASHES }, () => [], {
+    new IndexSender({ ...deps, maxFormat: FORMAT, pushed: () => 1 }, 'source', { id: 'all', ...ALL_HASHES }, () => [], {
       since: 0,
       start: 0,
     })

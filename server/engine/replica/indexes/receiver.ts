@@ -1,5 +1,6 @@
 /**
- * Receives rows on the leader of an index partition, or of a successor in a split or merge.
+ * Receives rows on the leader of an index partition, or of a successor in a split or merge. The calls that arrive while
+ * the log is busy share the next entry, so the number of appends does not grow with the number of sources.
  *
  * INV-R4  The source's position is logged together with its rows, so no entry is received twice.
  */
@@ -7,16 +8,17 @@ import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
 import type { Position } from '../../../ports/log/log.ts'
-import type { Effect } from '../../partition/entry.ts'
+import type { Effect, SourcePosition } from '../../partition/entry.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expiryOf } from '../../partition/expiry.ts'
+import { JOINT_FEED_FORMAT } from '../../store/format.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image } from '../../store/rows.ts'
 import type { Applier } from '../applier.ts'
 import { NotLeading } from '../errors.ts'
 import { PendingRows } from '../pending.ts'
 import type { AppendPipeline } from '../pipeline.ts'
-import type { FeedRow } from './rows.ts'
+import { bytesOfRows, FEED_BYTES, type FeedRow } from './rows.ts'
 
 export type IndexReceiverDeps = {
   reader: StoreReader
@@ -28,13 +30,18 @@ export type IndexReceiverDeps = {
   table(): TableSchema
 }
 
+type Call = { source: string; position: Position; rows: FeedRow[]; resolve(): void; reject(error: unknown): void }
+
 export class IndexReceiver {
   readonly #deps: IndexReceiverDeps
-  /** The last proposal for each source. */
-  readonly #last = new Map<string, Promise<unknown>>()
+  /** The call of each source that is waiting or proposed. */
+  readonly #running = new Map<string, Promise<void>>()
+  /** The calls that are not proposed yet, in the order of their arrival. */
+  readonly #waiting: Call[] = []
   /** Rows that are proposed and not applied. */
   readonly #pending = new PendingRows()
   #feeds = 0
+  #inFlight = 0
 
   constructor(deps: IndexReceiverDeps) {
     this.#deps = deps
@@ -48,21 +55,52 @@ export class IndexReceiver {
 
   /** Resolves when the rows are applied. Errors: NotLeading. */
   async feed(source: string, position: Position, rows: FeedRow[]): Promise<void> {
-    const { reader, pipeline } = this.#deps
     // Only the source changes its rows, so the store is current once its last call is applied. Calls from successive
     // leaders of the source can overlap; this loop lets them through one at a time.
-    for (let last: Promise<unknown> | undefined; last !== this.#last.get(source); ) {
-      last = this.#last.get(source)
-      await last
-    }
+    while (this.#running.has(source)) await this.#running.get(source)
     this.#check(source)
-    if (position <= reader.consumed(source)) return
-    const effects = this.#effects(rows)
+    if (position <= this.#deps.reader.consumed(source)) return
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const applied = promise.finally(() => this.#running.delete(source))
+    this.#running.set(source, applied)
+    this.#waiting.push({ source, position, rows, resolve, reject })
+    this.#flush()
+    await applied
+  }
+
+  /** Proposes the waiting calls, as far as the log takes more appends. Before JOINT_FEED_FORMAT, nothing waits. */
+  #flush(): void {
+    const { applier, pipeline } = this.#deps
+    const joins = applier.format >= JOINT_FEED_FORMAT
+    while (this.#waiting.length > 0 && (!joins || this.#inFlight < pipeline.depth))
+      void this.#log(this.#waiting.splice(0, joins ? countForEntry(this.#waiting) : 1))
+  }
+
+  /** Logs the calls as one entry, and answers them. */
+  async #log(calls: Call[]): Promise<void> {
     const feed = ++this.#feeds
+    this.#inFlight += 1
+    try {
+      await this.#propose(calls, feed)
+      for (const { resolve } of calls) resolve()
+    } catch (error) {
+      // The partition is sealed, or this leader has ended. The calls that still wait were never proposed.
+      for (const { reject } of calls) reject(error)
+      for (const { reject } of this.#waiting.splice(0)) reject(new NotLeading((error as Error).message))
+    }
+    this.#pending.release(feed)
+    this.#inFlight -= 1
+    if (this.#waiting.length > 0) this.#flush()
+  }
+
+  /** The rows are evaluated only now, because a schema may have been proposed while they waited. */
+  #propose(calls: Call[], feed: number): Promise<Position> {
+    for (const { source } of calls) this.#check(source)
+    const effects = this.#effects(calls.flatMap(({ rows }) => rows))
     for (const { key, image } of effects) this.#pending.set(key as Buffer, image, feed)
-    const applied = pipeline.propose({ kind: 'feed', source, position, effects })
-    this.#last.set(source, applied)
-    await applied.finally(() => this.#pending.release(feed))
+    const { source, position } = calls[0]!
+    const others = calls.slice(1).map((call): SourcePosition => [call.source, call.position])
+    return this.#deps.pipeline.propose({ kind: 'feed', source, position, effects, ...(others[0] && { others }) })
   }
 
   /** Returns a row's image after all proposals, given the store's image `applied`. */
@@ -107,4 +145,11 @@ export class IndexReceiver {
     if (timeToLive) effect.expires = (image && expiryOf(parseJson<Item>(image.json), timeToLive)) ?? null
     return effect
   }
+}
+
+/** Returns how many of the first calls fit into one entry. A call is never divided. */
+function countForEntry(calls: Call[]): number {
+  let bytes = 0
+  const excess = calls.findIndex(({ rows }) => (bytes += bytesOfRows(rows)) > FEED_BYTES)
+  return excess < 0 ? calls.length : Math.max(1, excess)
 }

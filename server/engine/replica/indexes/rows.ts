@@ -19,6 +19,15 @@ export interface IndexPartitions {
   feed(partition: string, source: string, position: Position, rows: FeedRow[]): Promise<void>
 }
 
+/** One call, and one entry of the receiver, carries about this many bytes. */
+export const FEED_BYTES = 512 * 1024
+/** The size counted for each row in addition to its image. */
+const ROW_BYTES = 100
+
+export function bytesOfRows(rows: FeedRow[]): number {
+  return rows.reduce((sum, { image }) => sum + (image?.json.length ?? 0) + ROW_BYTES, 0)
+}
+
 /** Returns the rows that an entry changes, by route. `handing` is the route to successors, which get all rows. */
 export function rowsOfEntry(entry: EntryBody, handing?: string): Map<string, FeedRow[]> {
   if (entry.kind === 'write' || entry.kind === 'feed') {

@@ -10,12 +10,8 @@ import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { PartitionLog, Position } from '../../../ports/log/log.ts'
 import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
 import type { StoreEncryption } from '../../store/encryption.ts'
-import { type FeedItem, type FeedRow, type IndexPartitions, isInSlice } from './rows.ts'
+import { bytesOfRows, FEED_BYTES, type FeedItem, type FeedRow, type IndexPartitions, isInSlice } from './rows.ts'
 
-/** One call carries about this many bytes. Entries are never split. */
-const FEED_BYTES = 512 * 1024
-/** The size counted for each row in addition to its image. */
-const ROW_BYTES = 100
 const CATCH_UP_BYTES = 1024 * 1024
 /**
  * How failed calls are repeated, and after what time a warning is logged. While nothing is known to wait, the receiver is
@@ -32,6 +28,8 @@ export type IndexSenderDeps = {
   /** The newest entry format that this node reads. */
   maxFormat: number
   encryption?: Pick<StoreEncryption, 'cipher'>
+  /** Returns the last entry whose rows have been pushed to the senders that they concern. */
+  pushed(): Position
 }
 
 /**
@@ -54,7 +52,6 @@ export class IndexSender {
   #queue: QueuedItem[] = []
   #queued = 0
   #sent: Position = 0
-  #last: Position
   #stopped = false
   /** Ends a wait for rows, or a pause after a failure while nothing was waiting. */
   #wake: (() => void) | undefined
@@ -75,16 +72,11 @@ export class IndexSender {
     this.#since = since
     this.#start = start
     this.#isHeld = isHeld
-    this.#last = start
     void this.#run()
   }
 
   get partition(): string {
     return this.#slice.id
-  }
-
-  overlaps({ from, to }: PartitionSlice): boolean {
-    return this.#slice.from < to && from < this.#slice.to
   }
 
   /** The size of the queued rows in bytes. */
@@ -94,24 +86,20 @@ export class IndexSender {
 
   /** The position up to which all rows are durable in the index partition. */
   get acknowledged(): Position {
-    return this.#queue.length === 0 && this.#sent >= this.#start ? this.#last : this.#sent
+    return this.#queue.length === 0 && this.#sent >= this.#start ? this.#deps.pushed() : this.#sent
   }
 
   /** The number of entries after `acknowledged`. */
   get lag(): number {
-    return this.#last - this.acknowledged
+    return this.#deps.pushed() - this.acknowledged
   }
 
-  /** Queues those of an entry's index rows that belong to this partition. */
+  /** Queues the rows that an entry has for this partition. They are sent in one call. */
   push(position: Position, rows: FeedRow[]): void {
-    const mine = rows.filter(row => isInSlice(row, this.#slice))
-    if (mine.length > 0) {
-      const bytes = mine.reduce((sum, { image }) => sum + (image?.json.length ?? 0) + ROW_BYTES, 0)
-      this.#queue.push({ position, rows: mine, bytes })
-      this.#queued += bytes
-      this.#wake?.()
-    }
-    this.#last = position
+    const bytes = bytesOfRows(rows)
+    this.#queue.push({ position, rows, bytes })
+    this.#queued += bytes
+    this.#wake?.()
   }
 
   /** Resolves when `position` is acknowledged or the sender stops. Returns undefined if that is already so. */

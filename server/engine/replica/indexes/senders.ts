@@ -1,6 +1,8 @@
 /** Manages a leader's index senders, one for each partition of each global index. */
 import { sleep } from '../../../base/clock.ts'
 import { withTimeout } from '../../../base/timeout.ts'
+import { hashOfRow } from '../../../data/codec/key.ts'
+import { placeOfHash, slicesBetween } from '../../../data/model/slices.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import { overloaded } from '../../../data/model/throttling.ts'
 import type { Position } from '../../../ports/log/log.ts'
@@ -15,17 +17,23 @@ const MAX_QUEUED_BYTES = 32 * 1024 * 1024
 const WAIT_MS = 5000
 const ROOM_CHECK_MS = 5
 
+/** The partitions of an index in the order of their hashes, and the sender of each at the same place. */
+type Route = { slices: PartitionSlice[]; senders: IndexSender[] }
+
 export class IndexSenders {
   readonly #deps: IndexSenderDeps
   readonly #source: string
-  /** The senders by index ID. */
-  readonly #senders = new Map<string, IndexSender[]>()
+  /** The routes by index ID. */
+  readonly #routes = new Map<string, Route>()
+  #pushed: Position = 0
   #handing: string | undefined
+  /** A write looks at all queues only after one has reached its limit. */
+  #mayBeFull = false
   /** This is set while writes are waiting. */
   #opening: Promise<void> | undefined
 
-  constructor(deps: IndexSenderDeps, source: string) {
-    this.#deps = deps
+  constructor(deps: Omit<IndexSenderDeps, 'pushed'>, source: string) {
+    this.#deps = { ...deps, pushed: () => this.#pushed }
     this.#source = source
   }
 
@@ -35,31 +43,50 @@ export class IndexSenders {
    */
   follow(schema: PartitionSchema, position: Position, isNew: boolean): void {
     this.#handing = schema.handing
+    this.#pushed = position
     for (const [index, slices] of Object.entries(schema.routes)) {
-      const known = this.#senders.get(index) ?? []
       // The children of a fork know the entry at which they were cloned.
       const isFork = index === schema.fork?.id
-      const since = (slice: PartitionSlice) => (isNew && !isFork ? sinceOf(slice, known, position) : 0)
-      const begin = (slice: PartitionSlice) =>
-        this.#sender(index, slice, { since: since(slice), start: position, isHeld: isFork && isNew })
-      const senders = slices.map(slice => known.find(sender => sender.partition === slice.id) ?? begin(slice))
-      // These partitions were replaced by a split or merge.
-      for (const sender of known) if (!senders.includes(sender)) sender.stop()
-      this.#senders.set(index, senders)
+      this.#route(index, slices, { since: isNew && !isFork ? position : 0, start: position, isHeld: isFork && isNew })
     }
-    for (const [index, senders] of this.#senders) {
-      if (Object.hasOwn(schema.routes, index)) continue
-      for (const sender of senders) sender.stop()
-      this.#senders.delete(index)
+    for (const index of this.#routes.keys()) if (!Object.hasOwn(schema.routes, index)) this.#remove(index)
+  }
+
+  /** Keeps the senders of the partitions that stay. `past` is for those that replace no other. */
+  #route(index: string, slices: PartitionSlice[], past: Past): void {
+    const before = this.#routes.get(index)
+    if (before?.slices === slices) return
+    const known = new Map(before?.senders.map(sender => [sender.partition, sender]))
+    const begin = (slice: PartitionSlice) => {
+      // A sender starts where those that it replaces had got to. Reading the whole log for each would be slow.
+      const replaced = slicesBetween(before?.slices ?? [], slice.from, slice.to - 1)
+      const since = Math.min(...replaced.map(({ id }) => known.get(id)!.acknowledged))
+      return this.#sender(index, slice, replaced.length > 0 ? { ...past, since } : past)
     }
+    const senders = slices.map(slice => known.get(slice.id) ?? begin(slice))
+    this.#routes.set(index, { slices, senders })
+    for (const { id } of slices) known.delete(id)
+    // These partitions were replaced by a split or merge.
+    for (const sender of known.values()) sender.stop()
+  }
+
+  #remove(index: string): void {
+    for (const sender of this.#sendersOf(index)) sender.stop()
+    this.#routes.delete(index)
   }
 
   /** Call this for every applied entry, in order. */
   push(position: Position, entry: EntryBody): void {
-    if (this.#senders.size === 0) return
-    const rows = rowsOfEntry(entry, this.#handing)
-    for (const [index, senders] of this.#senders) {
-      for (const sender of senders) sender.push(position, rows.get(index) ?? [])
+    this.#pushed = position
+    if (this.#routes.size === 0) return
+    for (const [index, rows] of rowsOfEntry(entry, this.#handing)) {
+      const route = this.#routes.get(index)
+      if (!route) continue
+      for (const [place, own] of Map.groupBy(rows, ({ key }) => placeOfHash(route.slices, hashOfRow(key)))) {
+        const sender = route.senders[place]
+        sender?.push(position, own)
+        if (sender && sender.queued >= MAX_QUEUED_BYTES) this.#mayBeFull = true
+      }
     }
   }
 
@@ -81,7 +108,7 @@ export class IndexSenders {
 
   /** Returns the position up to which all rows are durable in their index partitions (INV-R6). */
   acknowledged(index?: string): Position {
-    const senders = index === undefined ? this.#all() : (this.#senders.get(index) ?? [])
+    const senders = index === undefined ? this.#all() : this.#sendersOf(index)
     return Math.min(Number.MAX_SAFE_INTEGER, ...senders.map(sender => sender.acknowledged))
   }
 
@@ -92,31 +119,31 @@ export class IndexSenders {
 
   /** Returns the number of entries by which the index's slowest partition lags. */
   lag(index: string): number {
-    return Math.max(0, ...(this.#senders.get(index) ?? []).map(sender => sender.lag))
+    return Math.max(0, ...this.#sendersOf(index).map(sender => sender.lag))
   }
 
   /** Resolves when the index has received all entries up to `position`. Returns undefined if it already has. */
   reached(index: string, position: Position): Promise<unknown> | undefined {
-    const waits = (this.#senders.get(index) ?? []).flatMap(sender => sender.reached(position) ?? [])
+    const waits = this.#sendersOf(index).flatMap(sender => sender.reached(position) ?? [])
     return waits.length > 0 ? Promise.all(waits) : undefined
   }
 
   /** Resolves when all receivers have the entries up to `position`, or the senders stop. */
   async reachedAll(position: Position): Promise<void> {
-    await Promise.all([...this.#senders.keys()].map(index => this.reached(index, position)))
+    await Promise.all([...this.#routes.keys()].map(index => this.reached(index, position)))
   }
 
   stop(): void {
-    for (const sender of this.#all()) sender.stop()
-    this.#senders.clear()
+    for (const index of this.#routes.keys()) this.#remove(index)
   }
 
   #isOpen(): boolean {
-    return this.#senders.size === 0 || this.#fullIndex() === undefined
+    this.#mayBeFull &&= this.#fullIndex() !== undefined
+    return !this.#mayBeFull
   }
 
   #fullIndex(): string | undefined {
-    for (const [index, senders] of this.#senders)
+    for (const [index, { senders }] of this.#routes)
       for (const sender of senders) if (sender.queued >= MAX_QUEUED_BYTES) return index
     return undefined
   }
@@ -132,15 +159,10 @@ export class IndexSenders {
   }
 
   #all(): IndexSender[] {
-    return [...this.#senders.values()].flat()
+    return [...this.#routes.values()].flatMap(({ senders }) => senders)
   }
-}
 
-/**
- * A new sender starts where the senders it replaces had got to, or at the current entry for a new index. Reading the
- * whole log for each sender would be slow.
- */
-function sinceOf(slice: PartitionSlice, known: IndexSender[], position: Position): Position {
-  const before = known.filter(sender => sender.overlaps(slice))
-  return Math.min(position, ...before.map(({ acknowledged }) => acknowledged))
+  #sendersOf(index: string): IndexSender[] {
+    return this.#routes.get(index)?.senders ?? []
+  }
 }
