@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util'
 import { type Cell, cellOf, middle, ratio } from './cells.ts'
 import { launch, type Running, stopAll, tavola } from './contestants.ts'
 import { isPinned, load, makeFolder } from './process.ts'
+import { table as markdownTable } from './report.ts'
 import { median } from './statistics.ts'
 import { takeTurns } from './turns.ts'
 import { operationOf, tableOf } from './workload.ts'
@@ -33,15 +34,16 @@ try {
   await writeFile(keyFile, randomBytes(32).toString('base64'))
   const plain = await server('plain', [])
   const encrypted = await server('encrypted', ['--encryption-key-file', keyFile])
-  console.log('| Operation | Requests/s without a key | With a key | Ratio | CPU µs per request without | With |')
-  console.log('| --- | --- | --- | --- | --- | --- |')
+  const lines: string[][] = []
   for (const operation of values.operations.split(',')) {
     const cells = [plain(operation), encrypted(operation)]
     await takeTurns(cells, Number(values.rounds), undefined, hasWrk() ? turnWithWrk : undefined)
     const rates = cells.map(cell => middle(cell, 'perSecond').toFixed(0))
     const cpu = cells.map(({ results }) => median(results.map(result => result.serverCpu ?? Number.NaN)).toFixed(0))
-    console.log(`| ${[operation, ...rates, ratio(cells[1]!, cells[0]!, 'perSecond').toFixed(2), ...cpu].join(' | ')} |`)
+    lines.push([operation, ...rates, ratio(cells[1]!, cells[0]!, 'perSecond').toFixed(2), ...cpu])
   }
+  const head = ['Operation', 'Requests/s without a key', 'With a key', 'Ratio', 'CPU µs per request without', 'With']
+  console.log(markdownTable(head, lines))
 } finally {
   await stopAll(running)
 }

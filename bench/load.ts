@@ -1,10 +1,14 @@
 /**
- * The built-in load generator runs as its own process. `node bench/load.ts '{"port":8000,...}'` prints a line of JSON.
+ * Runs the load generator as its own process. `node bench/load.ts '{"port":8000,...}'` prints a line of JSON.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { waitFor } from '../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from './client.ts'
+import { Generator } from './generator/generator.ts'
+import { now } from './generator/sample.ts'
 import { POOL_BYTES, poolOf, type Requests } from './request-pool.ts'
+import { percentile } from './statistics.ts'
 import { BATCH, type BenchTable, batchOf, createTable } from './workload.ts'
 
 export type FillTask = { kind: 'fill'; port: number; table: BenchTable }
@@ -37,7 +41,7 @@ const FILL_CONNECTIONS = 8
 const ACTIVE_TIMEOUT_MS = 30_000
 
 /** These errors are expected under load. Any other ends the run. */
-const OVERLOAD = /Throttling|ThroughputExceeded|LimitExceeded|ServiceUnavailable|TransactionConflict|^503$/
+const OVERLOAD = /Throttling|ThroughputExceeded|LimitExceeded|ServiceUnavailable|TransactionConflict|^HTTP\/1.1 503/
 
 const task = JSON.parse(process.argv[2]!) as LoadTask
 console.log(JSON.stringify(task.kind === 'fill' ? await fill(task) : await run(task)))
@@ -67,49 +71,33 @@ async function becomesActive(port: number, table: BenchTable): Promise<void> {
 }
 
 async function run(task: RunTask): Promise<LoadResult> {
+  const { port, connections, rate, operation, seconds } = task
   const pool = await poolOf(task)
-  const latencies: number[] = []
-  const errors: Record<string, number> = {}
-  const begin = performance.now() + task.warmup * 1000
-  const end = begin + task.seconds * 1000
-  let cpu: NodeJS.CpuUsage | undefined
   let next = 0
-  const due = dueTimes(task.rate)
-  await withConnections(task.port, task.connections, async connection => {
-    for (let now = await due(); now < end; now = await due()) {
-      const refused = await connection.send(pool[next++ % pool.length]!).then(none, overloadOf)
-      const after = performance.now()
-      // Only responses within the measured seconds count.
-      if (after >= begin && after < end) {
-        cpu ??= process.cpuUsage()
-        if (refused === undefined) latencies.push(after - now)
-        else errors[refused] = (errors[refused] ?? 0) + 1
-      }
-    }
-  })
+  const encode = () => pool[next++ % pool.length]!
+  const generator = await Generator.start({ port, connections, rate, choose: () => operation, encode, onRefusal })
+  await sleep(task.warmup * 1000)
+  const [begin, cpu] = [now(), process.cpuUsage()]
+  await sleep(seconds * 1000)
   const { user, system } = process.cpuUsage(cpu)
-  latencies.sort((a, b) => a - b)
-  const at = (share: number) => latencies[Math.floor(latencies.length * share)] ?? 0
+  const all = await generator.stop()
+  if (all.some(({ error }) => error === 'connection lost')) throw new Error('the connection was closed')
+  const samples = all.filter(({ due, ms }) => due + ms >= begin && due + ms < begin + seconds * 1000)
+  const latencies = Float64Array.from(samples.flatMap(({ ms, error }) => (error ? [] : ms))).sort()
+  const errors: Record<string, number> = {}
+  for (const { error } of samples) if (error) errors[error] = (errors[error] ?? 0) + 1
   return {
     requests: latencies.length,
-    perSecond: latencies.length / task.seconds,
-    p50: at(0.5),
-    p99: at(0.99),
+    perSecond: latencies.length / seconds,
+    p50: percentile(latencies, 0.5) || 0,
+    p99: percentile(latencies, 0.99) || 0,
     errors,
-    busy: (user + system) / 1e6 / task.seconds,
+    busy: (user + system) / 1e6 / seconds,
   }
 }
 
-/** Returns a function that waits until the next request is due. Without a rate, it does not wait. */
-function dueTimes(rate: number | undefined): () => number | Promise<number> {
-  if (rate === undefined) return () => performance.now()
-  let next = performance.now()
-  return async () => {
-    const time = (next += 1000 / rate)
-    const early = time - performance.now()
-    if (early > 0) await new Promise(resolve => setTimeout(resolve, early))
-    return time
-  }
+function onRefusal(response: string): void {
+  if (!OVERLOAD.test(response)) throw new Refusal(Number(response.slice(9, 12)), response.split('\r\n\r\n')[1]!)
 }
 
 async function withConnections(
@@ -120,15 +108,4 @@ async function withConnections(
   const connections = await Promise.all(Array.from({ length: count }, () => Connection.open(port)))
   await Promise.all(connections.map(work))
   for (const connection of connections) connection.close()
-}
-
-function none(): undefined {}
-
-/** Returns the name of an overload error and rethrows any other error. */
-function overloadOf(error: Error): string {
-  if (error instanceof Refusal) {
-    const reason = OVERLOAD.exec(error.code)?.[0] ?? /TransactionConflict/.exec(error.message)?.[0]
-    if (reason !== undefined) return reason
-  }
-  throw error
 }

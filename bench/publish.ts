@@ -2,6 +2,7 @@
  * `npm run bench -- publish` measures how fast a backlog of changes is published, the delay from a write to its
  * consumer, and the cost of publishing for writes.
  */
+
 import { parseArgs } from 'node:util'
 import { binariesHere } from '../scripts/cluster/binaries.ts'
 import { NatsCluster } from '../scripts/cluster/nats.ts'
@@ -12,6 +13,7 @@ import { type Cost, cost } from './publish/cost.ts'
 import { type Delivery, toFunction, toSubscriber } from './publish/delivery.ts'
 import { drain } from './publish/drain.ts'
 import type { Servers } from './publish/servers.ts'
+import { table } from './report.ts'
 
 const { values } = parseArgs({
   options: {
@@ -41,16 +43,20 @@ try {
   if (!isPinned()) console.error('servers and load cannot be pinned to separate cores, so the figures are unreliable')
   await nats.start()
   const place = values['nats-folder'] ? `in ${values['nats-folder']}` : 'on the same disk'
-  console.log(`| changes of ${values.bytes} bytes, ${servers} nats-server ${place}, synced ${values.sync} | |`)
-  console.log('| --- | --- |')
-  console.log(
-    `| published, of ${values.changes} that waited | ${(await drain(setup, Number(values.changes))).toFixed(0)}/s |`,
-  )
+  const drained = await drain(setup, Number(values.changes))
   const pace = { rate: Number(values.rate), seconds: Number(values.seconds) }
-  console.log(`| from write to a subscriber of NATS | ${deliveryText(await part(toSubscriber(setup, pace)))} |`)
-  console.log(`| from write to the function of a trigger | ${deliveryText(await part(toFunction(setup, pace)))} |`)
-  const paid = costText(await part(cost(setup, Number(values.rounds))))
-  console.log(`| PutItem where changes are published, of that where they are not | ${paid} |`)
+  const lines = [
+    [`published, of ${values.changes} that waited`, `${drained.toFixed(0)}/s`],
+    ['from write to a subscriber of NATS', deliveryText(await part(toSubscriber(setup, pace)))],
+    ['from write to the function of a trigger', deliveryText(await part(toFunction(setup, pace)))],
+    [
+      'PutItem where changes are published, of that where they are not',
+      costText(await part(cost(setup, Number(values.rounds)))),
+    ],
+  ]
+  console.log(
+    table([`changes of ${values.bytes} bytes, ${servers} nats-server ${place}, synced ${values.sync}`, ''], lines),
+  )
 } finally {
   await nats.stop('SIGKILL')
 }

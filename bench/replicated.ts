@@ -96,7 +96,8 @@ async function visit(contestant: Contestant): Promise<void> {
 
 /** Returns undefined if the contestant has no equivalent of the load. */
 async function measure({ partitions }: Contestant, running: Running, load: Load): Promise<Turn | undefined> {
-  const { traffic, job, target } = load
+  const { traffic, job, target, isOwn } = load
+  if (isOwn && partitions === undefined) return undefined
   if (job) {
     const measured = await (running.jobs?.[job] && turn(running, traffic, lengths, running.jobs[job]))
     if (job !== 'index' || !measured?.isJobFinished) return measured

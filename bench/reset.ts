@@ -1,9 +1,11 @@
 /** Measures `startTavola()` and `reset()` with ten tables of ten items: `npm run bench -- reset`. */
+
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type Endpoint } from '../server/tools/transfer/endpoint.ts'
 import { startTavola } from '../testing/index.js'
+import { table as markdownTable } from './report.ts'
 import { median, percentile } from './statistics.ts'
 
 const ROUNDS = 100
@@ -47,23 +49,22 @@ async function measure(name: string, seed: string[], runTest: (endpoint: Endpoin
   await tavola.stop()
   const p95 = percentile(Float64Array.from(resets).sort(), 0.95)
   const cells = [starts[0]!, median(resets), p95, median(requests)].map(ms => `${ms.toFixed(1)} ms`)
-  console.log(`| ${[name, ...cells].join(' | ')} |`)
+  lines.push([name, ...cells])
 }
 
+const lines: string[][] = []
 const folder = await mkdtemp(join(tmpdir(), 'tavola-bench-'))
 try {
   for (const table of TABLES) {
     await writeFile(join(folder, `${table.TableName}.table.json`), JSON.stringify(table))
     await writeFile(join(folder, `${table.TableName}.json`), JSON.stringify(ITEMS))
   }
-  console.log(
-    '| Tables | Start | Reset, median | Reset, 95th percentile | Next request |\n| --- | --- | --- | --- | --- |',
-  )
   await measure('Created by each test', [], createTables)
   await measure('Seeded; each test writes to all', [folder], changeItems)
   await measure('Seeded; each test deletes a table', [folder], endpoint =>
     endpoint.call('DeleteTable', { TableName: 'table-0' }),
   )
+  console.log(markdownTable(['Tables', 'Start', 'Reset, median', 'Reset, 95th percentile', 'Next request'], lines))
 } finally {
   await rm(folder, { recursive: true })
 }

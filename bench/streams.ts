@@ -2,10 +2,12 @@
  * `npm run bench -- streams` measures what a stream costs writes. Two servers take turns, one with a stream on its
  * table and one without. The result is the median of the ratios within each round.
  */
+
 import { parseArgs } from 'node:util'
 import { type Cell, cellOf, ratio } from './cells.ts'
 import { launch, type Running, stopAll, TAVOLA } from './contestants.ts'
 import { isPinned, load } from './process.ts'
+import { table as markdownTable } from './report.ts'
 import { takeTurns } from './turns.ts'
 import { type Operation, operationOf, tableOf } from './workload.ts'
 
@@ -31,9 +33,13 @@ try {
     .split(',')
     .map(name => [plain(operationOf(name)), streamed(operationOf(name))] as const)
   await takeTurns(pairs.flat(), Number(values.rounds))
-  console.log(`| ${values.view} | requests/s, of those without | p50, of that without | p99, of that without |`)
-  console.log('| --- | --- | --- | --- |')
-  for (const [without, withStream] of pairs) console.log(lineOf(without, withStream))
+  const head = [values.view, 'requests/s, of those without', 'p50, of that without', 'p99, of that without']
+  console.log(
+    markdownTable(
+      head,
+      pairs.map(pair => lineOf(...pair)),
+    ),
+  )
 } finally {
   await stopAll(running)
 }
@@ -49,7 +55,7 @@ async function server(viewType: string | undefined): Promise<(operation: Operati
   return operation => cellOf(name, { ...shared, operation, seconds: Number(values.seconds), warmup: 0.4 })
 }
 
-function lineOf(without: Cell, withStream: Cell): string {
+function lineOf(without: Cell, withStream: Cell): string[] {
   const measures = (['perSecond', 'p50', 'p99'] as const).map(measure => ratio(withStream, without, measure).toFixed(2))
-  return `| ${[without.task.operation, ...measures].join(' | ')} |`
+  return [without.task.operation, ...measures]
 }

@@ -2,11 +2,13 @@
  * `npm run bench -- vector-scan [--before CHECKOUT] [SHAPE | FILE.f32]...` measures the recall and the CPU time of searches
  * in one partition whose rows are in memory. A file is an output of vectors/embed.py. Two checkouts take turns.
  */
+
 import { basename, dirname } from 'node:path'
 import { parseArgs } from 'node:util'
 import { partitionOf, tenthCosts } from '../scripts/harness/vector-partition.ts'
 import { SHAPES, type Shape, shapeOf } from '../scripts/harness/vector-shapes.ts'
 import type { DistanceFunction } from '../server/data/model/schema.ts'
+import { table } from './report.ts'
 import { DISTANCES, readModel } from './vectors/dataset.ts'
 
 const { values, positionals } = parseArgs({
@@ -36,8 +38,7 @@ function cpuMs(): number {
   return (user + system) / 1000
 }
 
-console.log('| Data | Distance | Code | Recall | Rows per search | CPU per search, ms | CPU per put, µs |')
-console.log('| --- | --- | --- | ---: | ---: | ---: | ---: |')
+const lines: string[][] = []
 for (const name of positionals.length > 0 ? positionals : SHAPES) {
   const { items, queries } = dataOf(name)
   for (const distance of values.distance as DistanceFunction[]) {
@@ -58,8 +59,11 @@ for (const name of positionals.length > 0 ? positionals : SHAPES) {
     for (const { checkout, partition, loadMs, recall, times } of sides) {
       const rows = Math.round(partition.counts.rowsRead / rounds / searches)
       const median = times.sort((a, b) => a - b)[rounds >> 1]!
-      const figures = [recall.toFixed(4), rows, median.toFixed(3), ((1000 * loadMs) / items.length).toFixed(1)]
-      console.log(`| ${[basename(name), distance, checkout ? 'before' : 'this', ...figures].join(' | ')} |`)
+      const figures = [recall.toFixed(4), String(rows), median.toFixed(3), ((1000 * loadMs) / items.length).toFixed(1)]
+      lines.push([basename(name), distance, checkout ? 'before' : 'this', ...figures])
     }
   }
 }
+console.log(
+  table(['Data', 'Distance', 'Code', 'Recall', 'Rows per search', 'CPU per search, ms', 'CPU per put, µs'], lines),
+)

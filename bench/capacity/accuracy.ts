@@ -1,10 +1,12 @@
 /** Compares admitted with provisioned throughput in a cluster of real processes, under three times too much load. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
 import { waitFor } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest, Refusal } from '../client.ts'
 import { drop, makeFolder } from '../process.ts'
+import { table } from '../report.ts'
 import { areActive } from '../table-status.ts'
 
 const UNITS = 100
@@ -27,7 +29,6 @@ export async function measureAccuracy(seconds: number, processes: string): Promi
     // Until requests are throttled, the table is still spending saved units.
     await waitFor('reads and writes are throttled', () => clients.throttled.size === OPERATIONS.length)
     await sleep(WARMUP_MS)
-    console.log(`| Servers | Reads admitted | Writes admitted |\n| --- | --- | --- |`)
     await clients.measure('three', seconds)
     clients.ports.pop()
     await Promise.all([cluster.servers[2]!.stop('SIGKILL'), clients.measure('three, one killed at the start', seconds)])
@@ -37,6 +38,7 @@ export async function measureAccuracy(seconds: number, processes: string): Promi
     await clients.measure('one', seconds)
     clients.ports.pop()
     await running
+    console.log(table(['Servers', 'Reads admitted', 'Writes admitted'], clients.lines))
     console.log(`\nOther failures, including the connections to the killed server: ${JSON.stringify(clients.failures)}`)
   } finally {
     await cluster.stop()
@@ -56,6 +58,7 @@ async function createTable(port: number): Promise<void> {
 
 /** Sends requests of one unit each. Like clients behind a load balancer, it moves on when a server is removed. */
 class Clients {
+  readonly lines: string[][] = []
   readonly ports: number[]
   readonly throttled = new Set<string>()
   readonly failures: Record<string, number> = {}
@@ -77,7 +80,7 @@ class Clients {
     await sleep(seconds * 1000)
     const provisioned = (UNITS * (performance.now() - start)) / 1000
     const shares = OPERATIONS.map(each => `${((100 * this.#admitted[each]) / provisioned).toFixed(1)} %`)
-    console.log(`| ${name} | ${shares.join(' | ')} |`)
+    this.lines.push([name, ...shares])
   }
 
   #failed(error: Error): void {

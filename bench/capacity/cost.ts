@@ -1,6 +1,8 @@
 /** Compares the throughput of a server with and without --enforce-capacity. The two take short turns. */
+
 import type { RunTask } from '../load.ts'
 import { endServer, load } from '../process.ts'
+import { table as markdownTable } from '../report.ts'
 import { median } from '../statistics.ts'
 import { tableOf } from '../workload.ts'
 import { hasWrk, wrkTurn } from '../wrk.ts'
@@ -19,9 +21,7 @@ export async function measureCost(
     [[], ['--enforce-capacity', `--fair-queue=${fairQueue}`]].map(flags => startFilled(flags, [table])),
   )
   const turn = hasWrk() ? (task: RunTask, pid: number) => wrkTurn(task, pid, 1) : (task: RunTask) => load(task)
-  console.log(
-    '| Operation | Off, per second | On, per second | Median change | Range |\n| --- | --- | --- | --- | --- |',
-  )
+  const lines: string[][] = []
   for (const operation of operations) {
     const sides = servers.map(({ port, process }) => {
       const task: RunTask = { kind: 'run', port, table, operation, connections: 64, seconds, warmup: 0 }
@@ -31,9 +31,10 @@ export async function measureCost(
       for (const { task, pid, rates } of round % 2 === 0 ? sides : sides.toReversed())
         rates.push((await turn(task, pid)).perSecond)
     const changes = sides[1]!.rates.map((rate, i) => 100 * (rate / sides[0]!.rates[i]! - 1))
-    const rates = sides.map(({ rates }) => median(rates).toFixed(0)).join(' | ')
+    const rates = sides.map(({ rates }) => median(rates).toFixed(0))
     const range = `${Math.min(...changes).toFixed(1)} to ${Math.max(...changes).toFixed(1)} %`
-    console.log(`| ${operation} | ${rates} | ${median(changes).toFixed(1)} % | ${range} |`)
+    lines.push([operation, ...rates, `${median(changes).toFixed(1)} %`, range])
   }
+  console.log(markdownTable(['Operation', 'Off, per second', 'On, per second', 'Median change', 'Range'], lines))
   await Promise.all(servers.map(endServer))
 }

@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from 'node:url'
 import { endServer, runGenerator } from '../process.ts'
+import { table } from '../report.ts'
 import { median } from '../statistics.ts'
 import { tableOf } from '../workload.ts'
 import type { OfferResult, OfferTask } from './offer.ts'
@@ -38,13 +39,13 @@ export async function measureOverload(
     const [quiet, busy] = await Promise.all([NEIGHBOUR, ...loads].map(load => offer({ ...common, ...load })))
     return { quiet: quiet!, busy: busy ?? quiet! }
   }
-  console.log('| Load | Admitted/s | Refused/s | p99, ms | Neighbour p99, ms | Neighbour refused/s |')
-  console.log('| --- | --- | --- | --- | --- | --- |')
+  const lines: string[][] = []
   for (const operation of operations) {
     const all: Round[] = []
     while (all.length < rounds) all.push(await round(run, operation))
-    for (const name of all[0]!.keys()) console.log(`| ${operation}, ${name} | ${cells(all, name).join(' | ')} |`)
+    for (const name of all[0]!.keys()) lines.push([`${operation}, ${name}`, ...cells(all, name)])
   }
+  console.log(table(['Load', 'Admitted/s', 'Refused/s', 'p99, ms', 'Neighbour p99, ms', 'Neighbour refused/s'], lines))
   console.log(`Alone, the neighbour's p99 is ${(await run(WARMUP_MS.steady)).quiet.p99.toFixed(1)} ms.`)
   await endServer(server)
 }

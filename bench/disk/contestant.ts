@@ -1,5 +1,6 @@
 /** What the benchmarks `disk` and `replicated` need from a database. */
-import type { Dataset } from './dataset.ts'
+import type { Sample as AnySample } from '../generator/sample.ts'
+import { below, type Dataset } from './dataset.ts'
 
 /** All requests choose their keys uniformly. `hot GetItem` chooses among the hot items only. */
 export type Request =
@@ -10,6 +11,10 @@ export type Request =
   | 'PutItem'
   | 'new PutItem'
   | TicketRequest
+  | OwnRequest
+
+/** The peers have no equivalent of these. A batch has 25 items, and a page of a Scan 200. */
+export type OwnRequest = 'filtered Query' | 'Scan' | 'BatchGetItem' | 'BatchWriteItem'
 
 /** The requests of the application in `tickets.ts`. */
 export type TicketRequest = 'read ticket' | 'list tickets' | 'open ticket' | 'assign ticket' | 'assign two tickets'
@@ -22,8 +27,7 @@ export type Traffic = {
   rate?: number
 }
 
-/** `due` is the time at which the request should have been sent, in epoch milliseconds. `ms` counts from then. */
-export type Sample = { request: Request; due: number; ms: number; error?: string }
+export type Sample = AnySample<Request>
 
 /** Ends the traffic and returns all its requests. */
 export type StopTraffic = () => Promise<Sample[]>
@@ -55,7 +59,8 @@ export type Contestant = {
   start(folder: string, dataset: Dataset, job?: Job): Promise<Database>
 }
 
-/** Returns the epoch milliseconds, with fractions. */
-export function now(): number {
-  return performance.timeOrigin + performance.now()
+/** Returns a function that draws requests by their shares. */
+export function lotteryOf(mix: Traffic['mix']): () => Request {
+  const lots = Object.entries(mix).flatMap(([request, share]) => Array<Request>(share).fill(request as Request))
+  return () => lots[below(lots.length)]!
 }

@@ -169,6 +169,11 @@ function scriptOf(request: Request, dataset: Dataset): string {
       return `${anyPlace}${put}`
     case 'new PutItem':
       return `${anyPlace}\\set sk ${perKey} + random(0, ${NEW_KEYS})\n${put}`
+    case 'filtered Query':
+    case 'Scan':
+    case 'BatchGetItem':
+    case 'BatchWriteItem':
+      throw new Error(`PostgreSQL has no script for ${request}`)
     default:
       return ticketScriptOf(request)
   }

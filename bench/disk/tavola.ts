@@ -13,7 +13,7 @@ import { drop, makeFolder } from '../process.ts'
 import { BATCH, type BenchTable, createTable } from '../workload.ts'
 import type { Contestant, Database, Job } from './contestant.ts'
 import { type Dataset, HOT_ITEMS, hotStride, itemsOf, TABLE } from './dataset.ts'
-import { generate, getItemBody } from './generator.ts'
+import { generate, getItemBody } from './requests.ts'
 import { ASSIGNEE_INDEX, TICKET_TABLE, TICKETS, ticketText } from './tickets.ts'
 
 export type TavolaOptions = { name: string; checkout?: string; flags?: string[]; isCluster?: boolean }

@@ -1,8 +1,9 @@
 /** One turn mounts an image, starts the database, warms it up, measures one row and stops the database. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { allowTimeout, waitFor } from '../../scripts/harness/wait.ts'
+import { now } from '../generator/sample.ts'
 import { percentile } from '../statistics.ts'
-import { type Contestant, now, type Request, type Sample } from './contestant.ts'
+import type { Contestant, Request, Sample } from './contestant.ts'
 import type { Dataset } from './dataset.ts'
 import { limitCache } from './eviction.ts'
 import type { Row } from './rows.ts'

@@ -10,13 +10,18 @@ export type Load = {
   job?: Job
   /** The load needs the application's table, or goes directly to the cluster's NATS. */
   target?: 'tickets' | 'log'
+  /** The peers have no equivalent of the load. */
+  isOwn?: boolean
 }
+
+const BATCH_CONNECTIONS = 8
 
 export const DEFAULT_LOADS = 'get,query,put,insert,mixed,backup,split,index,application'
 
 /** New items follow Query, whose results they would enlarge. A split, an index and a second table would affect earlier loads. */
 export function loadsOf(connections: number, rate: number): Load[] {
   const only = (request: Request): Traffic => ({ mix: { [request]: 100 }, connections })
+  const batches = (request: Request): Traffic => ({ ...only(request), connections: BATCH_CONNECTIONS })
   const mixed: Traffic = { mix: { 'consistent GetItem': 80, PutItem: 20 }, connections, rate }
   const application: Traffic['mix'] = {
     'read ticket': 40,
@@ -28,11 +33,15 @@ export function loadsOf(connections: number, rate: number): Load[] {
   return [
     { name: 'get', traffic: only('consistent GetItem') },
     { name: 'query', traffic: only('Query') },
+    { name: 'filter', traffic: only('filtered Query'), isOwn: true },
+    { name: 'scan', traffic: batches('Scan'), isOwn: true },
+    { name: 'batch-get', traffic: batches('BatchGetItem'), isOwn: true },
     { name: 'put', traffic: only('PutItem') },
     { name: 'lone', traffic: { mix: { PutItem: 100 }, connections: 1 } },
     { name: 'insert', traffic: only('new PutItem') },
     { name: 'idle', traffic: { mix: {}, connections: 0 } },
     { name: 'mixed', traffic: mixed },
+    { name: 'batch-write', traffic: batches('BatchWriteItem'), isOwn: true },
     { name: 'backup', traffic: mixed, job: 'backup' },
     { name: 'split', traffic: mixed, job: 'split' },
     { name: 'index', traffic: { ...mixed, rate: CLUSTER.index.requestsPerSecond }, job: 'index' },

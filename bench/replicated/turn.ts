@@ -1,8 +1,9 @@
 /** Measures one load on one running database. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Database, type Job as DiskJob, now, type Traffic } from '../disk/contestant.ts'
+import type { Database, Job as DiskJob, Traffic } from '../disk/contestant.ts'
 import { type Turn as DiskTurn, speedsOf, watch } from '../disk/turn.ts'
 import { cpuOf } from '../disk/usage.ts'
+import { now } from '../generator/sample.ts'
 
 export type Competitor = Pick<Database, 'offer'> & {
   /** Returns the process ids by role. Their descendants count too. */

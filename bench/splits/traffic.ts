@@ -1,7 +1,7 @@
 /** Requests for random items of a dataset, at a fixed rate or as fast as they are answered. */
-import { setTimeout as sleep } from 'node:timers/promises'
-import { Connection, encodeRequest } from '../client.ts'
+import { encodeRequest } from '../client.ts'
 import { anyPlace, below, type Dataset, itemText, keyText, TABLE } from '../disk/dataset.ts'
+import { Generator } from '../generator/generator.ts'
 import { percentile } from '../statistics.ts'
 
 export type Request = [operation: string, body: string]
@@ -14,65 +14,50 @@ export function mixed(dataset: Dataset): Request {
   return ['PutItem', `{"TableName":"${TABLE}","Item":${itemText(dataset, collection, sk, below(1e6))}}`]
 }
 
+/** A request that finds all of them busy waits, which counts as its latency. */
+const CONNECTIONS = 256
+
 export class Traffic {
   readonly #port: number
   readonly #next: () => Request
-  readonly #free: Connection[] = []
-  #window = { since: performance.now(), latencies: [] as number[], failures: 0 }
-  #isOver = false
+  readonly #stopped = Promise.withResolvers<void>()
+  #generator: Generator<'any'> | undefined
+  #since = performance.now()
 
   constructor(port: number, next: () => Request) {
     this.#port = port
     this.#next = next
   }
 
-  /** Starts requests on time, however many are waiting. */
-  async atRate(perSecond: number): Promise<void> {
-    for (let due = performance.now(); !this.#isOver; due += 1000 / perSecond) {
-      const waitMs = due - performance.now()
-      if (waitMs > 0) await sleep(waitMs)
-      void this.#send()
-    }
+  /** Resolves when the traffic has been stopped. */
+  atRate(rate: number): Promise<void> {
+    return this.#run({ rate, connections: CONNECTIONS })
   }
 
-  async saturate(connections: number): Promise<void> {
-    const loop = async () => {
-      while (!this.#isOver) await this.#send()
-    }
-    await Promise.all(Array.from({ length: connections }, loop))
+  saturate(connections: number): Promise<void> {
+    return this.#run({ connections })
   }
 
   stop(): void {
-    this.#isOver = true
+    this.#stopped.resolve()
   }
 
   /** Returns the requests that have ended since the last call. Latencies are in milliseconds. */
   takeWindow(): Window {
-    const { since, latencies, failures } = this.#window
-    this.#window = { since: performance.now(), latencies: [], failures: 0 }
-    const sorted = Float64Array.from(latencies).sort()
+    const samples = this.#generator?.take() ?? []
+    const seconds = (performance.now() - this.#since) / 1000
+    this.#since = performance.now()
+    const failed = samples.filter(({ error }) => error)
+    if (failed.length > 0) console.error(`A request failed: ${failed[0]!.error}`)
+    const sorted = Float64Array.from(samples, ({ ms }) => ms).sort()
     const [p50, p99] = [percentile(sorted, 0.5), percentile(sorted, 0.99)]
-    return {
-      seconds: (performance.now() - since) / 1000,
-      requests: sorted.length,
-      failures,
-      p50,
-      p99,
-      max: sorted.at(-1) ?? 0,
-    }
+    return { seconds, requests: sorted.length, failures: failed.length, p50, p99, max: sorted.at(-1) ?? 0 }
   }
 
-  async #send(): Promise<void> {
-    const request = encodeRequest(this.#port, ...this.#next())
-    const start = performance.now()
-    try {
-      // The oldest connection is used, so that the server closes none as idle.
-      const connection = this.#free.shift() ?? (await Connection.open(this.#port))
-      await connection.send(request)
-      this.#free.push(connection)
-    } catch (error) {
-      if (!this.#isOver && this.#window.failures++ === 0) console.error(`A request failed: ${(error as Error).message}`)
-    }
-    this.#window.latencies.push(performance.now() - start)
+  async #run(pace: { rate?: number; connections: number }): Promise<void> {
+    const encode = () => encodeRequest(this.#port, ...this.#next())
+    this.#generator = await Generator.start({ ...pace, port: this.#port, choose: () => 'any', encode })
+    await this.#stopped.promise
+    await this.#generator.stop()
   }
 }

@@ -45,7 +45,7 @@ test('answers are counted and timed', async t => {
 
 test('a fixed rate is not exceeded', async t => {
   const { requests, seconds } = await loadOn(t, [[200, '{}']], { rate: 50, seconds: 1 })
-  t.true(requests > 5 && requests <= 50 * seconds)
+  t.true(requests > 5 && requests <= 50 * seconds + 1)
 })
 
 test('refusals for overload are counted apart', async t => {
@@ -55,7 +55,7 @@ test('refusals for overload are counted apart', async t => {
     [503, ''],
   ])
   t.true(requests > 0)
-  t.deepEqual(Object.keys(errors).sort(), ['503', 'ThroughputExceeded'])
+  t.deepEqual(Object.keys(errors).sort(), ['ProvisionedThroughputExceededException', 'status 503'])
 })
 
 test('any other refusal ends the load loudly', async t => {

@@ -1,0 +1,158 @@
+/**
+ * The requests of a dataset's traffic. Each is made when it is due. A pool of prepared requests would not do, because the
+ * second request for a key finds it cached.
+ */
+import { encodeRequest } from '../client.ts'
+import { Generator } from '../generator/generator.ts'
+import { BATCH } from '../workload.ts'
+import { lotteryOf, type Request, type StopTraffic, type Traffic } from './contestant.ts'
+import {
+  anyPlace,
+  below,
+  type Dataset,
+  HOT_ITEMS,
+  hotStride,
+  itemText,
+  KEY_PREFIX,
+  keyText,
+  NEW_KEYS,
+  newPlace,
+  placeOf,
+  QUERY_ITEMS,
+  TABLE,
+} from './dataset.ts'
+import { ASSIGNEE_INDEX, anyAssignee, anyTwoTickets, TICKET_TABLE, TICKETS, ticketText } from './tickets.ts'
+
+/**
+ * Unless `isSigned`, all requests of an operation carry the same signature, which an open server does not verify. With
+ * `ca`, the port serves HTTPS.
+ */
+export type Target = { port: number; dataset: Dataset; isSigned: boolean; ca?: Buffer }
+
+/** A successful response has at least as many bytes as its `items`. */
+type Shape = { operation: string; items: number; body(dataset: Dataset): string }
+
+const SCAN_ITEMS = 200
+
+const put = (item: string) => `{"TableName":"${TABLE}","Item":${item}}`
+
+export function getItemBody(dataset: Dataset, index: number): string {
+  return `{"TableName":"${TABLE}","Key":{${keyText(...placeOf(dataset, index))}}}`
+}
+
+/** Returns the keys of different items. */
+function anyPlaces(dataset: Dataset): [collection: number, sk: number][] {
+  const indexes = new Set<number>()
+  while (indexes.size < BATCH) indexes.add(below(dataset.items))
+  return Array.from(indexes, index => placeOf(dataset, index))
+}
+
+function batchGetBody(dataset: Dataset): string {
+  const keys = anyPlaces(dataset).map(place => `{${keyText(...place)}}`)
+  return `{"RequestItems":{"${TABLE}":{"ConsistentRead":true,"Keys":[${keys}]}}}`
+}
+
+function batchWriteBody(dataset: Dataset): string {
+  const item = () => itemText(dataset, ...newPlace(dataset), below(NEW_KEYS))
+  return `{"RequestItems":{"${TABLE}":[${Array.from({ length: BATCH }, () => `{"PutRequest":{"Item":${item()}}}`)}]}}`
+}
+
+/** The page begins at a random item. The last items of the table make a shorter one. */
+function scanBody(dataset: Dataset): string {
+  return `{"TableName":"${TABLE}","Limit":${SCAN_ITEMS},"ExclusiveStartKey":{${keyText(...anyPlace(dataset))}}}`
+}
+
+function queryBody(dataset: Dataset): string {
+  const pk = `":pk":{"S":"${KEY_PREFIX}${anyPlace(dataset)[0]}"}`
+  const start = `{"TableName":"${TABLE}","KeyConditionExpression":"pk = :pk`
+  if (dataset.perKey === QUERY_ITEMS) return `${start}","ExpressionAttributeValues":{${pk}}}`
+  const sk = `":sk":{"N":"${below(dataset.perKey - QUERY_ITEMS + 1)}"}`
+  return `${start} AND sk >= :sk","Limit":${QUERY_ITEMS},"ExpressionAttributeValues":{${pk},${sk}}}`
+}
+
+function listBody(): string {
+  return JSON.stringify({
+    TableName: TICKET_TABLE,
+    IndexName: ASSIGNEE_INDEX,
+    KeyConditionExpression: 'assignee = :assignee',
+    ExpressionAttributeValues: { ':assignee': { N: String(anyAssignee()) } },
+    Limit: QUERY_ITEMS,
+  })
+}
+
+function openBody(): string {
+  const item = ticketText(itemText(TICKETS, ...newPlace(TICKETS), below(NEW_KEYS)))
+  return `{"TableName":"${TICKET_TABLE}","ConditionExpression":"attribute_not_exists(pk)","Item":${item}}`
+}
+
+function assignBody(place: [collection: number, sk: number]): string {
+  const update =
+    '"UpdateExpression":"SET assignee = :assignee ADD revision :one","ConditionExpression":"revision >= :one"'
+  const values = `"ExpressionAttributeValues":{":assignee":{"N":"${anyAssignee()}"},":one":{"N":"1"}}`
+  return `{"TableName":"${TICKET_TABLE}","Key":{${keyText(...place)}},${update},${values}}`
+}
+
+const SHAPES: Record<Request, Shape> = {
+  GetItem: { operation: 'GetItem', items: 1, body: dataset => getItemBody(dataset, below(dataset.items)) },
+  'consistent GetItem': {
+    operation: 'GetItem',
+    items: 1,
+    body: dataset => `{"ConsistentRead":true,${getItemBody(dataset, below(dataset.items)).slice(1)}`,
+  },
+  'hot GetItem': {
+    operation: 'GetItem',
+    items: 1,
+    body: dataset => getItemBody(dataset, below(HOT_ITEMS) * hotStride(dataset)),
+  },
+  Query: { operation: 'Query', items: QUERY_ITEMS, body: queryBody },
+  'filtered Query': {
+    operation: 'Query',
+    items: 0,
+    body: dataset => `{"FilterExpression":"attribute_exists(absent)",${queryBody(dataset).slice(1)}`,
+  },
+  Scan: { operation: 'Scan', items: 0, body: scanBody },
+  BatchGetItem: { operation: 'BatchGetItem', items: BATCH, body: batchGetBody },
+  BatchWriteItem: { operation: 'BatchWriteItem', items: 0, body: batchWriteBody },
+  PutItem: {
+    operation: 'PutItem',
+    items: 0,
+    body: dataset => put(itemText(dataset, ...anyPlace(dataset), below(NEW_KEYS))),
+  },
+  'new PutItem': {
+    operation: 'PutItem',
+    items: 0,
+    body: dataset => put(itemText(dataset, ...newPlace(dataset), below(NEW_KEYS))),
+  },
+  'read ticket': {
+    operation: 'GetItem',
+    items: 1,
+    body: () => `{"TableName":"${TICKET_TABLE}","ConsistentRead":true,"Key":{${keyText(...anyPlace(TICKETS))}}}`,
+  },
+  'list tickets': { operation: 'Query', items: 0, body: listBody },
+  'open ticket': { operation: 'PutItem', items: 0, body: openBody },
+  'assign ticket': { operation: 'UpdateItem', items: 0, body: () => assignBody(anyPlace(TICKETS)) },
+  'assign two tickets': {
+    operation: 'TransactWriteItems',
+    items: 0,
+    body: () => `{"TransactItems":[${anyTwoTickets().map(place => `{"Update":${assignBody(place)}}`)}]}`,
+  },
+}
+
+export async function generate({ port, ca, dataset, isSigned }: Target, traffic: Traffic): Promise<StopTraffic> {
+  const heads = new Map<string, string>()
+
+  function encode(request: Request): string | Buffer {
+    const { operation, body } = SHAPES[request]
+    const text = body(dataset)
+    if (isSigned) return encodeRequest(port, operation, text)
+    if (!heads.has(operation))
+      heads.set(operation, encodeRequest(port, operation, {}).toString().split('Content-Length')[0]!)
+    return `${heads.get(operation)}Content-Length: ${text.length}\r\n\r\n${text}`
+  }
+
+  const { mix, connections, rate } = traffic
+  const leastBytes = (request: Request) => SHAPES[request].items * dataset.bytes
+  const choose = lotteryOf(mix)
+  const generator = await Generator.start({ port, ca, connections, rate, isRandom: true, choose, encode, leastBytes })
+  return () => generator.stop()
+}
