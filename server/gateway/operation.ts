@@ -17,13 +17,18 @@ import type { Infer, Structure } from './shape/shape.ts'
 
 /** A response that is already text, so that stored items are spliced in without being parsed. */
 export class JsonText {
-  readonly text: string
+  /** Bytes are UTF-8. */
+  readonly content: string | Buffer
   /** The bytes that were read for a page. They predict the cost of the next one. */
   readonly bytesRead: number | undefined
 
-  constructor(text: string, bytesRead?: number) {
-    this.text = text
+  constructor(content: string | Buffer, bytesRead?: number) {
+    this.content = content
     this.bytesRead = bytesRead
+  }
+
+  get text(): string {
+    return this.content.toString()
   }
 }
 

@@ -6,6 +6,7 @@ import { service } from '../../data/model/errors.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import { LOADING, type Neighbour, nearestOf, type SearchRequest } from '../../engine/partition/vector-search.ts'
+import { concatenated, countOf } from '../../engine/store/pages.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
 import type { Hashes, Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionReader } from '../state/leaders.ts'
@@ -55,22 +56,21 @@ export class ItemRouter implements Items {
     if (target && 'globalIndex' in target) await this.#indexCaughtUp(table, target.globalIndex.id)
     const touched = slicesOf(slices, request)
     if (request.reverse) touched.reverse()
-    const page: Page = { rows: [], bytes: 0, cut: false }
+    const pages: Page[] = []
+    const { from, to, after, reverse, limit, maxBytes, splice } = request
+    let rest: RangeRequest = { index, from, to, after, reverse, limit, maxBytes, splice }
     for (const { id } of touched) {
-      const rest = remainder(request, index, page)
-      if (touched.length === 1) rest.splice = request.splice
+      const part = rest
       const reader = consistent ? undefined : this.#leaders.reader?.(id)
-      const askLeader = () => this.#routes.call(id, table, leader => leader.range(rest), target)
-      const part = await (reader === undefined
+      const askLeader = () => this.#routes.call(id, table, leader => leader.range(part), target)
+      const page = await (reader === undefined
         ? askLeader()
-        : this.#nearest(reader, near => near.range(rest), askLeader))
-      if (touched.length === 1) return part
-      for (const row of part.rows) page.rows.push(row)
-      page.bytes += part.bytes
-      page.cut = part.cut
-      if (page.cut) break
+        : this.#nearest(reader, near => near.range(part), askLeader))
+      pages.push(page)
+      if (page.cut || pages.length === touched.length) break
+      rest = remainder(rest, page)
     }
-    return page
+    return concatenated(pages)
   }
 
   search(table: TableRecord, index: GlobalIndexRecord, hashes: Hashes, request: SearchRequest): Promise<Neighbour[]> {
@@ -119,13 +119,9 @@ export class ItemRouter implements Items {
 }
 
 /** Returns the request for the next partition, with the limits that the page has left. */
-function remainder(
-  { from, to, after, reverse, limit, maxBytes }: RangePage,
-  index: string | undefined,
-  page: Page,
-): RangeRequest {
-  const rest = limit === undefined ? undefined : limit - page.rows.length
-  return { index, from, to, after, reverse, limit: rest, maxBytes: maxBytes - page.bytes }
+function remainder(request: RangeRequest, page: Page): RangeRequest {
+  const { limit, maxBytes } = request
+  return { ...request, limit: limit === undefined ? undefined : limit - countOf(page), maxBytes: maxBytes - page.bytes }
 }
 
 /** Returns the slices that the rest of the range touches, in key order. */

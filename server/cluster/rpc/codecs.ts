@@ -111,7 +111,8 @@ export const page: Codec<Page> = {
     out.number(bytes)
     if (!spliced) return images.write(out, rows)
     out.u32(spliced.count)
-    out.text(spliced.text)
+    out.bytes(spliced.json)
+    if (cut) image.write(out, rows[0]!)
   },
   read(fields) {
     const flags = fields.u8()
@@ -119,12 +120,15 @@ export const page: Codec<Page> = {
     const cut = (flags & CUT) !== 0
     if ((flags & SPLICED) === 0) return { rows: images.read(fields), bytes, cut }
     const count = fields.u32()
-    return { rows: [], spliced: { text: fields.text(), count }, bytes, cut }
+    const spliced = { json: fields.bytes(), count }
+    return { rows: cut ? [image.read(fields)] : [], spliced, bytes, cut }
   },
 }
 
 const REVERSE = 1
-const SPLICE = 2
+/** Version 0.4 knows only the first flag. It cannot read a spliced page that is cut, so it gets single rows. */
+const SPLICE_UNCUT = 2
+const SPLICE = 32
 const AFTER = 4
 const LIMIT = 8
 const INDEX = 16
@@ -132,7 +136,7 @@ const INDEX = 16
 export const rangeRequest: Codec<RangeRequest> = {
   write(out, { index, from, to, after, reverse, limit, maxBytes, splice }) {
     const given = (after ? AFTER : 0) | (limit === undefined ? 0 : LIMIT) | (index === undefined ? 0 : INDEX)
-    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE : 0) | given)
+    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE | SPLICE_UNCUT : 0) | given)
     out.bytes(from)
     out.bytes(to)
     out.number(maxBytes)

@@ -37,6 +37,11 @@ export function withSortedSets(json: string): string {
   return copied === 0 ? json : result + json.slice(copied)
 }
 
+/** Returns false if `withSortedSets` would leave this UTF-8 text as it is, because no list begins with a string. */
+export function mayHaveSets(json: Buffer): boolean {
+  return json.includes('["')
+}
+
 /** Returns the order of the set whose bracket is at `open`, or undefined if the bracket opens no set. */
 function orderAt(json: string, open: number): Order | undefined {
   if (json.charCodeAt(open - 3) !== S || json.charCodeAt(open + 1) !== QUOTE) return undefined

@@ -1,28 +1,29 @@
 /**
  * Keeps repeatedly read items and Query pages until one of their partition keys is written. They are then neither
  * looked up nor decoded again, and they stay in memory whatever the engine's cache evicts.
+ *
+ *     mark (8 bytes), size of the items (4), their number (4), their JSON
+ *
+ * The mark is the number of writes at which the entry was last known to be current.
  */
-import { crc32 } from 'node:zlib'
+import { hashOf } from '../../base/byte-cache.ts'
 import type { Image, Page, RowRange, Spliced } from './rows.ts'
 import type { RowTable } from './tables/item-table.ts'
-import { RepeatedReads, textCache } from './text-cache.ts'
+import { newCacheOwner, RepeatedReads, textCache } from './text-cache.ts'
 import type { WrittenKeys } from './written-keys.ts'
 
-/** `mark` is the number of writes at which the entry was last known to be current. */
-type Kept = { owner: symbol; mark: number }
-type KeptItem = Kept & { image: Image }
-type KeptPage = Kept & { spliced: Spliced; bytes: number }
-
+const SIZE_AT = 8
+const COUNT_AT = 12
+const JSON_AT = 16
 /** Larger entries would evict too much. */
-const MAX_CHARACTERS = 128 * 1024
+const MAX_BYTES = 128 * 1024
 
 const itemReads = new RepeatedReads(2 ** 15)
 const pageReads = new RepeatedReads(2048)
-let stores = 0
 
 export class HotRows {
-  readonly #owner = Symbol()
-  readonly #number = ++stores
+  readonly #items = newCacheOwner()
+  readonly #pages = newCacheOwner()
   readonly #written: WrittenKeys
 
   constructor(written: WrittenKeys) {
@@ -30,48 +31,53 @@ export class HotRows {
   }
 
   item(key: Buffer): Image | undefined {
-    const kept = textCache.get<KeptItem>(this.#itemName(key), this.#owner)
-    return kept && this.#isCurrent(kept, key, key) ? kept.image : undefined
+    const kept = textCache.get(this.#items, key.toString('latin1'))
+    if (!kept || !this.#isCurrent(kept, key, key)) return undefined
+    return { json: kept.toString('utf8', JSON_AT), size: kept.readUInt32LE(SIZE_AT) }
   }
 
   /** Notes an item that has just been read. */
-  addItem(key: Buffer, image: Image): void {
-    if (image.json.length > MAX_CHARACTERS || !itemReads.isRepeated(crc32(key, this.#number))) return
-    const name = this.#itemName(key)
-    const kept = textCache.get<KeptItem>(name, this.#owner)
-    const mark = this.#written.count
-    // Most entries are outdated by writes to other items. Replacing them would load the garbage collector.
-    if (kept?.image.json === image.json) kept.mark = mark
-    else textCache.add<KeptItem>(name, { owner: this.#owner, mark, image }, image.json.length)
+  addItem(key: Buffer, json: Buffer, size: number): void {
+    const name = key.toString('latin1')
+    if (json.length > MAX_BYTES || !itemReads.isRepeated(hashOf(this.#items, name))) return
+    this.#keep(this.#items, name, { json, count: 1 }, size)
   }
 
   /** Returns all rows of the range, if they are kept and smaller than `maxBytes`. */
   page(table: RowTable, range: RowRange): Page | undefined {
     const { from, to, maxBytes } = range
-    const kept = textCache.get<KeptPage>(this.#pageName(table, range), this.#owner)
-    if (!kept || kept.bytes >= maxBytes || !this.#isCurrent(kept, from, to)) return undefined
-    return { rows: [], spliced: kept.spliced, bytes: kept.bytes, cut: false }
+    const kept = textCache.get(this.#pages, pageName(table, range))
+    if (!kept || kept.readUInt32LE(SIZE_AT) >= maxBytes || !this.#isCurrent(kept, from, to)) return undefined
+    const spliced = { json: Buffer.from(kept.subarray(JSON_AT)), count: kept.readUInt32LE(COUNT_AT) }
+    return { rows: [], spliced, bytes: kept.readUInt32LE(SIZE_AT), cut: false }
   }
 
   /** Notes a page that has just been read and has all rows of the range. */
   addPage(table: RowTable, range: RowRange, spliced: Spliced, bytes: number): void {
-    const { from, to } = range
-    if (spliced.text.length > MAX_CHARACTERS || !pageReads.isRepeated(crc32(to, crc32(from, this.#number)))) return
-    const kept: KeptPage = { owner: this.#owner, spliced, bytes, mark: this.#written.count }
-    textCache.add(this.#pageName(table, range), kept, spliced.text.length)
+    const name = pageName(table, range)
+    if (spliced.json.length > MAX_BYTES || !pageReads.isRepeated(hashOf(this.#pages, name))) return
+    this.#keep(this.#pages, name, spliced, bytes)
   }
 
-  #isCurrent(kept: Kept, first: Buffer, last: Buffer): boolean {
-    if (this.#written.touches(kept.mark, first, last)) return false
-    kept.mark = this.#written.count
+  /** Most entries are outdated only by the number of writes to other items. Reusing their place evicts nothing. */
+  #keep(owner: number, name: string, { json, count }: Spliced, size: number): void {
+    const length = JSON_AT + json.length
+    const earlier = textCache.get(owner, name)
+    const kept = earlier?.length === length ? earlier : textCache.add(owner, name, length)
+    if (!kept) return
+    kept.writeDoubleLE(this.#written.count)
+    kept.writeUInt32LE(size, SIZE_AT)
+    kept.writeUInt32LE(count, COUNT_AT)
+    kept.set(json, JSON_AT)
+  }
+
+  #isCurrent(kept: Buffer, first: Buffer, last: Buffer): boolean {
+    if (this.#written.touches(kept.readDoubleLE(), first, last)) return false
+    kept.writeDoubleLE(this.#written.count)
     return true
   }
+}
 
-  #itemName(key: Buffer): string {
-    return `${this.#number}:${key.toString('latin1')}`
-  }
-
-  #pageName(table: RowTable, { from, to, reverse }: RowRange): string {
-    return `${this.#number} ${table} ${reverse === true} ${from.length} ${from.toString('latin1')}${to.toString('latin1')}`
-  }
+function pageName(table: RowTable, { from, to, reverse }: RowRange): string {
+  return `${table} ${reverse === true} ${from.length} ${from.toString('latin1')}${to.toString('latin1')}`
 }

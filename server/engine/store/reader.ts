@@ -7,6 +7,7 @@ import { DecryptedImages } from './decrypted-images.ts'
 import type { Row } from './engines/engine.ts'
 import { HotRows } from './hot-rows.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
+import { joined } from './pages.ts'
 import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.ts'
 import type { StoreParts } from './store-parts.ts'
 import type { RowTable } from './tables/item-table.ts'
@@ -42,9 +43,12 @@ export class StoreReader {
 
   /** Works like `get`, and keeps an item in memory if it is requested repeatedly. */
   getRequested(key: Buffer): Image | undefined {
-    const image = this.get(key)
-    if (image) this.#hot.addItem(key, image)
-    return image
+    const table = this.#tables.items()
+    const item = table.get(key)
+    if (!item) return undefined
+    const json = this.#images.json(table, item)
+    this.#hot.addItem(key, json, item.size)
+    return { json: json.toString(), size: item.size }
   }
 
   /** Returns an item's size without decoding the item, or undefined if it does not exist. */
@@ -63,16 +67,20 @@ export class StoreReader {
   page(number: RowTable, range: RowRange, rows: Iterable<Row>, isBackground = false): Page {
     const table = this.#tables.items(number)
     const page: Page = { rows: [], bytes: 0, cut: false }
+    const parts: Buffer[] = []
     for (const item of table.items(rows, range.reverse)) {
-      page.rows.push(isBackground ? this.#images.uncached(table, item) : this.#images.image(table, item))
+      if (range.splice) parts.push(this.#images.json(table, item))
+      else page.rows.push(isBackground ? this.#images.uncached(table, item) : this.#images.image(table, item))
       page.bytes += item.size
-      page.cut = page.rows.length === range.limit || page.bytes >= range.maxBytes
-      if (page.cut) return page
+      page.cut = parts.length + page.rows.length === range.limit || page.bytes >= range.maxBytes
+      if (!page.cut) continue
+      if (range.splice) page.rows.push({ json: parts.at(-1)!.toString(), size: item.size })
+      break
     }
-    if (!isWhole(range)) return page
-    const spliced = { text: page.rows.map(({ json }) => json).join(','), count: page.rows.length }
-    this.#hot.addPage(number, range, spliced, page.bytes)
-    return { ...page, rows: [], spliced }
+    if (!range.splice) return page
+    page.spliced = { json: joined(parts), count: parts.length }
+    if (isWhole(range) && !page.cut) this.#hot.addPage(number, range, page.spliced, page.bytes)
+    return page
   }
 
   state(): AppliedState {
@@ -107,7 +115,7 @@ export class StoreReader {
   }
 }
 
-/** Whether the page may be spliced. One with a limit usually ends there, and then the caller needs its last row. */
+/** Whether the page may be kept in memory. One with a limit usually ends there. */
 function isWhole({ splice, limit, after }: RowRange): boolean {
   return splice === true && limit === undefined && after === undefined
 }

@@ -14,16 +14,16 @@ export type RowRange = {
   reverse?: boolean
   limit?: number
   maxBytes: number
-  /** The caller needs only the rows' JSON, so the page may return it as one string. */
+  /** The caller needs only the rows' JSON, so the page may return it in one piece. */
   splice?: boolean
 }
 
-/** The JSON of several rows, joined by commas. */
-export type Spliced = { text: string; count: number }
+/** The JSON of several rows, joined by commas, in UTF-8. */
+export type Spliced = { json: Buffer; count: number }
 
 export type Page = {
   rows: Image[]
-  /** This replaces `rows` if `splice` was requested and the page is not cut. */
+  /** With it, `rows` has only the last row of a page that is cut. */
   spliced?: Spliced
   /** Sum of the rows' sizes. */
   bytes: number

@@ -1,29 +1,22 @@
-/** A bounded cache of verified or decrypted text, which the files of a process share. */
+/** A bounded cache of verified or decrypted text, which the stores of a process share. */
 
 import { getHeapStatistics } from 'node:v8'
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { ByteCache } from '../../base/byte-cache.ts'
 
+const MIB = 1024 * 1024
 /** The cache grows with the heap's limit, which Node derives from the memory of the container or the machine. */
-const SCALE = [4, 2].find(scale => getHeapStatistics().heap_size_limit >= scale * 2 ** 29) ?? 1
-/** It has two generations of this many characters. The older one is dropped as a whole. */
-const GENERATION_SIZE = SCALE * 16 * 1024 * 1024
-const ENTRY_OVERHEAD = 150
+const SCALE = [4, 2].find(scale => getHeapStatistics().heap_size_limit >= scale * 512 * MIB) ?? 1
 
-const entries = new BoundedCache<{ owner: symbol }>(GENERATION_SIZE)
+export const textCache = new ByteCache(SCALE * 32 * MIB, MIB)
 
-export const textCache = {
-  /** `owner` is unique to the caller, so that it never gets the entry of another store or kind. */
-  get<T extends { owner: symbol }>(name: string, owner: symbol): T | undefined {
-    const entry = entries.get(name)
-    return entry?.owner === owner ? (entry as T) : undefined
-  },
+let owners = 0
 
-  add<T extends { owner: symbol }>(name: string, entry: T, characters: number): void {
-    entries.put(name, entry, name.length + characters + ENTRY_OVERHEAD)
-  },
+/** Each user of the cache has an owner of its own, so that it never gets the entry of another store or kind. */
+export function newCacheOwner(): number {
+  return ++owners
 }
 
-/** Remembers the hashes of recent reads. Caching what is read once would only load the garbage collector. */
+/** Remembers the hashes of recent reads. Caching what is read once would evict what is read often. */
 export class RepeatedReads {
   readonly #size: number
   #seen: Int32Array | undefined

@@ -1,6 +1,6 @@
 /** AWS's JSON protocols: `POST /`, with the operation in the header `X-Amz-Target`. */
 import { DynamoError, service } from '../../data/model/errors.ts'
-import { withSortedSets } from '../../data/model/sets.ts'
+import { mayHaveSets, withSortedSets } from '../../data/model/sets.ts'
 import { endsConnection, hasBody, receiveBody } from '../http/body.ts'
 import { parseObject, parseObjectInSteps } from '../http/json.ts'
 import { SMALL_BODY_BYTES } from '../http/limits.ts'
@@ -77,9 +77,11 @@ export function jsonType({ headers }: HttpRequest): string | undefined {
   return type === TYPE_1_0 || type === 'application/json' ? type : undefined
 }
 
-export function textOf(answer: Answer): string {
+export function textOf(answer: Answer): string | Buffer {
   if (answer === undefined) return ''
-  return answer instanceof JsonText ? withSortedSets(answer.text) : JSON.stringify(answer)
+  if (!(answer instanceof JsonText)) return JSON.stringify(answer)
+  const { content } = answer
+  return typeof content === 'string' || mayHaveSets(content) ? withSortedSets(answer.text) : content
 }
 
 function refusal({ request }: Exchange, error: DynamoError): Reply {

@@ -128,7 +128,7 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     const { spliced, rows } = await leader.range({ ...ALL, splice: true })
     t.is(rows.length, 0)
     t.is(spliced!.count, 5)
-    t.is(names(JSON.parse(`[${spliced!.text}]`).map((row: object) => ({ json: JSON.stringify(row) }))), '12345')
+    t.is(names(JSON.parse(`[${spliced!.json}]`).map((row: object) => ({ json: JSON.stringify(row) }))), '12345')
     t.is(names((await leader.range({ ...ALL, index: 'id of byDate' })).rows), '54321')
   })
 

@@ -82,8 +82,8 @@ test('a repeated Query is answered from memory until its partition key is writte
   const { store } = await filledStore()
   const { reader, writer } = store
   const range = { from: keyOf(7), to: keyOf(7, 9), maxBytes: 1e6, splice: true }
-  const kept = () => reader.hotRange(undefined, range)?.spliced?.text
-  const read = () => readPage(store, range).spliced!.text
+  const kept = () => reader.hotRange(undefined, range)?.spliced?.json.toString()
+  const read = () => readPage(store, range).spliced!.json.toString()
   t.deepEqual([read(), kept(), read(), kept()], ['"item 7"', undefined, '"item 7"', '"item 7"'])
   for (const other of [{ reverse: true }, { maxBytes: 6 }, { limit: 5 }, { after: keyOf(7) }])
     t.is(reader.hotRange(undefined, { ...range, ...other }), undefined)

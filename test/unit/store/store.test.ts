@@ -75,10 +75,9 @@ test('pages match a sorted list as reference', t => {
       }
       t.deepEqual(readPage(store, range, table), expected)
       const page = readPage(store, { ...range, splice: true }, table)
-      if (!page.spliced) return t.deepEqual(page, expected)
-      const text = expected.rows.map(({ json }) => json).join(',')
-      const spliced = { text, count: expected.rows.length }
-      t.deepEqual(page, { rows: [], spliced, bytes: expected.bytes, cut: expected.cut })
+      const json = Buffer.from(expected.rows.map(({ json }) => json).join(','))
+      const spliced = { json, count: expected.rows.length }
+      t.deepEqual(page, { ...expected, rows: expected.cut ? expected.rows.slice(-1) : [], spliced })
     }),
     { numRuns: 300, seed: 1 },
   )

@@ -22,8 +22,27 @@ import type { TableParts } from './table.ts'
 /** The number of a local index, or undefined for the items themselves. */
 export type RowTable = number | undefined
 
-/** `at` is the row's key in the keyspace; see `ItemTable.itemKey`. */
-export type StoredItem = { at: Key; size: number; stored: Stored }
+export class StoredItem {
+  /** The row's key in the keyspace; see `ItemTable.itemKey`. */
+  readonly at: Key
+  readonly size: number
+  /** The ciphertext, or the JSON in UTF-8. */
+  readonly bytes: Buffer
+
+  constructor(at: Key, size: number, bytes: Buffer) {
+    this.at = at
+    this.size = size
+    this.bytes = bytes
+  }
+
+  get isEncrypted(): boolean {
+    return this.bytes[0] === MARK
+  }
+
+  get stored(): Stored {
+    return this.isEncrypted ? this.bytes : this.bytes.toString()
+  }
+}
 
 /** `to` is exclusive. An absent bound is the end of the table. */
 export type ItemBounds = { from?: Uint8Array; to?: Uint8Array; reverse?: boolean }
@@ -129,6 +148,10 @@ export class ItemTable {
     let head: Row | undefined
     let pieces: Row[] = []
     for (const row of rows) {
+      if (row[1][0] === 1 && !head && pieces.length === 0) {
+        yield this.#assemble(row[0], row[1], NO_PIECES)
+        continue
+      }
       if (row[1][0] === 0) pieces.push(row)
       else if (head) throw this.#incomplete()
       else {
@@ -147,8 +170,7 @@ export class ItemTable {
   #assemble(at: Key, head: Buffer, pieces: (Buffer | undefined)[]): StoredItem {
     if (pieces.includes(undefined)) throw this.#incomplete()
     const whole = pieces.length === 0 ? head : Buffer.concat([head, ...pieces.map(piece => piece!.subarray(1))])
-    const stored = whole[HEADER_BYTES] === MARK ? whole.subarray(HEADER_BYTES) : whole.toString('utf8', HEADER_BYTES)
-    return { at, size: head.readUInt32BE(1), stored }
+    return new StoredItem(at, head.readUInt32BE(1), whole.subarray(HEADER_BYTES))
   }
 
   #incomplete(): Error {
@@ -157,6 +179,7 @@ export class ItemTable {
 }
 
 const NONE: Key[] = []
+const NO_PIECES: Buffer[] = []
 
 /** Returns the keys of the further pieces of a row, which is none unless the row is the head of a large item. */
 export function piecesAfter(at: Key, head: Buffer): Key[] {

@@ -5,7 +5,7 @@ import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { getOwn, type Item, setOwn } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import type { Image, Page, Spliced } from '../../../engine/partition/command.ts'
+import type { Image, Page } from '../../../engine/partition/command.ts'
 import { type Call, JsonText } from '../../../gateway/operation.ts'
 import { type CapacityReport, consumedCapacity, type Units } from './consumed.ts'
 import { keyNames, type Source } from './source.ts'
@@ -54,17 +54,19 @@ export async function answerPage({ database, meter }: Call, request: PageRequest
   const rows = { ...request.rows, maxBytes: PAGE_SIZE, splice: isPlain(request) }
   const page = await database.items.range(source.table, source.target, rows, consistent)
   const { images, scanned, last, bytes, units } = await evaluatePage(database, request, page)
-  const { text, count } = page.spliced ?? joined(images, request)
+  const { json, count } = page.spliced ?? viewed(images, request)
   meter.consumedRead(source.table, units)
   meter.returned(source.table, count)
-  const answer = spliceObject({
-    Count: String(count),
-    Items: request.countOnly ? undefined : `[${text}]`,
+  const end = spliceObject({
     ScannedCount: String(page.spliced?.count ?? scanned),
     LastEvaluatedKey: last && !isFinal(request, last) ? keyText(source, last) : undefined,
     ConsumedCapacity: consumedCapacity(request.report, request.given, request.source.table, units),
-  })
-  return new JsonText(answer.text, bytes)
+  }).text.slice(1)
+  if (request.countOnly) return new JsonText(`{"Count":${count},${end}`, bytes)
+  const [before, after] = [`{"Count":${count},"Items":[`, `],${end}`]
+  const content =
+    typeof json === 'string' ? before + json + after : Buffer.concat([Buffer.from(before), json, Buffer.from(after)])
+  return new JsonText(content, bytes)
 }
 
 function isFinal({ source, finalKey }: PageRequest, row: Image): boolean {
@@ -76,9 +78,9 @@ function isPlain({ fetch, filter, projection, countOnly }: PageRequest): boolean
   return !fetch && filter === undefined && projection === undefined && !countOnly
 }
 
-function joined(images: Image[], request: PageRequest): Spliced {
+function viewed(images: Image[], request: PageRequest): { json: string; count: number } {
   const texts = viewedTexts(images, request.countOnly ? { ...request, projection: undefined } : request)
-  return { text: texts.join(','), count: texts.length }
+  return { json: texts.join(','), count: texts.length }
 }
 
 /** Returns the items for a page's rows and their cost. `units` gives the cost of rows from several reads. */
