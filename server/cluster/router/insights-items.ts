@@ -64,6 +64,10 @@ export class InsightsItems implements Items {
     return this.#items.search(...parameters)
   }
 
+  together<T>(start: () => T): T {
+    return this.#items.together(start)
+  }
+
   /** Assigns a page's units to its partition key, and to its rows in proportion to their sizes. */
   #countPage(watched: WatchedRows, page: Page, partition: Buffer | undefined, consistent: boolean): void {
     const units = readUnits(page.bytes, consistent)

@@ -10,6 +10,7 @@ import { concatenated, countOf } from '../../engine/store/pages.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
 import type { Hashes, Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionReader } from '../state/leaders.ts'
+import { Gathering } from './gathering.ts'
 import { HedgedReads } from './hedged-read.ts'
 import { indexOf, LeaderClient, sliceOf } from './leader-client.ts'
 
@@ -21,6 +22,8 @@ export class ItemRouter implements Items {
   readonly #clock: Clock
   readonly #hedge: HedgedReads
   readonly #indexWaitMs: number
+  /** It is set only while `together` runs, so a retry is always a call of its own. */
+  #gathering: Gathering | undefined
 
   /**
    * A read of a global index waits up to `indexWaitMs` for earlier writes to reach the index. In embedded mode this
@@ -36,12 +39,28 @@ export class ItemRouter implements Items {
 
   get(table: TableRecord, key: Buffer, consistent: boolean): Promise<Image | undefined> {
     const reader = consistent ? undefined : this.#leaders.reader?.(sliceOf(table.partitions, key).id)
-    const askLeader = () => this.#routes.callOwnerOf(key, table, leader => leader.get(key))
-    return reader === undefined ? askLeader() : this.#nearest(reader, near => near.get(key), askLeader)
+    const ask = (there: PartitionReader) => (this.#gathering ? this.#gathering.get(there, key) : there.get(key))
+    const askLeader = () => this.#routes.callOwnerOf(key, table, ask)
+    return reader === undefined ? askLeader() : this.#nearest(reader, ask, askLeader)
   }
 
   write(table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
-    return this.#routes.callOwnerOf(command.key, table, leader => leader.write(command))
+    return this.#routes.callOwnerOf(
+      command.key,
+      table,
+      leader => this.#gathering?.write(leader, command) ?? leader.write(command),
+    )
+  }
+
+  together<T>(start: () => T): T {
+    if (this.#gathering || this.#leaders.lacksBatches) return start()
+    const gathering = (this.#gathering = new Gathering())
+    try {
+      return start()
+    } finally {
+      this.#gathering = undefined
+      gathering.send()
+    }
   }
 
   range(table: TableRecord, target: RangeTarget, request: RangePage, consistent: boolean): Promise<Page> {

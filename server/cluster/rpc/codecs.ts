@@ -3,7 +3,8 @@
 import type { RangeRequest, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Action } from '../../engine/partition/transaction.ts'
 import { cutShort, type Neighbour, type SearchRequest } from '../../engine/partition/vector-search.ts'
-import type { Image, Page, Stamp } from '../../engine/store/rows.ts'
+import type { BatchImage, Image, Page, Stamp } from '../../engine/store/rows.ts'
+import { readError, writeError } from './errors.ts'
 import type { Codec } from './method.ts'
 
 export const nothing: Codec<void> = { write() {}, read() {} }
@@ -32,6 +33,20 @@ export function optional<T>(inner: Codec<T>): Codec<T | undefined> {
       if (value !== undefined) inner.write(out, value)
     },
     read: fields => (fields.u8() === 0 ? undefined : inner.read(fields)),
+  }
+}
+
+export function settled<T>(inner: Codec<T>): Codec<PromiseSettledResult<T>> {
+  return {
+    write(out, result) {
+      out.u8(result.status === 'fulfilled' ? 1 : 0)
+      if (result.status === 'fulfilled') inner.write(out, result.value)
+      else writeError(out, result.reason)
+    },
+    read: fields =>
+      fields.u8() === 1
+        ? { status: 'fulfilled', value: inner.read(fields) }
+        : { status: 'rejected', reason: readError(fields) },
   }
 }
 
@@ -83,6 +98,19 @@ export const image: Codec<Image> = {
 }
 
 const images = list(image)
+
+const [ABSENT, PRESENT, SKIPPED] = [0, 1, 2]
+
+export const batchImages = list<BatchImage>({
+  write(out, value) {
+    out.u8(value === undefined ? ABSENT : value === 'skipped' ? SKIPPED : PRESENT)
+    if (typeof value === 'object') image.write(out, value)
+  },
+  read(fields) {
+    const kind = fields.u8()
+    return kind === PRESENT ? image.read(fields) : kind === SKIPPED ? 'skipped' : undefined
+  },
+})
 
 export const stamp = struct<Stamp>({ time: number, origin: text, deletedAt: optional(number) })
 

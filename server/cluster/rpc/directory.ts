@@ -5,6 +5,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
 import type { LeaderHost, Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
+import { isKnownTo } from '../state/protocol.ts'
 import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteHost, remoteLeader, remoteReader } from './leader.ts'
@@ -24,6 +25,7 @@ export type PartitionDirectoryDeps = {
 type Remote<T> = { address: string; there: T }
 
 export class PartitionDirectory implements Leaders {
+  lacksBatches = false
   readonly #deps: PartitionDirectoryDeps
   readonly #nodes = new WatchedMap<NodeRecord>(NODES, ({ value }) => parseNode(value))
   /** The leading node, by partition. */
@@ -140,6 +142,7 @@ export class PartitionDirectory implements Leaders {
 
   #nodesChanged(changes: { value: NodeRecord | undefined; previous: NodeRecord | undefined }[]): void {
     this.#hosts.clear()
+    this.lacksBatches = [...this.#nodes.values()].some(node => !isKnownTo(node, 'batches'))
     for (const { value, previous } of changes)
       if (!value && previous?.address) this.#deps.client.suspect?.(previous.address)
   }

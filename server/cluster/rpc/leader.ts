@@ -16,9 +16,11 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
   const ask = <A, R>(method: Method<A, R>, request: A) => client.ask(address, method, partition, request)
   return {
     get: key => ask(items.get, key),
+    getMany: keys => ask(items.getMany, keys),
     range: request => ask(items.range, request),
     search: request => ask(items.search, request),
     write: command => ask(items.write, command),
+    writeMany: commands => ask(items.writeMany, commands),
     bulkPut: request => ask(items.bulkPut, request),
     statistics: () => ask(items.statistics, undefined),
     indexCaughtUp: index => ask(items.indexCaughtUp, index),
@@ -69,6 +71,7 @@ export function remoteHost(client: RpcCaller, address: string): LeaderHost {
 export function remoteReader(client: RpcCaller, address: string, partition: string): PartitionReader {
   return {
     get: key => client.ask(address, replicas.replicaGet, partition, key),
+    getMany: keys => client.ask(address, replicas.replicaGetMany, partition, keys),
     range: request => client.ask(address, replicas.replicaRange, partition, request),
     search: request => client.ask(address, replicas.replicaSearch, partition, request),
   }

@@ -80,6 +80,8 @@ export interface Items {
   ): Promise<Page>
   /** Searches the partitions of a vector index that hold any of the hashes. The nearest item comes first. */
   search(table: TableRecord, index: GlobalIndexRecord, hashes: Hashes, request: SearchRequest): Promise<Neighbour[]>
+  /** The gets and writes that `start` makes before it returns are sent in one call to each partition. */
+  together<T>(start: () => T): T
 }
 
 /** The hashes of rows, `from` inclusive and `to` exclusive. */

@@ -29,7 +29,7 @@ import type { FeedRow, IndexPartitions } from '../../engine/replica/indexes/rows
 import type { Replication } from '../../engine/replica/regions/replication.ts'
 import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { Held, Peers } from '../../engine/replica/transactions/peers.ts'
-import type { Image, Page } from '../../engine/store/rows.ts'
+import type { BatchImage, Image, Page } from '../../engine/store/rows.ts'
 import type { LoggedEntry, Position } from '../../ports/log/log.ts'
 import type { DetachedStores } from './detached-stores.ts'
 
@@ -40,9 +40,11 @@ export interface PartitionLeader {
   readonly changes: ChangeLeader
   readonly replication: Pick<Replication, keyof Replication>
   get(key: Buffer): Image | undefined | Promise<Image | undefined>
+  getMany(keys: Buffer[]): BatchImage[] | Promise<BatchImage[]>
   range(request: RangeRequest): Page | Promise<Page>
   search(request: SearchRequest): Promise<Neighbour[]>
   write(command: WriteCommand): Promise<WriteOutcome>
+  writeMany(commands: WriteCommand[]): Promise<PromiseSettledResult<WriteOutcome>[]>
   bulkPut(request: BulkRequest): Promise<BulkAnswer>
   statistics(): PartitionStatistics | Promise<PartitionStatistics>
   /** Resolves when the global index has received all writes applied so far. Returns undefined if it already has. */
@@ -104,6 +106,8 @@ export interface LeaderHost {
 export interface Leaders {
   /** How long a request waits for a leader, if that is longer than on a local network. */
   readonly waitMs?: number
+  /** This is true while a node runs a version without `getMany` and `writeMany`. */
+  readonly lacksBatches?: boolean
   find(partition: string): PartitionLeader | undefined
   /** Returns the same object for all partitions that one process leads. */
   hostOf?(partition: string): LeaderHost | undefined
@@ -117,7 +121,7 @@ export interface Leaders {
 }
 
 /** A replica that serves eventually consistent reads. It throws NotLeading while it cannot serve them. */
-export type PartitionReader = Pick<PartitionLeader, 'get' | 'range' | 'search'>
+export type PartitionReader = Pick<PartitionLeader, 'get' | 'getMany' | 'range' | 'search'>
 
 /** The calls that index senders make to the leader of an index partition. */
 export type IndexLeader = {

@@ -26,6 +26,8 @@ const REVISIONS = {
   'entries with cells': 9,
   /** Splits clone their parents, several at once, and the table of client tokens is split too. */
   forks: 10,
+  /** Storage nodes read and write the items of a batch in one call. */
+  batches: 11,
   /** Large backups, restores, imports and exports are shared among the API servers, and use detached stores. */
   'shared jobs': 11,
 }

@@ -14,7 +14,7 @@ import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/comm
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import { FORK_FORMAT } from '../store/format.ts'
-import type { Image, Page } from '../store/rows.ts'
+import type { BatchImage, Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { RowTable } from '../store/tables/item-table.ts'
 import type { Applier } from './applier.ts'
@@ -203,6 +203,20 @@ export class Leader {
     })
   }
 
+  /** Skips the items that a transaction has locked. Errors: NotLeading (INV-R7). */
+  getMany(keys: Buffer[]): BatchImage[] | Promise<BatchImage[]> {
+    const reading = this.#deps.tracer.current()?.child('read')
+    return this.#deps.store.items.getMany(keys, images => {
+      reading?.end()
+      this.#checkReadable()
+      return images.map((image, i) => {
+        if (image === 'skipped' || (this.#locks.size > 0 && this.#locks.holder(keys[i]!))) return 'skipped'
+        this.#load.count(keys[i]!, image?.size)
+        return image
+      })
+    })
+  }
+
   async #getFree(key: Buffer): Promise<Image | undefined> {
     const isFree = await this.#locks.free(key, READ_WAIT_MS)
     if (!isFree || this.#stopped) throw new NotLeading('a transaction holds the item, and its outcome is not known')
@@ -240,9 +254,21 @@ export class Leader {
   write(command: WriteCommand): Promise<WriteOutcome> {
     this.#load.count(command.key)
     if (this.#stopped) return Promise.reject(new NotLeading(this.#stopReason))
-    return this.#deps.store.items.with([command.key], () =>
-      this.#senders.hasRoom() && !this.#stopped ? this.#writes.write(command) : this.#writeLater(command),
-    )
+    return this.#deps.store.items.with([command.key], () => this.#writeLoaded(command))
+  }
+
+  /** The writes succeed or fail independently. Errors: NotLeading, if none of them was begun. */
+  writeMany(commands: WriteCommand[]): Promise<PromiseSettledResult<WriteOutcome>[]> {
+    const keys = commands.map(({ key }) => key)
+    for (const key of keys) this.#load.count(key)
+    if (this.#stopped) return Promise.reject(new NotLeading(this.#stopReason))
+    // An exception must not fail the whole call, because the earlier writes have begun.
+    const write = async (command: WriteCommand) => this.#writeLoaded(command)
+    return this.#deps.store.items.with(keys, () => Promise.allSettled(commands.map(write)))
+  }
+
+  #writeLoaded(command: WriteCommand): Promise<WriteOutcome> {
+    return this.#senders.hasRoom() && !this.#stopped ? this.#writes.write(command) : this.#writeLater(command)
   }
 
   async #writeLater(command: WriteCommand): Promise<WriteOutcome> {

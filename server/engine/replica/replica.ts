@@ -18,7 +18,7 @@ import type { Lease } from '../../ports/metadata/metadata.ts'
 import type { RangeRequest } from '../partition/command.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import { SyncFailed, unreadableStore } from '../store/failure.ts'
-import type { Image, Page } from '../store/rows.ts'
+import type { BatchImage, Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import { Applier } from './applier.ts'
 import { ReplicaCheckpoint } from './checkpoint.ts'
@@ -301,6 +301,10 @@ export class Replica {
    */
   get(key: Buffer): Image | undefined | Promise<Image | undefined> {
     return this.#store.items.get(key, this.#served)
+  }
+
+  getMany(keys: Buffer[]): BatchImage[] | Promise<BatchImage[]> {
+    return this.#store.items.getMany(keys, this.#served)
   }
 
   /** Reads a page of rows with the same guarantees as `get`. */

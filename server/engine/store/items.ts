@@ -8,7 +8,7 @@ import type { Extent, Key } from './engines/engine.ts'
 import type { Loader } from './keyspace/loader.ts'
 import { boundsOf, hashOf } from './ranges.ts'
 import type { StoreReader } from './reader.ts'
-import type { Image, Page, RowRange, TransactionRows } from './rows.ts'
+import type { BatchImage, Image, Page, RowRange, TransactionRows } from './rows.ts'
 import { hasStamps } from './stamps.ts'
 import type { StoreParts } from './store-parts.ts'
 import { piecesAfter, type RowTable } from './tables/item-table.ts'
@@ -16,6 +16,9 @@ import type { Tables } from './tables/tables.ts'
 import { transactionKeys } from './transactions.ts'
 
 type Later<T> = T | Promise<Awaited<T>>
+
+/** This bounds the answer to a batch, and the time for which it occupies the thread. */
+const BATCH_CHARACTERS = 1024 * 1024
 
 export class Items {
   readonly #reader: StoreReader
@@ -34,6 +37,24 @@ export class Items {
     if (hot) return use(hot)
     const read = () => use(reader.getRequested(key))
     return this.#loader.with([this.#tables.items().keyOf(key)], read, 'requests', piecesAfter) as Later<T>
+  }
+
+  /** Reads items at one moment. Those beyond a limit of their total length are skipped. */
+  getMany<T>(keys: Buffer[], use: (images: BatchImage[]) => T): Later<T> {
+    const reader = this.#reader
+    const table = this.#tables.items()
+    const read = () => {
+      let length = 0
+      const images = keys.map((key): BatchImage => {
+        if (length > BATCH_CHARACTERS) return 'skipped'
+        const image = reader.hotItem(key) ?? reader.getRequested(key)
+        length += image?.json.length ?? 0
+        return image
+      })
+      return use(images)
+    }
+    const cold = keys.flatMap(key => (!this.#loader.isClosed && reader.hotItem(key) ? [] : table.keyOf(key)))
+    return this.#loader.with(cold, read, 'requests', piecesAfter) as Later<T>
   }
 
   /** Runs `work` when the readers can get these items, their stamps and the transaction's own rows without waiting. */

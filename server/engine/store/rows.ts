@@ -3,6 +3,9 @@
 /** A stored item consists of its wire JSON and its DynamoDB size in bytes. */
 export type Image = { json: string; size: number }
 
+/** The answer for one key of a batch. An item that was `skipped` must be read alone. */
+export type BatchImage = Image | undefined | 'skipped'
+
 /**
  * A contiguous read of encoded keys, `from` inclusive and `to` exclusive; `after` is exclusive in reading direction.
  * The page ends at the row that reaches `limit` rows or `maxBytes` of item size.

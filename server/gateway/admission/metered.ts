@@ -117,6 +117,10 @@ export class MeteredItems implements Items {
   search(...parameters: Parameters<Items['search']>): ReturnType<Items['search']> {
     return this.#items.search(...parameters)
   }
+
+  together<T>(start: () => T): T {
+    return this.#items.together(start)
+  }
 }
 
 /** All parts are checked before any is charged, so a transaction is admitted or refused as a whole. */

@@ -31,6 +31,7 @@ export function screened({ items, transactions }: DataPlane, screen: Screen): Da
       search: (table, index, hashes, request) =>
         refuse(table, 'read', index.id) ?? items.search(table, index, hashes, request),
       write: (table, command) => refuse(table, command.kind) ?? items.write(table, command),
+      together: start => items.together(start),
       range(table, target, request, consistent, continues) {
         const index = target && 'globalIndex' in target ? target.globalIndex.id : undefined
         return (

@@ -103,6 +103,7 @@ function bulkItems(items: Items, quotas: AccountQuotas, { inBackground }: Queuei
     get: (...parameters) => items.get(...parameters),
     range: (...parameters) => items.range(...parameters),
     search: (...parameters) => items.search(...parameters),
+    together: start => items.together(start),
     write(table, command) {
       const refusal = table.filling?.kind === 'import' && quotas.bytesRefusal(accountOf(table))
       return refusal ? Promise.reject(refusal) : inBackground(() => items.write(table, command))

@@ -94,6 +94,19 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     t.is(JSON.parse(invalid.toBody()).__type, 'com.amazon.coral.validate#ValidationException')
   })
 
+  test('the writes of a batch succeed or fail alone, and its reads skip locked items and too much data', async t => {
+    const { leader } = await given(t)
+    const large = [1, 2, 3, 4].map(i => put(item('large', i, { text: S('x'.repeat(390_000)) })))
+    const [free, locked, absent] = [put(item('a', 1)), put(item('b', 1)), put(item('c', 1))]
+    await leader.transactions.prepare({ transaction: randomUUID(), home: 'home', actions: [locked] })
+    const results = await leader.writeMany([locked, free, ...large])
+    t.like(results[0], { status: 'rejected', reason: { code: 'TransactionConflictException' } })
+    t.like(results[1], { status: 'fulfilled', value: { units: { table: 1 } } })
+    const images = await leader.getMany([free, locked, absent, ...large].map(({ key }) => key))
+    const names = images.map(image => (typeof image === 'object' ? JSON.parse(image.json).p.S : image))
+    t.deepEqual(names, ['a', 'skipped', undefined, 'large', 'large', 'large', 'skipped'])
+  })
+
   test('a bulk put writes, refuses and keeps a receipt, and is not repeated', async t => {
     const { leader } = await given(t)
     const ifNew = { ConditionExpression: 'attribute_not_exists(p)', returnOnFailure: true }
@@ -128,6 +141,8 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     const { spliced, rows } = await leader.range({ ...ALL, splice: true })
     t.is(rows.length, 0)
     t.is(spliced!.count, 5)
+    const two = await leader.range({ ...ALL, splice: true, limit: 2 })
+    t.deepEqual([two.cut, names(two.rows), JSON.parse(`[${two.spliced!.json}]`).length], [true, '2', 2])
     t.is(names(JSON.parse(`[${spliced!.json}]`).map((row: object) => ({ json: JSON.stringify(row) }))), '12345')
     t.is(names((await leader.range({ ...ALL, index: 'id of byDate' })).rows), '54321')
   })

@@ -112,6 +112,7 @@ async function startDatabase(
   const items: Items = {
     search: router.search.bind(router),
     range: router.range.bind(router),
+    together: router.together.bind(router),
     async get(table, key, isConsistent) {
       const image = await router.get(table, key, isConsistent)
       meetFault(faults, table, image && JSON.parse(image.json))

@@ -22,8 +22,19 @@ class Stores {
   readonly visited: string[] = []
   stopped: Error | undefined
   written = 0
+  readonly batches: string[] = []
+  /** Like version 0.4, these partitions answer with single rows. */
+  readonly unspliced = new Set<string>()
+  lacksBatches = false
+  readonly #leaders = new Map<string, PartitionLeader | undefined>()
 
   find(id: string): PartitionLeader | undefined {
+    if (!this.stores.has(id)) return undefined
+    if (!this.#leaders.has(id)) this.#leaders.set(id, this.#leaderOf(id))
+    return this.#leaders.get(id)
+  }
+
+  #leaderOf(id: string): PartitionLeader | undefined {
     const store = this.stores.get(id)
     return (
       store && {
@@ -35,7 +46,20 @@ class Stores {
         get: key => store.reader.get(key),
         range: request => {
           this.visited.push(id)
-          return readPage(store, request)
+          return readPage(store, { ...request, splice: request.splice && !this.unspliced.has(id) })
+        },
+        getMany: keys => {
+          this.batches.push(`get ${keys.length}`)
+          return keys.map((key, i) => (i === 1 ? 'skipped' : store.reader.get(key)))
+        },
+        writeMany: async commands => {
+          this.batches.push(`write ${commands.length}`)
+          if (this.stopped) throw this.stopped
+          const reasons = [new NotLeading('it was not begun'), new Interrupted('it may have been written')]
+          const value = { units: { table: 2, indexes: {} } }
+          return commands.map((_, i) =>
+            reasons[i] ? { status: 'rejected', reason: reasons[i] } : { status: 'fulfilled', value },
+          )
         },
         write: async () => {
           if (this.stopped) throw this.stopped
@@ -90,6 +114,14 @@ test('a page is the same for any number of partitions', async t => {
         pages.push(await makeRouter(record, keys).router.range(record, undefined, request, true))
       }
       t.deepEqual(pages[1], pages[0])
+      const record = table({ partitions: cut(4) })
+      const { router, leaders } = makeRouter(record, keys)
+      leaders.unspliced.add(record.partitions[keys.length % 4]!.id)
+      const page = await router.range(record, undefined, { ...request, splice: true }, true)
+      const { rows, bytes, cut: isCut } = pages[0]!
+      const json = Buffer.from(rows.map(({ json }) => json).join())
+      const spliced = { rows: isCut ? rows.slice(-1) : [], spliced: { json, count: rows.length }, bytes, cut: isCut }
+      t.deepEqual(page, page.spliced ? spliced : pages[0])
     },
   )
   await fc.assert(property, { numRuns: 60 })
@@ -119,6 +151,35 @@ test('a key is looked for in its own partition', async t => {
   const { router } = makeRouter(record, keys)
   for (const key of keys) t.is((await router.get(record, key, true))!.json, key.toString('hex'))
   t.is(await router.get(record, rowKey(7, 7), true), undefined)
+})
+
+test('a batch makes one call to each partition, unless a node is too old for that', async t => {
+  const record = table({ partitions: cut(2) })
+  const keys = [0, 5, 9, 2 ** 32 - 2].map(hash => rowKey(hash, 1))
+  const { router, leaders } = makeRouter(record, keys)
+  for (const lacksBatches of [false, true]) {
+    leaders.lacksBatches = lacksBatches
+    const images = await Promise.all(router.together(() => keys.map(key => router.get(record, key, true))))
+    t.deepEqual(
+      images.map(image => image!.json),
+      keys.map(key => key.toString('hex')),
+    )
+    t.deepEqual(leaders.batches, ['get 3', 'get 1'])
+  }
+})
+
+test('of the writes of a batch, only those that were not begun are repeated', async t => {
+  const record = table({ partitions: cut(1) })
+  const { router, leaders } = makeRouter(record)
+  const writeAll = async () => {
+    const write = (hash: number) => router.write(record, { kind: 'delete', key: rowKey(hash, 1), keyItem: {} })
+    const results = await Promise.allSettled(router.together(() => [1, 2, 3].map(write)))
+    return results.map(result => (result.status === 'fulfilled' ? result.value.units.table : result.reason.message))
+  }
+  t.deepEqual(await writeAll(), [1, 'it may have been written', 2])
+  leaders.stopped = new Interrupted('no answer')
+  t.deepEqual(await writeAll(), ['no answer', 'no answer', 'no answer'])
+  t.deepEqual([leaders.batches, leaders.written], [['write 3', 'write 3'], 1])
 })
 
 test('a request waits for a partition that has no leader just now', async t => {

@@ -9,9 +9,11 @@ import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
 import type { ReplicaReport, Store } from '../../state/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
 import {
+  batchImages,
   bytes,
   image,
   json,
+  list,
   neighbours,
   nothing,
   optional,
@@ -24,6 +26,10 @@ import { type Answering, type Codec, nodeMethod } from '../method.ts'
 
 export const replicaGet = nodeMethod('replica.get', bytes, optional(image), (there, partition, key) =>
   readerOf(there, partition).get(key),
+)
+
+export const replicaGetMany = nodeMethod('replica.getMany', list(bytes), batchImages, (there, partition, keys) =>
+  readerOf(there, partition).getMany(keys),
 )
 
 export const replicaRange = nodeMethod('replica.range', rangeRequest, page, (there, partition, request) =>

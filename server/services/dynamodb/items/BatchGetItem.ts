@@ -152,7 +152,8 @@ function partOf(call: Call, given: string, request: KeysAndAttributes, projectio
 
 async function readPart(call: Call, { table, request, keys }: Part): Promise<Outcome<Image | undefined>[]> {
   const consistent = request.ConsistentRead === true
-  const outcomes = await Promise.all(keys.map(key => attempt(call.database.items.get(table, key, consistent))))
+  const { items } = call.database
+  const outcomes = await Promise.all(items.together(() => keys.map(key => attempt(items.get(table, key, consistent)))))
   meterRetries(call, table, 'read', outcomes)
   return outcomes
 }

@@ -157,13 +157,9 @@ function bytesOf(command: WriteCommand): number {
 async function writeParts(call: Call, slices: Slices, parts: Part[]): Promise<Outcome<WriteOutcome>[][]> {
   const writes: Promise<Outcome<WriteOutcome>>[][] = []
   for (const { table, commands } of parts) {
-    writes.push(
-      await slices.map(
-        commands,
-        command => startWrite(call, table, command),
-        (_, i) => bytesOf(commands[i]!),
-      ),
-    )
+    const start = (slice: WriteCommand[]) =>
+      call.database.items.together(() => slice.map(command => startWrite(call, table, command)))
+    writes.push(await slices.inGroups(commands, bytesOf, start))
   }
   return Promise.all(parts.map((part, i) => finishPart(call, part, writes[i]!)))
 }

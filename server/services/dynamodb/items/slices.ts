@@ -30,4 +30,21 @@ export class Slices {
     }
     return results
   }
+
+  /** Works like `map`, with one step for all elements that make up a slice. */
+  async inGroups<T, R>(elements: T[], bytesOf: (element: T) => number, step: (group: T[]) => R[]): Promise<R[]> {
+    const groups = [{ members: [] as T[], bytes: 0 }]
+    for (const element of elements) {
+      if (groups.at(-1)!.bytes >= SLICE_BYTES) groups.push({ members: [], bytes: 0 })
+      groups.at(-1)!.members.push(element)
+      groups.at(-1)!.bytes += bytesOf(element)
+    }
+    return (
+      await this.map(
+        groups,
+        ({ members }) => step(members),
+        (_, i) => groups[i]!.bytes,
+      )
+    ).flat()
+  }
 }
