@@ -2,8 +2,7 @@
  * `npm run bench -- crowded` measures one process with many tables: its memory, threads and descriptors while all of them
  * are written, and the time of a restart. It needs Linux.
  *
- * The process runs as in a pod of 1 GiB: it is told that limit, and has the heap and the image's allocator settings of
- * such a pod. The limit is not enforced, so that a peak above it can be shown.
+ * The process runs as in a pod of 1 GiB. The limit is not enforced, so that a peak above it can be shown.
  */
 import { randomBytes } from 'node:crypto'
 import { readdirSync } from 'node:fs'
@@ -13,6 +12,7 @@ import { waitFor, waitForSuccess } from '../scripts/harness/wait.ts'
 import { launch } from '../scripts/process.ts'
 import { ask, Connection, encodeRequest, Refusal } from './client.ts'
 import { atLeast, checkoutOf, choose } from './options.ts'
+import { POD_ENVIRONMENT, POD_MIB } from './pod.ts'
 import { drop, freePort, makeFolder, readProc, unpin } from './process.ts'
 
 const { values } = parseArgs({
@@ -28,7 +28,6 @@ const { values } = parseArgs({
   },
 })
 
-const POD_MIB = 1024
 const RESTART_SECONDS = 10
 const ROUNDS = 4
 const ITEMS = 25
@@ -40,11 +39,8 @@ const main = resolve(await checkoutOf(values.checkout), 'bin/tavola.js')
 const port = await freePort()
 
 async function start(folder: string) {
-  const limit = `data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`
-  const node = [process.execPath, `--max-old-space-size=${POD_MIB / 2}`, '--max-semi-space-size=16', '--import', limit]
   const flags = ['--port', `${port}`, '--data-dir', folder, '--processes', '1', '--log-level', 'warn']
-  const env = { ...process.env, MALLOC_ARENA_MAX: '2', MALLOC_MMAP_THRESHOLD_: '131072' }
-  const server = launch([...node, main, ...flags], { env })
+  const server = launch([process.execPath, main, ...flags], { env: { ...process.env, ...POD_ENVIRONMENT } })
   const retries = () => !server.hasEnded()
   await waitForSuccess('the server answers', () => ask(port, 'ListTables', {}), { ...PATIENCE, retries })
   const warnings = () => (server.stdout() + server.stderr()).split('\n').filter(line => line.startsWith('{'))

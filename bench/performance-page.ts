@@ -15,11 +15,11 @@ const { values } = parseArgs({
   options: {
     parts: { type: 'string', default: 'cluster,process,uncached' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '3' },
-    items: { type: 'string', default: '20000' },
-    'uncached-items': { type: 'string', default: '300000' },
+    seconds: { type: 'string', default: '4' },
+    items: { type: 'string', default: '1000000' },
+    'uncached-items': { type: 'string', default: '800000' },
     /** The run is abandoned after this time. Finished parts are kept. */
-    minutes: { type: 'string', default: '9.8' },
+    minutes: { type: 'string', default: '40' },
     /** The checkout whose pages are written. */
     out: { type: 'string', default: fileURLToPath(new URL('..', import.meta.url)) },
   },

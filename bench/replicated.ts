@@ -131,6 +131,7 @@ function cluster(name: string, setup: string, checkout?: string): Contestant {
   const features = {
     hasTls: setup.includes('+tls'),
     hasStream: setup.includes('+stream'),
+    isPod: setup.includes('+pod'),
     isUnpublished: setup.includes('+unpublished'),
   }
   return { name, partitions, start: () => startCluster({ partitions, checkout, ...features }, dataset) }

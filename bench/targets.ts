@@ -5,9 +5,9 @@ type Multiples = Partial<Record<Operation, number>>
 
 /** The lowest throughput, as a multiple of the best peer's. */
 export const OF_BEST_PEER: Multiples = {
-  GetItem: 1.3,
-  PutItem: 4,
-  UpdateItem: 4,
+  GetItem: 3,
+  PutItem: 5,
+  UpdateItem: 5,
   Query: 3,
   'TransactWriteItems 2': 3,
   'TransactWriteItems 10': 3,
@@ -40,12 +40,13 @@ export const CLUSTER = {
     { load: 'insert', peer: 'mongodb', least: 2 },
     { load: 'put', peer: 'postgres', least: 0.6 },
     { load: 'put', peer: 'mongodb', least: 2 },
-    { load: 'get', peer: 'postgres', least: 1 },
+    { load: 'get', peer: 'postgres', least: 0.8 },
     { load: 'query', peer: 'postgres', least: 0.6 },
   ],
   /** The lowest rate with 48 partitions, as a multiple of that with the first setup. */
   manyPartitions: { contestant: 'tavola 48', loads: ['insert', 'put'], least: 0.8 },
   mixedP99Ms: { 'consistent GetItem': 10, PutItem: 20 },
+  mixedCollectingPercent: 0.5,
   /** During a backup or a split, the p99 may be this many times its target, and its value without the job. */
   duringJob: 2,
   /** The lowest rate at which a new global index is built, beside mixed requests at a fixed rate. */

@@ -9,6 +9,7 @@ import { Server } from '../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
 import { until } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
+import { POD_ENVIRONMENT } from '../pod.ts'
 import { drop, makeFolder } from '../process.ts'
 import { BATCH, type BenchTable, createTable } from '../workload.ts'
 import type { Contestant, Database, Job } from './contestant.ts'
@@ -16,7 +17,7 @@ import { type Dataset, HOT_ITEMS, hotStride, itemsOf, TABLE } from './dataset.ts
 import { generate, getItemBody } from './requests.ts'
 import { ASSIGNEE_INDEX, TICKET_TABLE, TICKETS, ticketText } from './tickets.ts'
 
-export type TavolaOptions = { name: string; checkout?: string; flags?: string[]; isCluster?: boolean }
+export type TavolaOptions = { name: string; checkout?: string; flags?: string[]; isCluster?: boolean; isPod?: boolean }
 
 type Processes = Pick<Database, 'pids' | 'stop'> & { port: number }
 type Items = Iterable<{ text: string }>
@@ -31,7 +32,7 @@ const CLUSTER_PORTS = 60
 /** The table is split if the limit is this share of its size. As at the default limit, it gets three children. */
 const SPLIT_SHARE = 0.9
 
-export function tavola({ name, checkout = CHECKOUT, flags = [], isCluster = false }: TavolaOptions): Contestant {
+export function tavola({ name, checkout = CHECKOUT, flags = [], isCluster = false, isPod }: TavolaOptions): Contestant {
   const main = resolve(checkout, 'bin/tavola.js')
   return {
     name: isCluster ? `${name}-cluster` : name,
@@ -42,6 +43,7 @@ export function tavola({ name, checkout = CHECKOUT, flags = [], isCluster = fals
       const backups = await makeFolder()
       const environment = {
         TAVOLA_BACKUP_STORE: pathToFileURL(backups).href,
+        ...(isPod && POD_ENVIRONMENT),
         ...(job === 'split' && { TAVOLA_SPLIT_BYTES: String(Math.round(dataset.items * dataset.bytes * SPLIT_SHARE)) }),
       }
       const { port, pids, stop } = isCluster

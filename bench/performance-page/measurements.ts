@@ -1,9 +1,10 @@
 /** The loads of the performance page, and the rounds in which the databases take turns. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Database, Request, Traffic } from '../disk/contestant.ts'
+import type { Request, Traffic } from '../disk/contestant.ts'
 import type { Dataset } from '../disk/dataset.ts'
 import { imageOf, provide } from '../disk/images.ts'
 import { POSTGRES } from '../disk/postgres.ts'
+import { compactedBytes, tableFilesIn } from '../disk/table-files.ts'
 import { tavola } from '../disk/tavola.ts'
 import { speedsOf, type Turn, takeTurn } from '../disk/turn.ts'
 import { buildEmulator } from '../disk/volume.ts'
@@ -11,21 +12,34 @@ import { now } from '../generator/sample.ts'
 import { drop, makeFolder } from '../process.ts'
 import { startPostgres } from '../replicated/postgres.ts'
 import { startCluster } from '../replicated/tavola.ts'
+import type { Running } from '../replicated/turn.ts'
 
+/** `seconds` is the length of a turn of reads. Turns with writes are longer; see `secondsOf`. */
 export type Plan = { dataset: Dataset; rounds: number; seconds: number; postgresVersion: string }
 export type Load = { name: string; traffic: Traffic }
 
-/** `reads` counts the device's reads per request. Only the emulated disk reports them. */
-export type Round = Pick<Turn, 'speeds'> & Partial<Pick<Turn, 'reads'>>
+/** The device's counts are per request. Only the emulated disk reports them. */
+export type Round = Pick<Turn, 'speeds'> & Partial<Pick<Turn, 'reads' | 'writtenKb'>>
 
-/** `rounds` has one list for each database, with Tavola's first. */
-export type Result = Load & { rounds: Round[][] }
+/** `rounds` has one list for each database, with Tavola's first. `compactedBytes` are those of one node in all rounds. */
+export type Result = Load & { rounds: Round[][]; compactedBytes?: number }
 
+type Measured = Pick<Running, 'offer' | 'tableFiles'>
+
+const TAVOLA = tavola({ name: 'tavola', isPod: true })
 const CONNECTIONS = 64
 const PARTITIONS = 3
 /** The checkpoints of one turn must not slow the next. */
 const SETTLE_MS = 500
 const DISK = { delayMs: 1, cacheMb: 64, warmup: 2, jobSeconds: 0 }
+
+const WARMUP_SECONDS = 4
+/** Writes need this much longer, so that their rounds include flushes and compactions. */
+export const WRITE_FACTOR = 3
+
+function secondsOf({ traffic: { mix } }: Load, { seconds }: Plan): number {
+  return mix.PutItem || mix['new PutItem'] ? WRITE_FACTOR * seconds : seconds
+}
 
 function saturating(name: string, request: Request): Load {
   return { name, traffic: { mix: { [request]: 100 }, connections: CONNECTIONS } }
@@ -49,35 +63,41 @@ function loadsWith(rates: number[]): Load[] {
 
 export async function measureCluster(plan: Plan): Promise<Result[]> {
   const peer = await startPostgres(plan.dataset)
-  const cluster = await startCluster({ partitions: PARTITIONS, hasTls: false, hasStream: false }, plan.dataset)
-  const results = await measureRunning([cluster, peer], loadsWith([500, 1000, 2000]), plan)
+  const setup = { partitions: PARTITIONS, hasTls: false, hasStream: false, isPod: true }
+  const cluster = await startCluster(setup, plan.dataset)
+  const results = await measureRunning([cluster, peer], loadsWith([500, 1000]), plan)
   await Promise.all([cluster.stop(), peer.stop()])
   return results
 }
 
 export async function measureProcess(plan: Plan): Promise<Result[]> {
   const folder = await makeFolder()
-  const server = await tavola({ name: 'tavola' }).start(folder, plan.dataset)
+  const server = await TAVOLA.start(folder, plan.dataset)
   await server.fill()
-  const results = await measureRunning([server], loadsWith([2000]), plan)
+  const results = await measureRunning([{ ...server, tableFiles: () => tableFilesIn(folder) }], loadsWith([2000]), plan)
   await server.stop()
   await drop(folder)
   return results
 }
 
 /** Every turn starts its database anew on the emulated disk, so nothing is cached. */
-export async function measureUncached({ dataset, rounds, seconds }: Plan): Promise<Result[]> {
+export async function measureUncached(plan: Plan): Promise<Result[]> {
+  const { dataset, rounds } = plan
   const folder = await makeFolder()
-  const settings = { ...DISK, seconds, emulator: buildEmulator(folder) }
-  const contestants = [tavola({ name: 'tavola' }), POSTGRES]
+  const emulator = buildEmulator(folder)
+  const contestants = [TAVOLA, POSTGRES]
   for (const contestant of contestants) await provide(imageOf(folder, contestant, dataset), contestant, dataset)
   const loads: Load[] = [
     { name: 'GetItem, 1 connection', traffic: { mix: { GetItem: 100 }, connections: 1 } },
-    saturating(`GetItem, ${CONNECTIONS} connections`, 'GetItem'),
+    saturating('GetItem', 'GetItem'),
+    saturating('Query of 20 items', 'Query'),
+    saturating('PutItem, overwrite', 'PutItem'),
+    saturating('PutItem, new item', 'new PutItem'),
   ]
   const results: Result[] = []
   for (const load of loads) {
     const row = { name: load.name, traffic: [load.traffic] }
+    const settings = { ...DISK, emulator, seconds: secondsOf(load, plan) }
     results.push(
       await alternate(load, contestants, rounds, contestant =>
         takeTurn(contestant, imageOf(folder, contestant, dataset), dataset, row, settings),
@@ -87,18 +107,25 @@ export async function measureUncached({ dataset, rounds, seconds }: Plan): Promi
   return results
 }
 
-async function measureRunning(databases: Pick<Database, 'offer'>[], loads: Load[], plan: Plan): Promise<Result[]> {
+async function measureRunning(databases: Measured[], loads: Load[], plan: Plan): Promise<Result[]> {
   const results: Result[] = []
   for (const load of loads) {
-    const turn = (database: Pick<Database, 'offer'>) => offerFor(database, load.traffic, plan.seconds)
     // An unmeasured turn compiles the code and fills the caches. A fixed rate repeats requests that have had one.
-    if (load.traffic.rate === undefined) for (const database of databases) await turn(database)
-    results.push(await alternate(load, databases, plan.rounds, turn))
+    if (load.traffic.rate === undefined)
+      for (const database of databases) await offerFor(database, load.traffic, WARMUP_SECONDS)
+    let compacted = 0
+    const result = await alternate(load, databases, plan.rounds, async database => {
+      const before = database.tableFiles?.()
+      const round = await offerFor(database, load.traffic, secondsOf(load, plan))
+      if (before) compacted += compactedBytes(before, database.tableFiles!())
+      return round
+    })
+    results.push({ ...result, compactedBytes: compacted })
   }
   return results
 }
 
-async function offerFor(database: Pick<Database, 'offer'>, traffic: Traffic, seconds: number): Promise<Round> {
+async function offerFor(database: Measured, traffic: Traffic, seconds: number): Promise<Round> {
   const stop = await database.offer(traffic)
   const begin = now()
   await sleep(seconds * 1000)

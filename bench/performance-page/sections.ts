@@ -3,8 +3,10 @@ import { cpus, totalmem } from 'node:os'
 import { barChart, chart, type Panel, type Spread } from '../chart.ts'
 import type { Request } from '../disk/contestant.ts'
 import type { Speed } from '../disk/turn.ts'
+import { POD_CACHE_MIB } from '../pod.ts'
+import { table } from '../report.ts'
 import { median } from '../statistics.ts'
-import type { Plan, Result, Round } from './measurements.ts'
+import { type Plan, type Result, type Round, WRITE_FACTOR } from './measurements.ts'
 import type { Section } from './pages.ts'
 
 type Measure = 'perSecond' | 'p50' | 'p99'
@@ -39,7 +41,7 @@ export function clusterSection(results: Result[], plan: Plan): Section {
 
 export function processSection(results: Result[], plan: Plan): Section {
   const rows = saturated(results).map(({ name, rounds }) => [name, cell(figuresOf(rounds[0]!, 'perSecond'))])
-  return { text: paragraphs(conditions(results, plan), table(['Load', 'Requests/s'], rows, 1), latencyTable(results)) }
+  return { text: paragraphs(conditions(results, plan), table(['Load', 'Requests/s'], rows), latencyTable(results)) }
 }
 
 export function uncachedSection(results: Result[], plan: Plan): Section {
@@ -49,10 +51,19 @@ export function uncachedSection(results: Result[], plan: Plan): Section {
       DATABASES[database]!,
       ...(['perSecond', 'p50', 'p99'] as const).map(measure => cell(figuresOf(own, measure))),
       cell(own.map(({ reads }) => reads ?? Number.NaN)),
+      cell(own.map(({ writtenKb }) => writtenKb ?? Number.NaN)),
     ]),
   )
-  const head = ['Load', 'Database', 'Requests/s', 'p50, ms', 'p99, ms', 'Disk reads per request']
-  return { text: paragraphs(conditions(results, plan), table(head, rows, 2)) }
+  const head = [
+    'Load',
+    'Database',
+    'Requests/s',
+    'p50, ms',
+    'p99, ms',
+    'Disk reads per request',
+    'KB written per request',
+  ]
+  return { text: paragraphs(conditions(results, plan), table(head, rows)) }
 }
 
 /** Returns the README's table, which has the medians of the cluster. */
@@ -61,7 +72,7 @@ export function headline(results: Result[]): string {
     name,
     ...rounds.map(own => rounded(median(figuresOf(own, 'perSecond')))),
   ])
-  return table(['Requests per second', 'Tavola cluster', 'PostgreSQL with two standbys'], rows, 1)
+  return table(['Requests per second', 'Tavola cluster', 'PostgreSQL with two standbys'], rows)
 }
 
 function saturated(results: Result[]): Result[] {
@@ -79,7 +90,7 @@ function comparisonTable(results: Result[]): string {
     const peer = figuresOf(rounds[1]!, 'perSecond')
     return [name, cell(own), cell(peer), cell(own.map((rate, round) => rate / peer[round]!))]
   })
-  return table(['Load', 'Tavola, requests/s', 'PostgreSQL, requests/s', 'Ratio'], rows, 1)
+  return table(['Load', 'Tavola, requests/s', 'PostgreSQL, requests/s', 'Ratio'], rows)
 }
 
 function latencyTable(results: Result[]): string {
@@ -90,7 +101,7 @@ function latencyTable(results: Result[]): string {
       ...MIXED.flatMap(([, request]) => [cell(figuresOf(own, 'p50', request)), cell(figuresOf(own, 'p99', request))]),
     ]),
   )
-  return table(['Arrival rate', 'Database', ...MIXED.flatMap(([op]) => [`${op} p50, ms`, `${op} p99, ms`])], rows, 2)
+  return table(['Arrival rate', 'Database', ...MIXED.flatMap(([op]) => [`${op} p50, ms`, `${op} p99, ms`])], rows)
 }
 
 function latencyPanel(title: string, request: Request, results: Result[]): Panel {
@@ -111,9 +122,14 @@ function conditions(results: Result[], { dataset, rounds, seconds, postgresVersi
   const date = new Date().toISOString().slice(0, 10)
   const machine = `${cpus().length} cores (${cpus()[0]?.model.trim()}) and ${Math.round(totalmem() / 2 ** 30)} GiB of memory`
   const peer = results[0]!.rounds.length > 1 ? ` and PostgreSQL ${postgresVersion}` : ''
+  const compacted = results.reduce((sum, { compactedBytes = 0 }) => sum + compactedBytes, 0)
   return [
     `Measured on ${date} on ${machine}, with Node ${process.versions.node}${peer}.`,
-    `The table has ${rounded(dataset.items)} items. Each load ran for ${rounds} rounds of ${seconds} seconds.`,
+    `The table has ${rounded(dataset.items)} items, and each Tavola process caches ${POD_CACHE_MIB} MiB.`,
+    `Each load ran for ${rounds} rounds of ${seconds} seconds, or of ${WRITE_FACTOR * seconds} if it writes.`,
+    ...(compacted > 0
+      ? [`During those, compactions rewrote at least ${rounded(compacted / 1e6)} MB of one copy.`]
+      : []),
     failures(results),
   ].join('\n')
 }
@@ -149,12 +165,6 @@ function cell(figures: number[]): string {
 /** More digits would only show noise. */
 function rounded(figure: number): string {
   return figure.toLocaleString('en', { maximumSignificantDigits: 2 })
-}
-
-/** The first `labels` columns are text, and the others are figures. */
-function table(head: string[], rows: string[][], labels: number): string {
-  const rule = head.map((_, column) => (column < labels ? '---' : '---:'))
-  return [head, rule, ...rows].map(cells => `| ${cells.join(' | ')} |`).join('\n')
 }
 
 function paragraphs(...texts: string[]): string {

@@ -20,10 +20,11 @@ export function ratesTable(results: Result[]): string {
     const rates = ratesOf(result)
     const ratio = own && own !== result ? figure(medianRatio(ratesOf(own), rates)) : ''
     const row = [result.load, result.contestant, figure(median(rates)), rates.map(figure).join(' '), ratio]
-    return [...row, ...cpuColumns(result), [...errorsOf(result), ...jobNotes(result), ...itemNotes(result)].join(', ')]
+    const notes = [...errorsOf(result), ...jobNotes(result), ...itemNotes(result)].join(', ')
+    return [...row, ...cpuColumns(result), figure(collectingPercent(result)), notes]
   })
   const head = ['load', 'contestant', 'requests/s', 'rounds', `${OWN} / this`, 'server CPU µs', 'CPU µs by role']
-  return table([...head, 'errors and notes'], lines)
+  return table([...head, 'GC %', 'errors and notes'], lines)
 }
 
 export function latencyTable(results: Result[]): string {
@@ -67,6 +68,12 @@ export function verdictsOf(results: Result[]): Verdict[] {
       verdicts.push(verdict(own, `${request} p99 at most ${duringJob} times that of mixed`, ratio, ratio <= duringJob))
     }
 
+  if (mixed?.turns[0]?.collecting !== undefined) {
+    const percent = collectingPercent(mixed)
+    const most = CLUSTER.mixedCollectingPercent
+    verdicts.push(verdict(mixed, `garbage collection under ${most} % of a thread's time`, percent, percent < most))
+  }
+
   const index = find(results, 'index', OWN)
   if (index) {
     const least = CLUSTER.index.itemsPerSecond
@@ -74,6 +81,10 @@ export function verdictsOf(results: Result[]): Verdict[] {
     verdicts.push(verdict(index, `at least ${least} items per second`, rate, rate >= least))
   }
   return verdicts
+}
+
+function collectingPercent({ turns }: Result): number {
+  return median(turns.map(({ collecting = Number.NaN }) => 100 * collecting))
 }
 
 function itemNotes({ turns }: Result): string[] {

@@ -6,9 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
+import { Metrics } from '../../scripts/harness/metrics.ts'
 import type { Dataset } from '../disk/dataset.ts'
 import { generate } from '../disk/requests.ts'
+import { tableFilesIn } from '../disk/table-files.ts'
 import { beginBackup, CREDENTIALS, fill, fillTickets } from '../disk/tavola.ts'
+import { POD_ENVIRONMENT } from '../pod.ts'
 import { drop, makeFolder } from '../process.ts'
 import { issue } from './certificate.ts'
 import { beginIndex, countIndexed } from './new-index.ts'
@@ -21,6 +24,8 @@ export type Setup = {
   hasTls: boolean
   hasStream: boolean
   isUnpublished?: boolean
+  /** The processes have the caches of a pod of 1 GiB, instead of those that the machine's memory gives them. */
+  isPod?: boolean
   checkout?: string
 }
 
@@ -29,10 +34,12 @@ const START_MS = 180_000
 const SHOWN_WARNINGS = 3
 
 export async function startCluster(setup: Setup, dataset: Dataset): Promise<Running> {
-  const { partitions, hasTls, hasStream, isUnpublished, checkout } = setup
+  const { partitions, hasTls, hasStream, isUnpublished, isPod, checkout } = setup
   const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
   const key = join(folder, 'key')
   await writeFile(key, randomBytes(32).toString('base64'))
+  const [tokenFile, token] = [join(folder, 'metrics-token'), randomBytes(16).toString('hex')]
+  await writeFile(tokenFile, token)
   const tls = hasTls ? issue(folder) : undefined
   const environment = {
     TAVOLA_CREDENTIALS: CREDENTIALS,
@@ -40,6 +47,8 @@ export async function startCluster(setup: Setup, dataset: Dataset): Promise<Runn
     TAVOLA_BACKUP_STORE: pathToFileURL(join(folder, 'backups')).href,
     // A long turn would otherwise change the number of partitions.
     TAVOLA_SPLIT_RATE: '0',
+    TAVOLA_METRICS_TOKEN_FILE: tokenFile,
+    ...(isPod && POD_ENVIRONMENT),
     ...(isUnpublished && { TAVOLA_CHANGES_NATS: `nats://127.0.0.1:${port + PORTS - 1}` }),
     ...(tls && { TAVOLA_HTTPS_CERT: tls.certificate, TAVOLA_HTTPS_KEY: tls.key, TAVOLA_HTTPS_PORT: String(port + 1) }),
   }
@@ -55,6 +64,9 @@ export async function startCluster(setup: Setup, dataset: Dataset): Promise<Runn
     nats: cluster.nats!.urls,
     offer: async traffic => sleep(1000, await generate(target, traffic)),
     roles: () => Object.fromEntries(roles.map(([role, processes]) => [role, processes.map(({ pid }) => pid!)])),
+    collectionSeconds: () =>
+      Promise.all([...cluster.statusEndpoints, ...cluster.endpoints].map(url => collectionSecondsOf(url, token))),
+    tableFiles: () => tableFilesIn(join(folder, cluster.storage[0]!.name)),
     fillTickets: () => fillTickets(port),
     jobs: {
       backup: () => beginBackup(port),
@@ -69,6 +81,15 @@ export async function startCluster(setup: Setup, dataset: Dataset): Promise<Runn
       await drop(folder)
     },
   }
+}
+
+async function collectionSecondsOf(endpoint: string, token: string): Promise<number> {
+  const response = await fetch(`${endpoint}/metrics`, { headers: { authorization: `Bearer ${token}` } })
+  if (!response.ok) throw new Error(`${endpoint}/metrics returned ${response.status}`)
+  const sums = new Metrics(await response.text()).samples.filter(
+    ({ name }) => name === 'nodejs_gc_duration_seconds_sum',
+  )
+  return sums.reduce((sum, { value }) => sum + value, 0)
 }
 
 /** Prints the last warnings and errors of each Tavola process, which may explain a figure. */

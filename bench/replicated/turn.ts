@@ -1,6 +1,7 @@
 /** Measures one load on one running database. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Database, Job as DiskJob, Traffic } from '../disk/contestant.ts'
+import type { TableFiles } from '../disk/table-files.ts'
 import { type Turn as DiskTurn, speedsOf, watch } from '../disk/turn.ts'
 import { cpuOf } from '../disk/usage.ts'
 import { now } from '../generator/sample.ts'
@@ -8,6 +9,8 @@ import { now } from '../generator/sample.ts'
 export type Competitor = Pick<Database, 'offer'> & {
   /** Returns the process ids by role. Their descendants count too. */
   roles(): Record<string, number[]>
+  /** Returns the time that garbage collections have taken from each request thread. */
+  collectionSeconds?(): Promise<number[]>
 }
 
 export type Job = DiskJob | 'index'
@@ -20,13 +23,19 @@ export type Running = Competitor &
   Pick<Database, 'fillTickets' | 'stop'> & {
     jobs?: Partial<Record<Job, BeginJob>>
     indexedItems?(): Promise<number>
+    tableFiles?(): TableFiles
     nats?: string[]
   }
 
 export type ByRole = Record<string, number>
 
 /** `cpu` is in microseconds per successful request. Without requests, it is per millisecond. A finished `index` has `itemsPerSecond`. */
-export type Turn = Pick<DiskTurn, 'speeds' | 'seconds' | 'isJobFinished'> & { cpu: ByRole; itemsPerSecond?: number }
+export type Turn = Pick<DiskTurn, 'speeds' | 'seconds' | 'isJobFinished'> & {
+  cpu: ByRole
+  itemsPerSecond?: number
+  /** The largest share of its time for which garbage collections stopped a request thread. */
+  collecting?: number
+}
 
 export type Lengths = { warmup: number; seconds: number; jobSeconds: number }
 
@@ -39,6 +48,7 @@ export async function turn(competitor: Competitor, traffic: Traffic, lengths: Le
   const isIdle = traffic.connections === 0
   const stop = isIdle ? async () => [] : await competitor.offer(traffic)
   await sleep((lengths.warmup - 1) * 1000)
+  const collectedBefore = await competitor.collectionSeconds?.()
   const first = readCpu(competitor)
   await sleep(MARGIN_MS)
   const begin = now()
@@ -46,6 +56,7 @@ export async function turn(competitor: Competitor, traffic: Traffic, lengths: Le
   const end = now()
   await sleep(MARGIN_MS)
   const last = readCpu(competitor)
+  const collected = (await competitor.collectionSeconds?.())?.map((seconds, i) => seconds - collectedBefore![i]!)
   const samples = await stop()
   await sleep(SETTLE_MS)
 
@@ -53,7 +64,8 @@ export async function turn(competitor: Competitor, traffic: Traffic, lengths: Le
   const divisor = isIdle ? last.at - first.at : answered.length
   const cpu = Object.entries(last.cpu).map(([role, used]) => [role, (used - first.cpu[role]!) / divisor])
   const seconds = (end - begin) / 1000
-  return { speeds: speedsOf(samples, begin, end), cpu: Object.fromEntries(cpu), seconds, isJobFinished }
+  const collecting = collected && (1000 * Math.max(...collected)) / (last.at - first.at)
+  return { speeds: speedsOf(samples, begin, end), cpu: Object.fromEntries(cpu), collecting, seconds, isJobFinished }
 }
 
 /** All servers descend from this process. The rest of its tree generates the load. */

@@ -21,7 +21,10 @@ test('a row has medians, ranges, and ratios within each round, and failures are 
   const peer = [roundOf(10_000), roundOf(6000), roundOf(5000)]
   const result: Result = { name: 'Put', traffic: { mix: { PutItem: 100 }, connections: 1 }, rounds: [own, peer] }
   const { text } = clusterSection([result], PLAN)
-  t.true(text.includes('| Put | 2,000 (1,000–3,000) | 6,000 (5,000–10,000) | 0.4 (0.1–0.5) |'), text)
+  t.true(
+    text.replaceAll(/ +/g, ' ').includes('| Put | 2,000 (1,000–3,000) | 6,000 (5,000–10,000) | 0.4 (0.1–0.5) |'),
+    text,
+  )
   t.true(text.includes('Tavola failed 7 requests of the load "Put".'), text)
 })
 
