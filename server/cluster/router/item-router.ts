@@ -3,6 +3,7 @@
 import { type Clock, sleep } from '../../base/clock.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { service } from '../../data/model/errors.ts'
+import { slicesBetween } from '../../data/model/slices.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import { LOADING, type Neighbour, nearestOf, type SearchRequest } from '../../engine/partition/vector-search.ts'
@@ -96,7 +97,7 @@ export class ItemRouter implements Items {
     return this.#routes.retryAfterSplit(table, async current => {
       const globalIndex = indexOf(current, index.id) ?? index
       await this.#indexCaughtUp(current, index.id)
-      const touched = globalIndex.partitions.filter(({ from, to }) => from < hashes.to && hashes.from < to)
+      const touched = slicesBetween(globalIndex.partitions, hashes.from, hashes.to - 1)
       const parts = await Promise.all(touched.map(({ id }) => this.#searchPartition(id, current, globalIndex, request)))
       return nearestOf(parts, request.topK)
     })
@@ -148,7 +149,7 @@ function slicesOf(slices: PartitionSlice[], { from, to, after, reverse }: RangeP
   if (slices.length === 1) return [...slices]
   const first = hashBound(after && !reverse ? after : from, 0)
   const last = hashBound(after && reverse ? after : to, LAST_HASH)
-  return slices.filter(slice => slice.from <= last && slice.to > first)
+  return slicesBetween(slices, first, last)
 }
 
 /** Returns the hash at the start of a range bound, or `fallback` if the bound is shorter than a hash. */
