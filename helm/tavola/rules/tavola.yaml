@@ -274,7 +274,7 @@ groups:
         annotations:
           problem: NodeDraining
           summary: A storage node has been draining for hours.
-          action: Run `tavola status` to see the progress. Raise `--copy-rate` if it is slow. If no node can take the
+          action: Run `tavola status` to see the progress. Raise `--copy-rate` if it is set. If no node can take the
             replicas, add one or run `tavola undrain NODE`.
       - alert: TavolaHomeZoneEmpty
         expr: max(tavola_problems{reason="HomeZoneEmpty"}) > 0

@@ -2,6 +2,7 @@
 
 import type { DigestAnswer, DigestQuestion, Finding } from '../../engine/replica/digest.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
+import type { CopyRequest } from '../../engine/replica/node-client.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
@@ -37,7 +38,7 @@ export interface StorageNode {
   standings(partitions: string[]): Map<string, ReplicaProgress>
   report(): ReplicaReport[]
   ends(since: number): EndsAnswer
-  snapshot(partition: string, format: number): AsyncIterable<Uint8Array>
+  snapshot(partition: string, format: number, request?: CopyRequest): AsyncIterable<Uint8Array>
   /** See Replica's `chainAt`. */
   chain(partition: string, position: Position): string | undefined
   digest(partition: string, request: DigestQuestion): Promise<DigestAnswer>

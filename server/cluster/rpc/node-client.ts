@@ -1,9 +1,10 @@
 /** Proxies for the calls that go to a storage node rather than to a partition's leader. */
 
 import { NotLeading } from '../../engine/replica/errors.ts'
-import type { NodeClient } from '../../engine/replica/node-client.ts'
+import type { CopyRequest, NodeClient } from '../../engine/replica/node-client.ts'
 import { FORMAT } from '../../engine/store/format.ts'
 import { DETACHED_CALLS, type Detached, type DetachedStores } from '../state/detached-stores.ts'
+import { isKnownTo } from '../state/protocol.ts'
 import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
@@ -30,7 +31,7 @@ export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeC
     client.ask(known(node, addressOf(node)), method, partition, request)
   return {
     standings: (node, partitions) => ask(node, standings, '', partitions),
-    snapshot: (node, partition) => receive(client, known(node, addressOf(node)), partition),
+    snapshot: (node, partition, request = {}) => receive(client, known(node, addressOf(node)), partition, request),
     chain: (node, partition, position) => ask(node, chain, partition, position),
     digest: (node, partition, request) => ask(node, digest, partition, request),
     distrust: (node, partition, finding) => ask(node, distrust, partition, finding),
@@ -42,6 +43,10 @@ export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeC
 export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
+    async space(record) {
+      if (!isKnownTo(record, 'shared jobs')) return undefined
+      return (await remoteDetachedStores(client, record.node, () => record.address).measure({})).space
+    },
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),
   }
 }
@@ -58,8 +63,13 @@ function known(node: string, address: string | undefined): string {
   return address
 }
 
-async function* receive(client: RpcCaller, address: string, partition: string): AsyncIterable<Uint8Array> {
-  const sending = await client.ask(address, snapshotOpen, partition, FORMAT)
+async function* receive(
+  client: RpcCaller,
+  address: string,
+  partition: string,
+  request: CopyRequest,
+): AsyncIterable<Uint8Array> {
+  const sending = await client.ask(address, snapshotOpen, partition, { format: FORMAT, request })
   try {
     while (true) {
       const chunk = await client.ask(address, snapshotNext, partition, sending)

@@ -78,6 +78,10 @@ export type Move = {
   joining?: string
   /** The node that is removed from `replicas` as soon as enough others are healthy. */
   leaving?: string
+  /** The replica that should send the copy. Versions up to 0.4 ignore it. */
+  source?: string
+  /** The time since which the copy has failed without progress, in epoch milliseconds. */
+  failingSince?: number
   why: MoveReason
   /** The start of the move in epoch milliseconds. */
   since: number

@@ -6,6 +6,7 @@ import type { TaskReport } from '../../base/scheduler/progress.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { EncryptionProgress } from '../../ports/encryption/records.ts'
 import type { Position } from '../../ports/log/log.ts'
+import type { NodeSpace } from './detached-stores.ts'
 import type { NodeRecord } from './records.ts'
 
 const ANSWER_MS = 2000
@@ -25,6 +26,8 @@ export type ReplicaReport = {
   bytes: number
   /** The bytes received so far while another replica's store is copied. */
   received?: number
+  /** A copy is running, and no attempt at it has failed without adding a file. */
+  isCopyAdvancing?: boolean
   /** The free bytes on the node's disk. It is undefined in memory mode. */
   room?: number
   /** The recent share of the time in which the request thread of the replica's process has worked. */
@@ -33,6 +36,8 @@ export type ReplicaReport = {
   lacksHardLinks?: boolean
   /** The files have rows that are being deleted, as after a split. `bytes` includes those that are shared. */
   hasDeadRows?: boolean
+  /** The size of the items that remain after that. */
+  keptBytes?: number
   /** The age of the oldest unpublished change. Only leaders that publish changes report it. */
   publishLagMs?: number
   reason?: string
@@ -61,6 +66,8 @@ export type Store = 'metadata' | 'log'
 export interface Reporters {
   /** Returns the reports of all replicas on the node. It rejects if the node cannot be reached. */
   report(node: NodeRecord): Promise<ReplicaReport[]>
+  /** Returns the space of the node's volume, even if it has no replica. It is undefined if the node cannot tell. */
+  space?(node: NodeRecord): Promise<NodeSpace | undefined>
   /** Returns the node's view of the service behind a store, or null if there is none or the node cannot tell. */
   quorum?(node: NodeRecord, store: Store): Promise<Quorum | null>
 }
@@ -78,14 +85,33 @@ export async function askForReports(reporters: Reporters, nodes: Iterable<NodeRe
   return reports
 }
 
+/** Returns the space by node. Nodes that did not answer are missing. */
+export async function askForSpaces(
+  reporters: Reporters,
+  nodes: Iterable<NodeRecord>,
+  clock: Clock,
+): Promise<Map<string, NodeSpace>> {
+  const spaces = new Map<string, NodeSpace>()
+  const ask = async (node: NodeRecord) => {
+    const space = reporters.space && (await withTimeout(clock, ANSWER_MS, reporters.space(node)))
+    if (space) spaces.set(node.node, space)
+  }
+  await Promise.allSettled([...nodes].map(ask))
+  return spaces
+}
+
 /** A replica that is at most this many entries behind counts as caught up. */
 export const SMALL_LAG = 1000
 
 /** Returns the leader's applied position or, without a leader, the highest position that any replica knows. */
 export function reached(reports: Reports, partition: string, holders: string[]): Position {
-  const told = holders.flatMap(node => reports.get(node)?.get(partition) ?? [])
-  const leader = told.find(({ state }) => state === 'leading')
-  return leader ? leader.applied : Math.max(0, ...told.map(({ applied, end }) => Math.max(applied, end)))
+  let end = 0
+  for (const node of holders) {
+    const report = reports.get(node)?.get(partition)
+    if (report?.state === 'leading') return report.applied
+    if (report) end = Math.max(end, report.applied, report.end)
+  }
+  return end
 }
 
 /** Tells whether the replica serves and has caught up with `end`, the result of `reached`. */

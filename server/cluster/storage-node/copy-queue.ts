@@ -1,32 +1,40 @@
-/** Limits the number and rate of store copies to this node, so that copies finish early and requests are not starved. */
+/**
+ * Limits the number of store copies to this node, so that each finishes early. The sender and the receiver both ask their
+ * scheduler for each megabyte, so a copy is as fast as their requests allow.
+ */
 
 import pLimit from 'p-limit'
 import type { Clock } from '../../base/clock.ts'
 import { Pacer } from '../../base/pacer.ts'
+import type { JobKind } from '../../base/scheduler/job.ts'
+import { FULL_PAGE } from '../../base/scheduler/policy.ts'
+import type { Scheduler } from '../../base/scheduler/scheduler.ts'
 import { abortable, pause } from '../../base/signal.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Position } from '../../ports/log/log.ts'
+import type { PartitionStores } from './partition-stores.ts'
+import { heldFiles, type Pace } from './snapshot-transfer.ts'
 
-/** The default rate in bytes per second. */
-export const COPY_RATE = 64 * 1024 * 1024
-
+const COPY: JobKind = { name: 'copy', priority: 'high' }
 const AT_ONCE = 2
+/** The log is kept for a copy, so any copy becomes urgent after this time. */
+const PATIENCE_MS = 300_000
 /** Shorter waits add up, because timers are not more precise. */
 const MIN_PAUSE_MS = 1
 
+export type CopyQueueDeps = { nodeClient: NodeClient; clock: Clock; scheduler: Scheduler; stores: PartitionStores }
+
 export class CopyQueue {
-  readonly #nodeClient: NodeClient
-  readonly #clock: Clock
+  readonly #deps: CopyQueueDeps
   readonly #pacer: Pacer
   /** The result of `needed`, by partition. */
   readonly #needed = new Map<string, Position>()
   readonly #slots = pLimit(AT_ONCE)
 
-  /** `rate` is in bytes per second for all copies together. */
-  constructor(nodeClient: NodeClient, clock: Clock, rate: number) {
-    this.#nodeClient = nodeClient
-    this.#clock = clock
-    this.#pacer = new Pacer(clock, rate)
+  /** `rate` is an upper limit in bytes per second, for all received copies together. */
+  constructor(deps: CopyQueueDeps, rate = Number.POSITIVE_INFINITY) {
+    this.#deps = deps
+    this.#pacer = new Pacer(deps.clock, rate)
   }
 
   /** Returns the position after which a running copy will need the log. */
@@ -45,11 +53,39 @@ export class CopyQueue {
     return abortable(signal, entered.promise).then(work).finally(left.resolve)
   }
 
-  /** Streams the partition's store from `node`. Call `end` when the copy is open or has failed. */
-  async *from(node: string, partition: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
-    const there = await abortable(signal, this.#nodeClient.standings(node, [partition]))
+  /** Streams what this node lacks of the partition's store from `node`. Call `end` when the copy is open or has failed. */
+  async *from(node: string, partition: string, signal: AbortSignal, isUrgent = true): AsyncIterable<Uint8Array> {
+    const { nodeClient, stores } = this.#deps
+    const pace = this.paceOf(partition, isUrgent, signal)
+    const there = await abortable(signal, nodeClient.standings(node, [partition]))
     this.#needed.set(partition, there.get(partition)?.applied ?? 0)
-    yield* this.#paced(this.#nodeClient.snapshot(node, partition), signal)
+    const held = await heldFiles(partition, stores, pace).catch(async error => {
+      // Unreadable files must not fail every later attempt too.
+      if (!signal.aborted) await stores.deletePartial(partition)
+      throw error
+    })
+    stores.partialState(partition).source = node
+    yield* pace(this.#limited(nodeClient.snapshot(node, partition, { held, isUrgent }), signal))
+  }
+
+  /** Returns the pace of one copy, on either side. Errors of its streams: the signal's reason. */
+  paceOf(partition: string, isUrgent: boolean, signal?: AbortSignal): Pace {
+    const { scheduler, clock } = this.#deps
+    const urgentAt = clock.monotonic() + (isUrgent ? 0 : PATIENCE_MS)
+    const task = { partition, isUrgent: () => clock.monotonic() >= urgentAt }
+    let unpaid = 0
+    return async function* (chunks) {
+      for await (const chunk of chunks) {
+        yield chunk
+        unpaid += chunk.length
+        if (unpaid < FULL_PAGE.maxBytes) continue
+        const result = { more: false, bytes: unpaid }
+        unpaid = 0
+        // The step is only the permission to continue. The scheduler measures the whole thread, so it sees the cost.
+        await scheduler.run(COPY, { ...task, step: async () => result })
+        signal?.throwIfAborted()
+      }
+    }
   }
 
   /** Stops holding the log for the partition's copy. */
@@ -58,7 +94,7 @@ export class CopyQueue {
   }
 
   /** Errors: those of `chunks`; the signal's reason. */
-  async *#paced(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  async *#limited(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const source = chunks[Symbol.asyncIterator]()
     try {
       while (true) {
@@ -66,7 +102,7 @@ export class CopyQueue {
         if (done) return
         yield chunk
         const waitMs = this.#pacer.charge(chunk.length)
-        if (waitMs > MIN_PAUSE_MS) await pause(this.#clock, waitMs, signal)
+        if (waitMs > MIN_PAUSE_MS) await pause(this.#deps.clock, waitMs, signal)
       }
     } finally {
       // This is not awaited, because it waits for the pending chunk.

@@ -10,6 +10,7 @@ import { abortedWhen } from '../../base/signal.ts'
 import { Differing, type DigestAnswer, type DigestQuestion, type Finding } from '../../engine/replica/digest.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
+import type { CopyRequest } from '../../engine/replica/node-client.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import { isUnreadable } from '../../engine/store/failure.ts'
@@ -25,7 +26,7 @@ import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import { Assignments } from './assignments.ts'
 import { Conversion, NotConverted } from './conversion.ts'
-import { COPY_RATE, CopyQueue } from './copy-queue.ts'
+import { CopyQueue } from './copy-queue.ts'
 import type { FailedPartition, HostedDeps } from './deps.ts'
 import { DetachedHost, type DetachedHostDeps } from './detached-host.ts'
 import { DiskHealth } from './disk-health.ts'
@@ -126,7 +127,7 @@ export class PartitionHost {
     logSpace,
     grace = GRACE,
     idleLimits,
-    copyRate = COPY_RATE,
+    copyRate,
     scrubbing = NO_SCRUBBING,
     maxFormat = FORMAT,
     formats,
@@ -145,7 +146,8 @@ export class PartitionHost {
         for (const hosted of this.#hosted) hosted.trigger()
       },
     })
-    const copies = new CopyQueue(nodeClient, clock, copyRate)
+    this.scheduler = new Scheduler(deps)
+    const copies = new CopyQueue({ nodeClient, clock, stores, scheduler: this.scheduler }, copyRate)
     const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
     this.conversion = new Conversion({ ...deps, stores })
     // No other node ever reads a partition that is in memory.
@@ -159,7 +161,6 @@ export class PartitionHost {
     this.#idleStores = folder === undefined ? undefined : idleStores
     this.#ends = new EndJournal(clock)
     this.#load = new ThreadLoad(clock)
-    this.scheduler = new Scheduler(deps)
     const own = {
       scheduler: this.scheduler,
       maxFormat,
@@ -324,22 +325,23 @@ export class PartitionHost {
   }
 
   /** Answers `NodeClient.snapshot` for a node that reads up to `format`. */
-  snapshot(partition: string, format: number): AsyncIterable<Uint8Array> {
+  snapshot(partition: string, format: number, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
     if (format < ROCKSDB_FORMAT)
       throw new Error(
         `${this.#deps.node} has converted its stores, so a node must run version 0.4 or later to copy them`,
       )
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
-    return this.#send(this.#hosted.get(partition)!, replica)
+    return this.#send(this.#hosted.get(partition)!, replica, request)
   }
 
-  async *#send(hosted: HostedPartition, replica: Replica): AsyncIterable<Uint8Array> {
+  async *#send(hosted: HostedPartition, replica: Replica, request: CopyRequest): AsyncIterable<Uint8Array> {
     hosted.outgoingCopies += 1
     try {
       // The leader learns here that the receiver will need the log after the copy.
       if (replica.leader) await this.#deps.followers.ask(hosted.id)
-      yield* sendSnapshot(replica, this.#deps.stores)
+      const { stores, copies } = this.#deps
+      yield* sendSnapshot(replica, stores, request, copies.paceOf(hosted.id, request.isUrgent ?? true))
     } finally {
       hosted.outgoingCopies -= 1
     }

@@ -10,6 +10,7 @@ import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { LogLost } from '../../ports/log/log.ts'
 import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
+import { SMALL_LAG } from '../state/replica-reports.ts'
 import type { Conversion } from './conversion.ts'
 import type { CopyQueue } from './copy-queue.ts'
 import type { FollowerProgress } from './follower-progress.ts'
@@ -75,7 +76,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   if (!replicas.includes(node)) await join(record, deps, signal)
   else if ((await stores.isMissing(id)) && (await logs.open(logOf(record), 0)).end() === 0) {
     if (isAlone) throw missing(path)
-    await copy(id, replicas, deps, signal)
+    await copy(record, deps, signal)
   }
   const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
   const options = {
@@ -97,10 +98,14 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   }
   const replica = await open().catch(async error => {
     if (!(error instanceof Behind) || isAlone) throw error
-    await copy(id, replicas, deps, signal)
+    await copy(record, deps, signal)
     return open()
   })
-  await stores.mark(id, replica.space.bytes).catch(async error => {
+  const settle = async () => {
+    await stores.deletePartial(id)
+    await stores.mark(id, replica.space.bytes)
+  }
+  await settle().catch(async error => {
     // The retry opens the store again and would find it in use.
     await replica.close('its store could not be marked as made')
     throw error
@@ -110,17 +115,17 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
 
 /** INV-G4: the log of a split's child lacks the inherited rows, so its store is never created empty. */
 async function inherit(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
-  const { id, replicas, schema } = record
+  const { id, schema } = record
   const { stores, forks, logs } = deps
   if (!(await forks.inherit(record))) {
     const isAlone = holdersOf(record).length === 1
     // The controller gives up a split whose children get no store.
-    if (schema?.filling && (isAlone || !(await sourceOf(id, replicas, deps)))) throw new AwaitsClone()
+    if (schema?.filling && (isAlone || !(await sourceOf(record, deps)))) throw new AwaitsClone()
     await stores.begin(id)
     // This reports a lost log, which a recovery must know of.
     await logs.open(logOf(record), 0)
     if (isAlone) throw missing(stores.path(id))
-    await copy(id, replicas, deps, signal)
+    await copy(record, deps, signal)
   }
   forks.forget(id)
 }
@@ -132,50 +137,55 @@ async function takeBuilt(
   deps: OpenReplicaDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const { id, replicas } = record
+  const { id } = record
   const { stores, logs } = deps
   const built = stores.detached(id, attempt, 'built')
   await stores.begin(id)
   if (await stores.fileSystem.exists(built)) return stores.install(built, stores.path(id))
   // This also reports a lost log, which a recovery must know of.
   const isNew = (await logs.open(logOf(record), 0)).end() === 0 && !(await stores.isMissing(id))
-  if (isNew && !(await sourceOf(id, replicas, deps))) throw new AwaitsClone()
+  if (isNew && !(await sourceOf(record, deps))) throw new AwaitsClone()
   if (holdersOf(record).length === 1) throw missing(stores.path(id))
-  await copy(id, replicas, deps, signal, (await stores.isMissing(id)) ? 'warn' : 'info')
+  await copy(record, deps, signal, (await stores.isMissing(id)) ? 'warn' : 'info')
 }
 
 function missing(path: string): FatalError {
   return new FatalError(`The store ${path} is missing. Restore the data folder from a backup.`)
 }
 
-async function sourceOf(partition: string, replicas: string[], deps: OpenReplicaDeps): Promise<string | undefined> {
-  return (await standingsOf(partition, replicas, deps)).find(({ isStopped }) => !isStopped)?.node
+/**
+ * Chooses the replica to copy: the one that has sent a part already, the one that the move names, or the furthest. A
+ * replica that is a little behind is as good as the furthest, because the log has the rest.
+ */
+async function sourceOf({ id, replicas, move }: PartitionRecord, deps: OpenReplicaDeps): Promise<string | undefined> {
+  const running = (await standingsOf(id, replicas, deps)).filter(({ isStopped }) => !isStopped)
+  const near = running.filter(({ applied, lacksLog }) => !lacksLog && running[0]!.applied - applied <= SMALL_LAG)
+  const wished = [deps.stores.partials.get(id)?.source, move?.joining === deps.node ? move.source : undefined]
+  return wished.find(name => near.some(({ node }) => node === name)) ?? running[0]?.node
 }
 
 /** A joining replica copies a store, which is less work than replaying the whole log. */
-async function join(
-  { id, replicas, log = id }: PartitionRecord,
-  deps: OpenReplicaDeps,
-  signal: AbortSignal,
-): Promise<void> {
+async function join(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<void> {
   const { stores, logs } = deps
-  if ((await stores.isAbsent(id)) && (await logs.open(log, 0)).end() > 0) await copy(id, replicas, deps, signal)
+  if ((await stores.isAbsent(record.id)) && (await logs.open(logOf(record), 0)).end() > 0)
+    await copy(record, deps, signal)
 }
 
-/** Copies the store of the furthest replica. */
+/** Copies the store of another replica. That is urgent if the partition has lost a replica or lacks one. */
 async function copy(
-  partition: string,
-  replicas: string[],
+  record: PartitionRecord,
   deps: OpenReplicaDeps,
   signal: AbortSignal,
   level: 'info' | 'warn' = 'warn',
 ): Promise<void> {
   const { stores, copies, logger } = deps
+  const { id: partition, move } = record
+  const isUrgent = move?.joining === deps.node ? ['repair', 'replicas'].includes(move.why) : level === 'warn'
   await copies.turn(signal, async () => {
-    const node = await sourceOf(partition, replicas, deps)
+    const node = await sourceOf(record, deps)
     if (!node) throw new Error(NO_SOURCE)
     logger[level]({ partition, node }, 'this replica copies the store of another one')
-    await receiveSnapshot(partition, copies.from(node, partition, signal), stores)
+    await receiveSnapshot(partition, copies.from(node, partition, signal, isUrgent), stores)
   })
 }
 

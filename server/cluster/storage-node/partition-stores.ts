@@ -17,6 +17,8 @@ import { madeKey, replacedAt, STORE_BEGUN, STORE_MADE } from '../state/records.t
 
 /** The suffix of a copy that is being received. */
 const INCOMING = '.incoming'
+/** The suffix of a received copy whose files outlast an interruption. Earlier versions delete it like any other. */
+const PARTIAL = `.partial${INCOMING}`
 /** The suffix of a stopped replica's store, which is kept for inspection after a rebuild. */
 const ASIDE = '.stopped'
 /** The suffix of a copy that is being sent, or of files that are being deleted. */
@@ -33,6 +35,9 @@ const DETACHED = /^[\w-]+\.([\w-]+)\.(frozen|building|built)$/
 
 export type DetachedKind = 'frozen' | 'building' | 'built'
 
+/** `source` has sent the files. The copy `isAdvancing` unless its last attempt ended without adding one. */
+export type PartialCopy = { source?: string; isAdvancing: boolean }
+
 /** A copy would use up the disk's reserve. */
 export class NoRoom extends Error {}
 
@@ -42,6 +47,8 @@ export class PartitionStores {
   readonly maxFormat: number
   /** The bytes received so far of each running copy, by partition. */
   readonly received = new Map<string, number>()
+  /** The copies that are running or were interrupted, by partition. */
+  readonly partials = new Map<string, PartialCopy>()
   readonly #folder: string | undefined
   readonly #metadata: Metadata
   readonly #node: string
@@ -89,6 +96,22 @@ export class PartitionStores {
   /** Returns the path for receiving a copy, or undefined for in-memory partitions. */
   incoming(partition: string): string | undefined {
     return this.#folder === undefined ? undefined : this.path(partition) + INCOMING
+  }
+
+  /** Returns the folder for the files of another replica's store. */
+  partial(partition: string): string {
+    return this.path(partition) + PARTIAL
+  }
+
+  partialState(partition: string): PartialCopy {
+    if (!this.partials.has(partition)) this.partials.set(partition, { isAdvancing: false })
+    return this.partials.get(partition)!
+  }
+
+  async deletePartial(partition: string): Promise<void> {
+    if (!this.partials.has(partition)) return
+    await this.deleteStore(this.partial(partition))
+    this.partials.delete(partition)
   }
 
   /** Returns a new path for a copy to send. */
@@ -263,6 +286,7 @@ export class PartitionStores {
     if (time !== undefined) await this.setAside(partition, time)
     await this.deleteStores(partition)
     await this.deleteStopped(partition)
+    await this.deletePartial(partition)
     this.#bytes.delete(partition)
   }
 
@@ -338,7 +362,7 @@ export class PartitionStores {
   async removeOrphans(known: Set<string>): Promise<string[]> {
     const orphans = new Set<string>()
     for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder)) {
-      if (isCopy(file)) await this.fileSystem.remove(join(this.#folder!, file))
+      if (isCopy(file)) await this.#removeCopy(file, known)
       const partition = /^([0-9a-f-]{36})(?:\.db)?(?:\.stopped)?$/.exec(file)?.[1]
       if (partition && !known.has(partition)) orphans.add(partition)
     }
@@ -359,7 +383,14 @@ export class PartitionStores {
   /** Deletes the unfinished copies that a crashed process has left of these partitions. */
   async removeCopies(partitions: Set<string>): Promise<void> {
     for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder))
-      if (isCopy(file) && partitions.has(file.split('.')[0]!)) await this.fileSystem.remove(join(this.#folder!, file))
+      if (isCopy(file) && partitions.has(file.split('.')[0]!)) await this.#removeCopy(file, partitions)
+  }
+
+  /** A partial copy of a partition that is still `wanted` is kept until its replica opens or leaves. */
+  async #removeCopy(file: string, wanted: Set<string>): Promise<void> {
+    const partition = file.split('.')[0]!
+    if (file === partition + PARTIAL && wanted.has(partition)) this.partialState(partition)
+    else await this.fileSystem.remove(join(this.#folder!, file))
   }
 
   async #markOf(partition: string): Promise<string | undefined> {

@@ -1,11 +1,17 @@
 /**
  * Sends and receives a partition's files as one stream. It has MAGIC, then each file with a line of JSON before it, and
  * then the SHA-256 of all that. A node of version 0.3 or earlier sends its SQLite file and the SHA-256 instead.
+ *
+ * An interrupted copy continues, even after a restart of either node. The receiver keeps its complete files, and offers
+ * their names and hashes with the next request. The sender makes a new copy of its store, and sends only the line for each
+ * file that it has with the same content. That is true of most, because RocksDB never changes a table file. The result is
+ * the sender's new copy byte for byte, so the sender remembers nothing, and it does no harm if it is another one.
  */
 
 import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import type { FileSystem } from '../../base/filesystem.ts'
+import type { CopyRequest, HeldFile } from '../../engine/replica/node-client.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import type { PartitionStores } from './partition-stores.ts'
 
@@ -16,15 +22,26 @@ const HEAD_BYTES = 256
 /** A name stays within the folder of the copy. */
 const NAME = /^(\w+\/)?\w[\w.-]*$/
 
-type FileHead = { name: string; bytes: number }
+/** A file has this suffix until it is synced. */
+const UNFINISHED = '.part'
+
+type FileHead = { name: string; bytes: number; isHeld?: true }
+
+/** Slows down a stream of bytes. */
+export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
 
 /** Streams a consistent copy of the replica's files. The copy consists of hard links. Errors: those of the disk. */
-export async function* sendSnapshot(replica: Replica, stores: PartitionStores): AsyncIterable<Uint8Array> {
+export async function* sendSnapshot(
+  replica: Replica,
+  stores: PartitionStores,
+  { held = [] }: CopyRequest = {},
+  pace: Pace = chunks => chunks,
+): AsyncIterable<Uint8Array> {
   const path = stores.outgoing(replica.partition)
   try {
     await replica.copyTo(path)
     const hash = createHash('sha256')
-    for await (const chunk of packed(path, stores.fileSystem)) {
+    for await (const chunk of packed(path, stores.fileSystem, held, pace)) {
       hash.update(chunk)
       yield chunk
     }
@@ -34,18 +51,53 @@ export async function* sendSnapshot(replica: Replica, stores: PartitionStores): 
   }
 }
 
-async function* packed(folder: string, fileSystem: FileSystem): AsyncIterable<Uint8Array> {
+/** The held files come first, so that the receiver can delete its others before it needs their space. */
+async function* packed(
+  folder: string,
+  fileSystem: FileSystem,
+  held: HeldFile[],
+  pace: Pace,
+): AsyncIterable<Uint8Array> {
+  const lineOf = (head: FileHead) => Buffer.from(`${JSON.stringify(head).padEnd(HEAD_BYTES - 1)}\n`)
+  const contentOf = (name: string) => pace(fileSystem.read(join(folder, name), CHUNK_BYTES))
+  const missing: FileHead[] = []
   yield MAGIC
   for (const name of await fileSystem.filesIn(folder)) {
-    const head: FileHead = { name, bytes: (await fileSystem.size(join(folder, name)))! }
-    yield Buffer.from(`${JSON.stringify(head).padEnd(HEAD_BYTES - 1)}\n`)
-    yield* fileSystem.read(join(folder, name), CHUNK_BYTES)
+    const bytes = (await fileSystem.size(join(folder, name)))!
+    const offer = held.find(file => file.name === name && file.bytes === bytes)
+    if (offer && offer.sha256 === (await sha256Of(contentOf(name)))) yield lineOf({ name, bytes, isHeld: true })
+    else missing.push({ name, bytes })
+  }
+  for (const head of missing) {
+    yield lineOf(head)
+    yield* contentOf(head.name)
   }
 }
 
+/** Returns the complete files of an interrupted copy. It reads them all. Errors: those of the disk and of `pace`. */
+export async function heldFiles(partition: string, stores: PartitionStores, pace: Pace): Promise<HeldFile[]> {
+  const { fileSystem } = stores
+  const folder = stores.partial(partition)
+  const held: HeldFile[] = []
+  for (const name of (await fileSystem.exists(folder)) ? await fileSystem.filesIn(folder) : []) {
+    if (name.endsWith(UNFINISHED)) continue
+    const path = join(folder, name)
+    const sha256 = await sha256Of(pace(fileSystem.read(path, CHUNK_BYTES)))
+    held.push({ name, bytes: (await fileSystem.size(path))!, sha256 })
+  }
+  return held
+}
+
+async function sha256Of(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of chunks) hash.update(chunk)
+  return hash.digest('base64')
+}
+
 /**
- * Replaces the partition's files with a received copy once that is verified. `clear` removes the old ones.
- * Errors: a checksum mismatch; NoRoom; FatalError if the copy is too new or another partition's.
+ * Replaces the partition's files with a received copy once that is verified. `clear` removes the old ones. The complete
+ * files are kept for the next attempt only if `chunks` fails.
+ * Errors: those of `chunks`; a checksum mismatch; NoRoom; FatalError if the copy is too new or another partition's.
  */
 export async function receiveSnapshot(
   partition: string,
@@ -56,38 +108,74 @@ export async function receiveSnapshot(
   const incoming = stores.incoming(partition)
   if (incoming === undefined)
     throw new Error('a partition in memory cannot be rebuilt from the store of another replica')
-  const input = new ByteReader(checked(partition, chunks, stores))
+  let isInterrupted = false
+  async function* watched(): AsyncIterable<Uint8Array> {
+    try {
+      yield* chunks
+    } catch (error) {
+      isInterrupted = true
+      throw error
+    }
+  }
+  const input = new ByteReader(checked(partition, watched(), stores))
+  stores.received.set(partition, 0)
   try {
     const isSqlite = !(await input.peek(MAGIC.length)).equals(MAGIC)
-    if (isSqlite) await stores.fileSystem.write(incoming, input.take(Number.POSITIVE_INFINITY))
-    else await unpack(input, incoming, stores.fileSystem)
-    await (isSqlite ? stores.inspectSqlite(incoming, partition) : stores.inspect(incoming, partition))
+    const copy = isSqlite ? incoming : stores.partial(partition)
+    if (isSqlite) await stores.fileSystem.write(copy, input.take(Number.POSITIVE_INFINITY))
+    else await unpack(input, partition, stores)
+    await (isSqlite ? stores.inspectSqlite(copy, partition) : stores.inspect(copy, partition))
     await clear()
-    await stores.install(incoming, isSqlite ? stores.sqlitePath(partition) : stores.path(partition))
+    await stores.install(copy, isSqlite ? stores.sqlitePath(partition) : stores.path(partition))
   } finally {
     stores.received.delete(partition)
     await input.close()
     await stores.deleteStore(incoming)
+    if (!isInterrupted) await stores.deletePartial(partition)
   }
 }
 
-async function unpack(input: ByteReader, folder: string, fileSystem: FileSystem): Promise<void> {
+async function unpack(input: ByteReader, partition: string, stores: PartitionStores): Promise<void> {
+  const { fileSystem } = stores
+  const folder = stores.partial(partition)
+  const state = stores.partialState(partition)
   const folders = new Set([folder])
-  await Array.fromAsync(input.take(MAGIC.length))
-  while ((await input.peek(1)).length > 0) {
-    const { name, bytes } = headOf(Buffer.concat(await Array.fromAsync(input.take(HEAD_BYTES))))
-    const path = join(folder, name)
-    folders.add(dirname(path))
-    await fileSystem.makeFolder(dirname(path))
-    await fileSystem.write(path, input.take(bytes))
+  await fileSystem.makeFolder(folder)
+  const unwanted = new Set(await fileSystem.filesIn(folder))
+  const deleteUnwanted = async () => {
+    for (const name of unwanted) await fileSystem.remove(join(folder, name))
+    unwanted.clear()
   }
+  let hasAdded = false
+  try {
+    await Array.fromAsync(input.take(MAGIC.length))
+    while ((await input.peek(1)).length > 0) {
+      const { name, bytes, isHeld } = headOf(Buffer.concat(await Array.fromAsync(input.take(HEAD_BYTES))))
+      const path = join(folder, name)
+      folders.add(dirname(path))
+      if (isHeld) {
+        if (!unwanted.delete(name) || (await fileSystem.size(path)) !== bytes) throw damaged()
+        stores.received.set(partition, stores.sizes(partition).received + bytes)
+        continue
+      }
+      await deleteUnwanted()
+      await fileSystem.makeFolder(dirname(path))
+      await fileSystem.write(path + UNFINISHED, input.take(bytes))
+      await fileSystem.rename(path + UNFINISHED, path)
+      hasAdded = state.isAdvancing = true
+    }
+  } finally {
+    state.isAdvancing = hasAdded
+  }
+  await deleteUnwanted()
   for (const path of folders) await fileSystem.syncFolder(path)
 }
 
 function headOf(line: Buffer): FileHead {
-  const [, name = '', bytes] = /^\{"name":"([^"]*)","bytes":(\d+)\} *\n$/.exec(line.toString('latin1')) ?? []
+  const head = /^\{"name":"([^"]*)","bytes":(\d+)(,"isHeld":true)?\} *\n$/.exec(line.toString('latin1'))
+  const [, name = '', bytes, isHeld] = head ?? []
   if (!NAME.test(name)) throw damaged()
-  return { name, bytes: Number(bytes) }
+  return { name, bytes: Number(bytes), ...(isHeld && { isHeld: true }) }
 }
 
 /** Reads a stream in parts of given lengths. */

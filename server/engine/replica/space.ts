@@ -33,6 +33,11 @@ export class ReplicaSpace {
     return this.#cleanup.hasDeadRows
   }
 
+  /** The size of the items, without dead rows. */
+  get keptBytes(): number {
+    return Math.max(0, this.#applier.state.bytes)
+  }
+
   /** A split may still be given up while its children are filling. */
   get isCleanupDue(): boolean {
     return this.#cleanup.isDue && !this.#applier.schema?.filling

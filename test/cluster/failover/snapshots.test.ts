@@ -1,5 +1,5 @@
 /** A file copy arrives complete and intact, or not at all. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
@@ -7,7 +7,7 @@ import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { NoRoom, PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
-import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
+import { heldFiles, receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
@@ -30,7 +30,7 @@ async function contentOf(folder: string): Promise<[name: string, bytes: Buffer][
   return (await systemFiles.filesIn(folder)).map(name => [name, readFileSync(join(folder, name))])
 }
 
-async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
+async function source(t: ExecutionContext) {
   const { files, folder, engine } = await filesIn(t)
   const shared = { clock, tracer: untraced, logger: silent, engine }
   const deps = { node: 'n', logs: new MemoryLogStore(), indexes: new NotedIndexes(), peers: alone, ...shared }
@@ -38,6 +38,11 @@ async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
   const leader = await replica.lead(endless, () => {})
   await leader.adopt(partitionSchema(PLAIN))
   for (let s = 0; s < 40; s++) await leader.write(put(item('a', s, { x: S('x'.repeat(50_000)) })))
+  return { replica, leader, files, folder }
+}
+
+async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
+  const { replica, files, folder } = await source(t)
   const chunks: Uint8Array[] = []
   for await (const chunk of sendSnapshot(replica, files)) chunks.push(chunk)
   await replica.close('done')
@@ -89,8 +94,48 @@ test('a truncated, altered or foreign copy replaces nothing', async t => {
   }
   await t.throwsAsync(receiveSnapshot(ID, broken(), files), { message: 'the connection was lost' })
   t.deepEqual(await contentOf(files.path(ID)), before)
+  await files.deletePartial(ID)
   const other = systemRandom.uuid()
   await t.throwsAsync(receiveSnapshot(other, stream(bytes, 65_536), files), { message: /belongs to partition/ })
   t.false(existsSync(files.path(other)))
   t.deepEqual(readdirSync(folder), [ID])
+})
+
+test('an interrupted copy continues after a restart, and takes again what has changed or is damaged', async t => {
+  const { replica, leader, files: there } = await source(t)
+  t.teardown(() => replica.close('done'))
+  const { files: before, folder, engine } = await filesIn(t)
+  const whole = Buffer.concat(await Array.fromAsync(sendSnapshot(replica, there)))
+  async function* broken() {
+    yield whole.subarray(0, -100)
+    throw new Error('the connection was lost')
+  }
+  const resumed = async (items: number, meanwhile: (partial: string, largest: string) => unknown) => {
+    await t.throwsAsync(receiveSnapshot(ID, broken(), before), { message: 'the connection was lost' })
+    const files = new PartitionStores(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine)
+    await files.removeOrphans(new Set([ID]))
+    const [largest] = (await contentOf(files.partial(ID))).sort((a, b) => b[1].length - a[1].length)
+    await meanwhile(files.partial(ID), largest![0])
+    const held = await heldFiles(ID, files, chunks => chunks)
+    const rest = Buffer.concat(await Array.fromAsync(sendSnapshot(replica, there, { held })))
+    await receiveSnapshot(ID, stream(rest, 65_536), files)
+    t.deepEqual([readdirSync(folder), existsSync(join(files.path(ID), 'stray'))], [[ID], false])
+    const store = await Store.open(engine, files.path(ID), ID)
+    t.is(store.reader.state().items, items)
+    await store.close()
+    return rest.length / whole.length
+  }
+  const afterWrite = await resumed(41, async partial => {
+    writeFileSync(join(partial, 'stray'), 'x')
+    await leader.write(put(item('b', 1)))
+  })
+  const afterDamage = await resumed(41, (partial, largest) => {
+    const bytes = readFileSync(join(partial, largest))
+    bytes[bytes.length >> 1]! ^= 1
+    writeFileSync(join(partial, largest), bytes)
+  })
+  t.true(afterWrite < 0.1 && afterDamage > 0.3, `${afterWrite} and ${afterDamage} were sent again`)
+  await t.throwsAsync(receiveSnapshot(ID, broken(), before))
+  await before.removeOrphans(new Set())
+  t.false(existsSync(before.partial(ID)), 'it is deleted when the partition has left the node')
 })

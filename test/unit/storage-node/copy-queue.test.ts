@@ -1,13 +1,29 @@
 /** Queueing and cancelling file copies. */
 import test from 'ava'
+import { sleep } from '../../../server/base/clock.ts'
+import { systemFiles } from '../../../server/base/filesystem.ts'
+import { silent } from '../../../server/base/logger.ts'
+import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import { CopyQueue } from '../../../server/cluster/storage-node/copy-queue.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
+import type { Engine } from '../../../server/engine/store/engines/engine.ts'
+import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 const never = () => new Promise<never>(() => {})
 
+function queueOf(nodeClient = noOtherNodes, clock = new ManualClock(), rate?: number): CopyQueue {
+  const stores = new PartitionStores('none', {} as Metadata, 'n', {} as Engine, {
+    ...systemFiles,
+    exists: async () => false,
+  })
+  const scheduler = new Scheduler({ clock, logger: silent, requests: { exist: true } })
+  return new CopyQueue({ nodeClient, clock, stores, scheduler }, rate)
+}
+
 test('two copies run at a time, and a cancelled one leaves the queue', async t => {
-  const copies = new CopyQueue(noOtherNodes, new ManualClock(), 1e9)
+  const copies = queueOf()
   const begun: string[] = []
   const ask = (name: string) => {
     const [unwanted, { promise, resolve: end }] = [new AbortController(), Promise.withResolvers<void>()]
@@ -36,7 +52,7 @@ test('a stalled copy holds the log until it is cancelled', async t => {
     standings: async () => new Map([['p', { applied: 7, durable: 5 }]]),
     snapshot: () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }),
   }
-  const copies = new CopyQueue(nodeClient, new ManualClock(), 1e9)
+  const copies = queueOf(nodeClient)
   const unwanted = new AbortController()
   const first = copies.from('n', 'p', unwanted.signal)[Symbol.asyncIterator]().next()
   await flushTasks()
@@ -45,4 +61,36 @@ test('a stalled copy holds the log until it is cancelled', async t => {
   await t.throwsAsync(first, { message: 'it is dropped' })
   copies.end('p')
   t.is(copies.needed('p'), undefined)
+})
+
+test('a copy yields to a busy thread, less so if it is urgent, and keeps within its rate', async t => {
+  const megabyte = new Uint8Array(2 ** 20)
+  const copiedInASecond = async (busyShare: number, isUrgent: boolean, rate?: number) => {
+    const manual = new ManualClock()
+    const soon = (task: () => void) => void manual.after(0, task)
+    const clock = Object.assign(manual, { soon, busyMs: () => manual.monotonic() * busyShare })
+    async function* snapshot() {
+      for (let i = 0; i < 300; i++) yield megabyte
+    }
+    const copy = queueOf({ ...noOtherNodes, snapshot }, clock, rate).from(
+      'n',
+      'p',
+      new AbortController().signal,
+      isUrgent,
+    )
+    let count = 0
+    void (async () => {
+      // The first chunk takes time, so that the scheduler has a measurement.
+      for await (const _ of copy) if (count++ === 1) await sleep(clock, 100)
+    })()
+    await clock.advance(1100)
+    return count
+  }
+  t.is(await copiedInASecond(0.1, false), 300)
+  const [limited, usual, urgent] = [
+    await copiedInASecond(0.1, true, 10 * 2 ** 20),
+    await copiedInASecond(1, false),
+    await copiedInASecond(1, true),
+  ]
+  t.true(limited <= 13 && usual > 20 && usual < 30 && urgent > 150 && urgent < 210, `${[limited, usual, urgent]}`)
 })

@@ -4,7 +4,6 @@ import test from 'ava'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import { CopyQueue } from '../../../server/cluster/storage-node/copy-queue.ts'
 import { openReplica } from '../../../server/cluster/storage-node/open-replica.ts'
 import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
@@ -48,7 +47,7 @@ test('a file is closed if marking it fails, so that it can be opened again', asy
       conversion: { run: async () => {} },
       followers: { durable: () => 0 },
       forks: { clonesOf: () => undefined },
-      copies: new CopyQueue(noOtherNodes, systemClock, 1e9),
+      copies: { end: () => {} },
     },
     ...{ clock: systemClock, tracer: untraced, logger: silent },
   } as unknown as Parameters<typeof openReplica>[1]

@@ -3,6 +3,7 @@
 import type { Quorum } from '../../../base/quorum.ts'
 import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/digest.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
+import type { CopyRequest } from '../../../engine/replica/node-client.ts'
 import type { ReplicaProgress, TransferState } from '../../../engine/replica/replica-progress.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
@@ -87,18 +88,24 @@ export const active = nodeMethod('active', nothing, json<string[]>(), ({ node })
   node.ends(0).ends.flatMap(([id, , isInUse]) => (isInUse ? [id] : [])),
 )
 
-/** The newest format that the caller reads. Versions up to 0.3 send none, and ignore it. */
-const readableFormat: Codec<number> = {
-  write: (out, format) => out.json(format),
-  read: fields => (fields.isAtEnd ? 0 : fields.json<number>()),
+/** `format` is the newest that the caller reads. Versions up to 0.3 send nothing, and 0.4 only that. Both ignore the rest. */
+const copyRequest: Codec<{ format: number; request: CopyRequest }> = {
+  write(out, { format, request }) {
+    out.json(format)
+    out.json(request)
+  },
+  read: fields => ({
+    format: fields.isAtEnd ? 0 : fields.json<number>(),
+    request: fields.isAtEnd ? {} : fields.json<CopyRequest>(),
+  }),
 }
 
 /** Begins a transfer of the partition's files and returns its number for `snapshotNext`. */
 export const snapshotOpen = nodeMethod(
   'snapshot.open',
-  readableFormat,
+  copyRequest,
   json<number>(),
-  ({ node, sendings }, partition, format) => sendings.open(node.snapshot(partition, format)),
+  ({ node, sendings }, partition, { format, request }) => sendings.open(node.snapshot(partition, format, request)),
 )
 
 const ENDED = 0

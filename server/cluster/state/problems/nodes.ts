@@ -33,7 +33,7 @@ export const NODE_REASONS = {
     alert: { severity: 'warning', for: '6h' },
     summary: 'A storage node has been draining for hours.',
     action:
-      'Run `tavola status` to see the progress. Raise `--copy-rate` if it is slow. If no node can take the ' +
+      'Run `tavola status` to see the progress. Raise `--copy-rate` if it is set. If no node can take the ' +
       'replicas, add one or run `tavola undrain NODE`.',
   },
   HomeZoneEmpty: {

@@ -191,8 +191,10 @@ export const storageOptions = () => [
     processCount,
   ).default(1),
   option('--pool <name>', 'pool of this node; it holds only the tables of that pool', name).default('default'),
-  option('--copy-rate <n>', 'limit for copying replicas to this node, in MB per second', integer(1, 10_000)).default(
-    64,
+  option(
+    '--copy-rate <n>',
+    'limit for copying replicas to this node, in MB per second; without it, copies yield only to requests',
+    integer(1, 10_000),
   ),
   option(
     '--scrub-rate <n>',
