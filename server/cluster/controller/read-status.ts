@@ -1,6 +1,7 @@
 /** Reads the current status of the cluster. */
 
 import { type Clock, sleep } from '../../base/clock.ts'
+import { withPauses } from '../../base/pausing.ts'
 import { isAvailable, isComplete, type Quorum, spareOf } from '../../base/quorum.ts'
 import { hasGroup } from '../../data/model/replication-group.ts'
 import type { GlobalTable, TableRecord } from '../../data/model/table.ts'
@@ -73,7 +74,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     readServices(ownView, nodes, deps),
   ])
   const status = statusOf(
-    clusterViewOf(state, reports, state.controller ?? DEFAULTS, clock.now()),
+    await withPauses(clock, clusterViewOf(state, reports, state.controller ?? DEFAULTS, clock.now())),
     reports,
     state.controller,
   )

@@ -4,6 +4,7 @@ import type { BackgroundTask } from '../../base/background-task.ts'
 import type { ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
 import type { RebalancerOptions } from '../../cluster/controller/rebalance/rebalancer.ts'
 import { Rebalancer } from '../../cluster/controller/rebalance/rebalancer.ts'
+import { Weights } from '../../cluster/controller/rebalance/weights.ts'
 import { AutoSplit, type SplitLimits } from '../../cluster/controller/resharding/autosplit.ts'
 import { TableLifecycle } from '../../cluster/controller/table-lifecycle.ts'
 import type { Reporters } from '../../cluster/state/replica-reports.ts'
@@ -30,7 +31,7 @@ export async function controllerTasks(
   options: ControllerOptions,
   { routing, reporters, controller, api, problems }: ControllerDeps & { api: AssembledApi; problems: ProblemMonitor },
 ): Promise<BackgroundTask[]> {
-  const deps = { ...base, ...routing, reporters, tables: api.tables }
+  const deps = { ...base, ...routing, reporters, tables: api.tables, weights: new Weights() }
   return [
     new TableLifecycle(base.metadata, routing.placement, base.clock, base.logger),
     ...api.controllerTasks,

@@ -1,11 +1,13 @@
 /** A model cluster that consists only of records and executes the planner's steps. */
 
+import { withoutPauses } from '../../../server/base/pausing.ts'
 import type {
   ClusterView,
   NodeState,
   PartitionState,
 } from '../../../server/cluster/controller/rebalance/cluster-view.ts'
 import { MOVE_LIMITS, nextSteps, type RebalanceStep } from '../../../server/cluster/controller/rebalance/planner.ts'
+import { Weights } from '../../../server/cluster/controller/rebalance/weights.ts'
 import { holdersOf, type PartitionRecord, type PlacementRecord } from '../../../server/cluster/state/records.ts'
 
 export type ModelNode = {
@@ -18,6 +20,8 @@ export type ModelNode = {
   format?: number
   /** Copies to this node fail. */
   isFull?: boolean
+  /** Without it, the node's room is unknown. */
+  volumeBytes?: number
 }
 
 /** The number of rounds until a node is lost, and until a replica has caught up. */
@@ -33,6 +37,10 @@ export class Model {
   readonly desired: PlacementRecord
   /** By partition and node: how many rounds until it has caught up. */
   readonly #behind = new Map<string, number>()
+  /** The sizes and the requests per second of the partitions. Both are 0 by default. */
+  readonly bytes = new Map<string, number>()
+  readonly work = new Map<string, number>()
+  readonly #weights = new Weights()
   readonly logZones = new Map<string, string>()
   /** Each partition's healthy replicas before its move, minus later failures. */
   readonly #base = new Map<string, number>()
@@ -83,9 +91,41 @@ export class Model {
       else if (!this.leaders.has(id)) this.#elect(record)
       if (!record.move) this.#base.set(id, this.healthyReplicas(record))
     }
-    const steps = nextSteps(this.situation(), MOVE_LIMITS)
+    const steps = withoutPauses(nextSteps(this.situation(), MOVE_LIMITS))
     for (const step of steps) this.#take(step)
+    this.#checkLimits()
     return steps
+  }
+
+  /** Returns the bytes of the node's replicas, and with `areCopied` also of those that it is copying. */
+  usedOn(node: string, areCopied = true): number {
+    const isThere = (record: PartitionRecord) =>
+      record.replicas.includes(node) ||
+      (record.move?.joining === node && (areCopied || !this.#behind.has(`${record.id} ${node}`)))
+    return this.partitions.values().reduce((sum, record) => sum + (isThere(record) ? this.#bytesOf(record) : 0), 0)
+  }
+
+  #bytesOf({ id }: PartitionRecord): number {
+    return this.bytes.get(id) ?? 0
+  }
+
+  #checkLimits(): void {
+    const copies = [...this.partitions.values()].flatMap(({ move }) => (move?.joining ? move : []))
+    for (const role of ['joining', 'source'] as const)
+      for (const [node, own] of Map.groupBy(copies, move => move[role]))
+        if (node && own.length > MOVE_LIMITS.movesPerNode) this.broken.push(`${node} is ${role} too often`)
+  }
+
+  /** Runs rounds until the plan is empty. Returns the number of steps, or undefined if it never is. */
+  settle(rounds = 2000): number | undefined {
+    let steps = 0
+    for (let quiet = 0, i = 0; i < rounds; i++) {
+      const { length } = this.round()
+      steps += length
+      quiet = length === 0 && this.partitions.values().every(({ move, lead }) => !move && !lead) ? quiet + 1 : 0
+      if (quiet > LOST + 5) return steps
+    }
+    return undefined
   }
 
   healthyReplicas({ id, replicas }: PartitionRecord): number {
@@ -94,6 +134,7 @@ export class Model {
 
   situation(): ClusterView {
     const nodes = new Map([...this.nodes].map(([name, node]) => [name, this.#nodeState(node)]))
+    this.#weights.noteRates(new Map([...this.work].map(([id, rate]) => [id, { rate, at: 0 }])), 0)
     const partitions = [...this.partitions.values()].map((record): PartitionState => {
       const { id } = record
       const healthy = holdersOf(record).filter(node => this.nodes.get(node)!.live && !this.#behind.has(`${id} ${node}`))
@@ -109,15 +150,20 @@ export class Model {
         desired: this.desired,
         end: 0,
       }
-      return { ...shared, leader: this.leaders.get(id), healthy: new Set(healthy), failures, logZone }
+      const bytes = this.#bytesOf(record)
+      const uncopied = healthy.includes(record.move?.joining as string) ? 0 : bytes
+      const { bytes: weight, isLarge } = this.#weights.sizeOf(id, bytes)
+      const load = { bytes, uncopied, weight, isLarge, work: this.#weights.workOf(id) }
+      return { ...shared, ...load, leader: this.leaders.get(id), healthy: new Set(healthy), failures, logZone }
     })
     return { now: this.#now, nodes, partitions }
   }
 
-  #nodeState({ name, zone, pool, live, goneFor, draining, format }: ModelNode): NodeState {
+  #nodeState({ name, zone, pool, live, goneFor, draining, format, volumeBytes }: ModelNode): NodeState {
     const awaySince = live ? undefined : this.#now - goneFor * ROUND
     const told = { address: undefined, format: live ? format : undefined, awaySince }
-    return { name, zone, pool, live, ...told, lost: goneFor >= LOST, draining, steady: live }
+    const space = live && volumeBytes ? { volumeBytes, room: volumeBytes - this.usedOn(name, false) } : {}
+    return { name, zone, pool, live, ...told, ...space, lost: goneFor >= LOST, draining, steady: live }
   }
 
   #elect({ id, replicas }: PartitionRecord): void {
@@ -138,5 +184,8 @@ export class Model {
     for (const node of holdersOf(next))
       if (!holdersOf(record).includes(node)) this.#behind.set(`${id} ${node}`, CATCH_UP)
     this.partitions.set(id, next)
+    const { name, volumeBytes } = (!record.move && this.nodes.get(next.move?.joining as string)) || {}
+    if (volumeBytes && this.#bytesOf(next) > 0 && this.usedOn(name!) + this.#bytesOf(next) > volumeBytes)
+      this.broken.push(`${id} fills ${name}`)
   }
 }

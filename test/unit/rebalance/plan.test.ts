@@ -43,18 +43,6 @@ function happen(model: Model, { kind, pick }: Event): void {
   if (kind === 'wait') for (let i = 0; i < pick % 30; i++) model.round()
 }
 
-/** Runs rounds until the plan is empty. Returns the number of steps, or undefined if it never is. */
-function settle(model: Model, rounds = 2000): number | undefined {
-  let steps = 0
-  for (let quiet = 0, i = 0; i < rounds; i++) {
-    const { length } = model.round()
-    steps += length
-    quiet = length === 0 && [...model.partitions.values()].every(({ move, lead }) => !move && !lead) ? quiet + 1 : 0
-    if (quiet > 25) return steps
-  }
-  return undefined
-}
-
 test('rebalancing preserves redundancy and terminates', t => {
   const property = fc.property(anyCase, ({ zones, partitions, wished, places, events }) => {
     const model = make(zones, partitions, wished, places)
@@ -65,7 +53,7 @@ test('rebalancing preserves redundancy and terminates', t => {
     t.deepEqual(model.broken, [])
     for (const { name, live } of [...model.nodes.values()]) if (!live) model.revive(name)
     for (const node of model.nodes.values()) node.draining = false
-    const steps = settle(model)
+    const steps = model.settle()
     t.deepEqual(model.broken, [])
     t.true(steps !== undefined, 'it never ends')
     isEven(model)
@@ -92,12 +80,12 @@ test('rebalancing preserves redundancy and terminates', t => {
 test('replicas leave lost and drained nodes if other nodes exist', t => {
   const property = fc.property(anyCase, ({ zones, partitions, wished, places }) => {
     const model = make(zones, partitions, wished, places)
-    settle(model)
+    model.settle()
     // These nodes give every replica a place.
     for (const zone of [...ZONES, ...ZONES]) model.add(`new${model.nodes.size}`, zone)
     model.kill('n0')
     model.nodes.get('n1')!.draining = true
-    t.true(settle(model) !== undefined)
+    t.true(model.settle() !== undefined)
     t.deepEqual(model.broken, [])
     for (const record of model.partitions.values()) {
       if (model.healthyReplicas(record) === 0) continue
@@ -112,13 +100,13 @@ test('nothing moves when one of three nodes is lost', t => {
   const model = new Model(3)
   for (const zone of ZONES) model.add(`n${zone}`, zone)
   for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['nx', 'ny', 'nz'])
-  t.true(settle(model)! > 0, 'leaderships are spread')
+  t.true(model.settle()! > 0, 'leaderships are spread')
   model.kill('nx')
   for (let i = 0; i < 100; i++)
     for (const { next } of model.round())
       t.deepEqual([next.move, [...next.replicas].sort()], [undefined, ['nx', 'ny', 'nz']])
   model.revive('nx')
-  settle(model)
+  model.settle()
   for (const name of model.nodes.keys()) t.is([...model.leaders.values()].filter(leader => leader === name).length, 2)
 })
 
@@ -126,12 +114,12 @@ test('a node that returns in time keeps its replicas', t => {
   const model = new Model(3)
   for (const [i, zone] of [...ZONES, ...ZONES].entries()) model.add(`n${i}`, zone)
   for (let p = 0; p < 12; p++) model.place(`p${p}`, 't', ['n0', 'n1', 'n2'])
-  settle(model)
+  model.settle()
   const before = new Map(model.partitions)
   model.kill('n0')
   for (let i = 0; i < 15; i++) model.round()
   model.revive('n0')
-  settle(model)
+  model.settle()
   t.deepEqual(new Map(model.partitions), before)
 })
 
@@ -139,7 +127,7 @@ test('a move whose copy keeps failing is abandoned after a minute', t => {
   const model = new Model(3)
   for (const zone of ZONES) model.add(`n${zone}`, zone)
   for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['nx', 'ny', 'nz'])
-  settle(model)
+  model.settle()
   model.add('small', 'x')
   model.nodes.get('small')!.isFull = true
   const given = Array.from({ length: 65 }, () => model.round().filter(({ givesUp }) => givesUp))
@@ -150,19 +138,20 @@ test('a move whose copy keeps failing is abandoned after a minute', t => {
   )
 })
 
-test('concurrent moves are limited', t => {
+test('concurrent moves are limited for each node, and not for the cluster', t => {
   const model = new Model(3)
   for (const zone of ZONES) model.add(`n${zone}`, zone)
   for (let p = 0; p < 30; p++) model.place(`p${p}`, 't', ['nx', 'ny', 'nz'])
-  settle(model)
+  model.settle()
   for (const zone of ZONES) model.add(`m${zone}`, zone)
-  for (let i = 0; i < 500; i++) {
+  let most = 0
+  for (let i = 0; i < 200; i++) {
     model.round()
     const joining = [...model.partitions.values()].flatMap(({ move }) => move?.joining ?? [])
-    t.true([...model.partitions.values()].filter(({ move }) => move).length <= 4)
+    most = Math.max(most, joining.length)
     t.true([...model.partitions.values()].filter(({ lead }) => lead).length <= 1)
-    for (const node of joining) t.true(joining.filter(other => other === node).length <= 2)
   }
+  t.deepEqual([most, model.broken], [6, []])
   for (const name of model.nodes.keys())
     t.is([...model.partitions.values()].filter(({ replicas }) => replicas.includes(name)).length, 15)
   for (const name of model.nodes.keys()) t.is([...model.leaders.values()].filter(leader => leader === name).length, 5)
@@ -175,7 +164,7 @@ test('a node of an older version gets a replica only as a last resort', t => {
     for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['n0', 'n1', 'n2'])
     for (const name of added) model.add(name, 'x')
     for (const node of model.nodes.values()) node.format = node.name === 'old' ? 6 : 7
-    settle(model)
+    model.settle()
     return model
   }
   const held = (model: Model, node: string) =>
@@ -183,16 +172,16 @@ test('a node of an older version gets a replica only as a last resort', t => {
   const alone = made('old')
   t.is(held(alone, 'old'), 0)
   alone.nodes.get('n0')!.draining = true
-  settle(alone)
+  alone.settle()
   t.is(held(alone, 'old'), 6, 'better than nowhere')
   const both = made('old', 'new')
   t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [0, 3, 3])
   both.nodes.get('n0')!.draining = true
-  settle(both)
+  both.settle()
   t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [0, 6, 0])
   both.nodes.get('old')!.format = 7
   both.nodes.get('n0')!.draining = false
-  settle(both)
+  both.settle()
   t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [2, 2, 2], 'once it is upgraded')
 })
 
@@ -206,7 +195,7 @@ test('every partition ends with a replica and its leader in the home zone, and s
     }
     for (const { name, live } of [...model.nodes.values()]) if (!live) model.revive(name)
     for (const node of model.nodes.values()) node.draining = false
-    t.true(settle(model) !== undefined, 'it never ends')
+    t.true(model.settle() !== undefined, 'it never ends')
     t.deepEqual(model.broken, [])
     const zonesOf = (names: Iterable<string>) => new Set([...names].map(name => model.nodes.get(name)!.zone))
     t.deepEqual([...zonesOf(model.leaders.values())], [zones[0]])
@@ -221,7 +210,7 @@ function withHome(zones: string[]): Model {
   model.desired.home = 'z'
   for (const [i, zone] of zones.entries()) model.add(`n${i}`, zone)
   for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['n0', 'n1', 'n2'])
-  settle(model)
+  model.settle()
   return model
 }
 
@@ -235,7 +224,7 @@ test('leaders stay where they were elected during an outage of the home zone, an
     t.false([...model.leaders.values()].includes('n2'))
     model.nodes.get('n2')!.zone = 'z'
     model.revive('n2')
-    settle(model)
+    model.settle()
     t.deepEqual([...model.leaders.values()], Array(6).fill('n2'))
   }
 })
@@ -253,7 +242,7 @@ test('leaders are balanced within the home zone without leaving it, and are ther
   run()
   t.deepEqual(leaders(), ['n2', 'n2', 'n2', 'n3', 'n3', 'n3'])
   model.nodes.get('n2')!.draining = true
-  settle(model)
+  model.settle()
   t.deepEqual(leaders(), Array(6).fill('n3'))
 })
 
@@ -279,7 +268,7 @@ test("leaders leave the zones that lead their logs' streams, and are balanced", 
     model.place(`p${p}`, 't', ZONES)
     model.logZones.set(`p${p}`, ZONES[p % 3]!)
   }
-  t.not(settle(model), undefined)
+  t.not(model.settle(), undefined)
   for (const [partition, leader] of model.leaders) t.not(leader, model.logZones.get(partition))
   t.deepEqual(
     ZONES.map(zone => [...model.leaders.values()].filter(leader => leader === zone).length),

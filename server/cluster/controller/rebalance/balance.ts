@@ -1,131 +1,195 @@
 /**
- * Pure functions that balance replicas over zones and nodes, and preferred leaders over nodes. Every step is a strict
- * improvement and counts moves in progress as done, so balancing terminates and never oscillates.
+ * Balances replicas over zones and nodes. It has four goals, in this order:
+ *
+ * 1. Each partition covers as many zones as possible.
+ * 2. The overload is low (overload.ts).
+ * 3. The nodes have equally many small partitions: the sum of the squares of their counts is low.
+ * 4. The volumes are equally full: the sum of the squares of the bytes, each divided by its volume, is low.
+ *
+ * Balancing comes to rest, because every move strictly improves one goal and worsens no earlier one. Moves in progress
+ * count as done, so this holds for concurrent ones too. While sizes and work stay the same, no arrangement can therefore
+ * recur, and there are only finitely many. Noise does not start it again: sizes and work are steadied (weights.ts),
+ * and a move for bytes needs a wider gap than it leaves in the opposite direction.
  */
-import type { PartitionRecord } from '../../state/records.ts'
-import { bestToLead, candidates, isOlder, mayStay, type NodeStates } from './candidates.ts'
+import type { Effort, Pausing } from '../../../base/pausing.ts'
+import { mayStay } from './candidates.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
-import { compare, coverage, coverageOf, type Places, type PlannedMove } from './replica-checker.ts'
+import { isStaying, type NodeLoad } from './node-load.ts'
+import { isRelief } from './overload.ts'
+import {
+  bestTarget,
+  canSend,
+  coverage,
+  coverageOf,
+  isFit,
+  isOpen,
+  least,
+  mostDispensable,
+  type Places,
+} from './places.ts'
+import type { PlannedMove } from './replica-checker.ts'
 
-type Candidate = { partition: PartitionState; need: PlannedMove; rank: number[] }
+/** Bytes move only to a volume that is emptier by this factor, and by this multiple of the partition's size. */
+const BYTES_GAP = { factor: 1.05, sizes: 1.5 }
 
-/** Returns the most useful move, or undefined if the replicas are balanced. */
-export function balanceReplicas(
-  partitions: PartitionState[],
-  places: Places,
-): { partition: PartitionState; need: PlannedMove } | undefined {
-  let best: Candidate | undefined
-  const { nodes, loads } = places
-  const living = [...nodes.values()].filter(({ live }) => live)
-  const zones = new Set(living.map(({ zone }) => zone))
-  const least = Math.min(...living.map(({ name }) => loads.held(name)))
-  for (const partition of partitions) {
+type Goal = {
+  level(load: NodeLoad): number
+  /** Tells whether any move between these nodes could serve the goal. */
+  differ(from: NodeLoad, to: NodeLoad): boolean
+  /** `overload` is the change that the move would cause. */
+  isServed(partition: PartitionState, from: NodeLoad, to: NodeLoad, overload: number): boolean
+}
+
+const fillOf = ({ bytes, volumeBytes }: NodeLoad, added = 0) => (bytes + added) / volumeBytes
+
+/** The goals after the first. Only work justifies copying the dead rows that a split has left. */
+const GOALS: Goal[] = [
+  {
+    level: ({ work, ceiling }) => work - ceiling,
+    differ: (from, to) => from.work > from.ceiling && from.work - from.ceiling > to.work - to.ceiling,
+    isServed: ({ work }, _from, _to, overload) => isRelief(overload, work),
+  },
+  {
+    level: ({ small }) => small,
+    differ: (from, to) => from.small - to.small >= 2,
+    isServed: ({ isLarge, hasDeadRows }, _from, _to, overload) => !isLarge && !hasDeadRows && overload <= 0,
+  },
+  {
+    level: load => fillOf(load),
+    differ: (from, to) => fillOf(from) > BYTES_GAP.factor * fillOf(to),
+    isServed: ({ isLarge, hasDeadRows, weight }, from, to, overload) =>
+      isLarge &&
+      !hasDeadRows &&
+      weight > 0 &&
+      overload <= 0 &&
+      fillOf(from, -weight) >= fillOf(to, (BYTES_GAP.sizes - 1) * weight),
+  },
+]
+
+/** Plans a move, which changes the loads. */
+export type Begin = (partition: PartitionState, move: PlannedMove) => void
+
+export class ReplicaBalance {
+  readonly #places: Places
+  readonly #effort: Effort
+  readonly #begin: Begin
+  readonly #nodes: NodeState[]
+  /** The partitions that may move, by node. */
+  readonly #movable = new Map<string, PartitionState[]>()
+  /** Those of them that lose no zone by the move, by their node and the other zone. */
+  readonly #toZone = new Map<string, PartitionState[]>()
+  readonly #moved = new Set<PartitionState>()
+
+  constructor(places: Places, effort: Effort, begin: Begin) {
+    this.#places = places
+    this.#effort = effort
+    this.#begin = begin
+    this.#nodes = [...places.nodes.values()].filter(node => node.live && isStaying(node))
+    for (const { name } of this.#nodes) this.#movable.set(name, [])
+  }
+
+  /** Begins as many moves as the nodes' limits allow. `idle` are the partitions that have no move and no other step. */
+  *run(idle: PartitionState[]): Pausing {
+    const { nodes } = this.#places
+    const zones = new Set(this.#nodes.map(({ zone }) => zone))
+    for (const partition of idle) {
+      if (this.#effort.spend(2)) yield
+      const { record, healthy, hasDeadRows, isLarge, isPassing } = partition
+      const { replicas } = record
+      if (isLarge && isPassing) continue
+      if (!replicas.every(node => healthy.has(node) && mayStay(nodes.get(node), partition))) continue
+      for (const node of replicas) this.#movable.get(node)?.push(partition)
+      if (hasDeadRows || coverage(replicas, partition, nodes) >= coverageOf(zones, partition, replicas.length)) continue
+      this.#addZone(partition)
+      if (this.#effort.spend(nodes.size / 4)) yield
+    }
+    for (const goal of GOALS) yield* this.#pursue(goal)
+  }
+
+  #addZone(partition: PartitionState): void {
+    const leaving = mostDispensable(partition.record.replicas, partition, this.#places)!
+    const joining = bestTarget(partition, leaving, this.#places, 'optional')
+    if (joining !== undefined && this.#zonesGained(partition, leaving, joining) > 0)
+      this.#move(partition, { joining, leaving, why: 'zones' })
+  }
+
+  /** The least loaded node takes a replica from the most loaded one that has a suitable one, and so on. */
+  *#pursue(goal: Goal): Pausing {
+    const { loads } = this.#places
+    const levelOf = ({ name }: NodeState) => goal.level(loads.of(name))
+    const means = meansOfZones(this.#nodes, levelOf)
+    const targets = new Set(this.#nodes.filter(node => isOpen(node, this.#places)))
+    while (targets.size > 0) {
+      const to = least(targets, node => [levelOf(node)])!
+      // While the right nodes are busy, a detour over others would copy the same bytes twice.
+      const isDirect = (from: NodeState) =>
+        loads.copies === 0 || (levelOf(from) >= means.get(from)! && levelOf(to) <= means.get(to)!)
+      const sources = this.#nodes
+        .filter(from => from.pool === to.pool && goal.differ(loads.of(from.name), loads.of(to.name)) && isDirect(from))
+        .sort((a, b) => levelOf(b) - levelOf(a))
+      if (this.#effort.spend(this.#nodes.length)) yield
+      if (!(yield* this.#moveOne(goal, sources, to)) || !isOpen(to, this.#places)) targets.delete(to)
+    }
+  }
+
+  *#moveOne(goal: Goal, sources: NodeState[], to: NodeState): Pausing<boolean> {
+    const places = this.#places
+    const { loads } = places
+    for (const from of sources) {
+      const [fromLoad, toLoad] = [loads.of(from.name), loads.of(to.name)]
+      const overloadOf = (partition: PartitionState) =>
+        loads.overloadChange(from.name, partition, -1) + loads.overloadChange(to.name, partition, 1)
+      const isUseful = (partition: PartitionState) =>
+        goal.isServed(partition, fromLoad, toLoad, overloadOf(partition)) &&
+        canSend(partition, places) &&
+        !this.#moved.has(partition) &&
+        !partition.record.replicas.includes(to.name) &&
+        mayStay(to, partition) &&
+        isFit(to, partition, places, 'optional')
+      const movable = yield* this.#movableTo(from, to)
+      const best = least(movable.filter(isUseful), partition => {
+        const { record, leader } = partition
+        const ofTable = loads.ofTable(to.name, record.tableId) - loads.ofTable(from.name, record.tableId)
+        return [overloadOf(partition), ofTable, Number(leader === from.name)]
+      })
+      if (best) this.#move(best, { joining: to.name, leaving: from.name, why: 'spread' })
+      if (this.#effort.spend(movable.length)) yield
+      if (best) return true
+    }
+    return false
+  }
+
+  *#movableTo(from: NodeState, to: NodeState): Pausing<PartitionState[]> {
+    const all = this.#movable.get(from.name)!
+    if (from.zone === to.zone) return all
+    const key = `${from.name} ${to.zone}`
+    if (!this.#toZone.has(key)) {
+      const keepsZones = (partition: PartitionState) => this.#zonesGained(partition, from.name, to.name) >= 0
+      this.#toZone.set(key, all.filter(keepsZones))
+      if (this.#effort.spend(all.length)) yield
+    }
+    return this.#toZone.get(key)!
+  }
+
+  #zonesGained(partition: PartitionState, leaving: string, joining: string): number {
+    const { nodes } = this.#places
     const { replicas } = partition.record
-    const isFine = coverage(replicas, partition, nodes) >= coverageOf(zones, partition, replicas.length)
-    // This shortcut applies to most partitions most of the time.
-    if (isFine && replicas.every(node => loads.held(node) < least + 2)) continue
-    if (!isCalm(partition, nodes) || partition.hasDeadRows) continue
-    for (const candidate of improvements(partition, places))
-      if (!best || compare(candidate.rank, best.rank) > 0) best = candidate
+    const after = replicas.map(node => (node === leaving ? joining : node))
+    return coverage(after, partition, nodes) - coverage(replicas, partition, nodes)
   }
-  return best
+
+  #move(partition: PartitionState, move: PlannedMove): void {
+    this.#moved.add(partition)
+    this.#begin(partition, move)
+  }
 }
 
-/** Tells whether all replicas are healthy and correctly placed, with no move in progress. */
-function isCalm(partition: PartitionState, nodes: NodeStates): boolean {
-  const { record, healthy } = partition
-  return !record.move && record.replicas.every(node => healthy.has(node) && mayStay(nodes.get(node), partition))
-}
-
-function improvements(partition: PartitionState, { nodes, loads, isOpen }: Places): Candidate[] {
-  const { record, leader } = partition
-  const { replicas, tableId } = record
-  const zones = coverage(replicas, partition, nodes)
-  const better =
-    (leaving: string) =>
-    ({ name }: NodeState) => {
-      const staying = replicas.filter(node => node !== leaving)
-      const gained = coverage([...staying, name], partition, nodes) - zones
-      const lighter = loads.held(leaving) - loads.held(name)
-      if (gained < 0 || (gained === 0 && lighter < 2) || !isOpen(partition, name)) return []
-      const lighterTable = loads.ofTable(leaving, tableId) - loads.ofTable(name, tableId)
-      const why = gained > 0 ? ('zones' as const) : ('spread' as const)
-      return {
-        partition,
-        need: { joining: name, leaving, why },
-        rank: [gained, lighter, lighterTable, leaving === leader ? 0 : 1],
-      }
-    }
-  // A move that only improves the balance can wait until the node is upgraded.
-  const targets = candidates(partition, nodes).filter(node => !isOlder(node, partition, nodes))
-  return replicas.flatMap(leaving => targets.flatMap(better(leaving)))
-}
-
-/**
- * Changes one partition's preferred leader, or returns undefined if the preferred leaders are balanced. Those of each
- * table or index are spread first, so that a busy one uses all nodes. Balancing the totals never undoes that.
- */
-export function balanceLeaders(
-  partitions: PartitionState[],
-  nodes: NodeStates,
-): { partition: PartitionState; next: PartitionRecord } | undefined {
-  const stays = (node: string) => nodes.get(node)?.draining !== true && nodes.get(node)?.lost !== true
-  const staying = [...nodes.keys()].filter(stays)
-  const leadsOf = (some: PartitionState[]) => {
-    const leads = new Map(staying.map(name => [name, 0]))
-    for (const { record } of some) {
-      const [first] = record.replicas
-      if (leads.has(first!)) leads.set(first!, leads.get(first!)! + 1)
-    }
-    return leads
+/** Returns, for each node, the mean level of the nodes in its zone and pool. */
+function meansOfZones(nodes: NodeState[], levelOf: (node: NodeState) => number): Map<NodeState, number> {
+  const means = new Map<NodeState, number>()
+  for (const peers of Map.groupBy(nodes, ({ pool, zone }) => `${pool} ${zone}`).values()) {
+    const mean = peers.reduce((sum, node) => sum + levelOf(node), 0) / peers.length
+    for (const node of peers) means.set(node, mean)
   }
-  const leads = leadsOf(partitions)
-  const choices = (partition: PartitionState) => bestToLead(partition.record.replicas.filter(stays), partition, nodes)
-  for (const partition of partitions) {
-    const fit = choices(partition)
-    if (fit.length === 0 || fit[0] === partition.record.replicas[0]) continue
-    const successor = fit.sort((a, b) => leads.get(a)! - leads.get(b)!)[0]!
-    return { partition, next: preferring(partition.record, successor) }
-  }
-  const ofGroup = new Map<PartitionState, Map<string, number>>()
-  for (const [group, own] of Map.groupBy(partitions, ({ group }) => group)) {
-    if (group === undefined || own.length < 2) continue
-    const ownLeads = leadsOf(own)
-    const change = shifted(own, ownLeads, choices)
-    if (change) return change
-    for (const partition of own) ofGroup.set(partition, ownLeads)
-  }
-  const keepsSpread = (partition: PartitionState) => {
-    const own = ofGroup.get(partition)
-    return choices(partition).filter(to => !own || own.get(to)! < own.get(partition.record.replicas[0]!)!)
-  }
-  return shifted(partitions, leads, keepsSpread)
-}
-
-/** Finds a chain of changes from a node with many preferred leaders to one with few, and returns one link of it. */
-function shifted(
-  partitions: PartitionState[],
-  leads: Map<string, number>,
-  choices: (partition: PartitionState) => string[],
-) {
-  const byFirst = Map.groupBy(partitions, ({ record }) => record.replicas[0]!)
-  const heaviest = [...leads.keys()].sort((a, b) => leads.get(b)! - leads.get(a)!)
-  for (const from of heaviest) {
-    const reached = new Map<string, { partition: PartitionState; to: string }[]>([[from, []]])
-    for (const [node, path] of reached) {
-      if (leads.get(from)! - leads.get(node)! >= 2) {
-        const { partition, to } = path.at(-1)!
-        return { partition, next: preferring(partition.record, to) }
-      }
-      for (const partition of byFirst.get(node) ?? [])
-        for (const to of choices(partition))
-          if (leads.has(to) && !reached.has(to) && to !== partition.record.move?.leaving)
-            reached.set(to, [...path, { partition, to }])
-    }
-  }
-  return undefined
-}
-
-function preferring(record: PartitionRecord, first: string): PartitionRecord {
-  return { ...record, replicas: [first, ...record.replicas.filter(node => node !== first)] }
+  return means
 }

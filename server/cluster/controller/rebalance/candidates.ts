@@ -18,14 +18,33 @@ export function mayStay(node: NodeState | undefined, { desired }: PartitionState
  * format, which would stop a replica on that node (INV-V1).
  */
 export function isOlder({ format = 0 }: NodeState, { healthy }: PartitionState, nodes: NodeStates): boolean {
-  const formats = [...healthy].map(name => nodes.get(name)?.format ?? 0)
-  return formats.length > 0 && formats.every(read => read > format)
+  for (const name of healthy) if ((nodes.get(name)?.format ?? 0) <= format) return false
+  return healthy.size > 0
+}
+
+/** A copy leaves this share of the volume free. A small store hardly changes that share, and needs only a multiple of its size. */
+const KEPT_FREE = { needed: 0.1, optional: 0.2, sizes: 100 }
+
+/**
+ * INV-H6: A copy begins only if it fits beside the `incoming` bytes of the node's other copies, and leaves room for
+ * growth, and for compacting it. The room of a node is unknown only in memory, or if it is empty and of version 0.4.
+ */
+export function hasRoom(
+  { room, volumeBytes = 0 }: NodeState,
+  { bytes }: PartitionState,
+  incoming = 0,
+  urgency: 'needed' | 'optional' = 'needed',
+): boolean {
+  const kept = Math.max(bytes, Math.min(KEPT_FREE[urgency] * volumeBytes, KEPT_FREE.sizes * bytes))
+  return room === undefined || room - incoming - bytes > kept
 }
 
 /** Returns the nodes that could take a new replica. Nodes of older versions are the last resort. */
 export function candidates(partition: PartitionState, nodes: NodeStates): NodeState[] {
   const holders = holdersOf(partition.record)
-  const all = [...nodes.values()].filter(node => node.live && mayStay(node, partition) && !holders.includes(node.name))
+  const all = [...nodes.values()].filter(
+    node => node.live && mayStay(node, partition) && !holders.includes(node.name) && hasRoom(node, partition),
+  )
   const able = all.filter(node => !isOlder(node, partition, nodes))
   return able.length > 0 ? able : all
 }

@@ -1,8 +1,10 @@
 /** Combines metadata records and replica reports into the input of the planner and of the status. */
 
+import { Effort, type Pausing } from '../../../base/pausing.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { ClusterState } from '../../state/cluster-state.ts'
+import type { NodeSpace } from '../../state/detached-stores.ts'
 import { placementOf } from '../../state/placement.ts'
 import {
   type ControllerRecord,
@@ -13,6 +15,7 @@ import {
 } from '../../state/records.ts'
 import { failureOf, isHealthy, type Reports, reached } from '../../state/replica-reports.ts'
 import { childrenOf } from '../../state/table-partitions.ts'
+import { Weights } from './weights.ts'
 
 export type NodeState = {
   name: string
@@ -30,6 +33,11 @@ export type NodeState = {
   draining: boolean
   /** The node has been up for long enough to take back leadership. */
   steady: boolean
+  /** The node is up, but has not answered, so its room is unknown. */
+  isSilent?: boolean
+  /** The free bytes beyond the reserve, and the size of the volume, if they are known. */
+  room?: number
+  volumeBytes?: number
 }
 
 export type PartitionState = {
@@ -54,6 +62,20 @@ export type PartitionState = {
   hasDeadRows?: boolean
   /** The errors of failed replicas, by node. */
   failures: ReadonlyMap<string, string>
+  /** The size of the largest replica's files, which is what a move copies. */
+  bytes: number
+  /** The part of that which the joining node, or the next one, has yet to receive. */
+  uncopied: number
+  /** See `ReplicaReport`. It concerns the joining node. */
+  isCopyAdvancing?: boolean
+  /** The bytes that count for the balance. Dead rows do not, nor a second partition with the same rows. */
+  weight: number
+  /** Large partitions are balanced by their weight, and the others by their number. */
+  isLarge: boolean
+  /** The partition is a parent or an unfinished child of a split or merge. */
+  isPassing?: boolean
+  /** The requests per second. */
+  work: number
 }
 
 export type ClusterView = { now: number; nodes: ReadonlyMap<string, NodeState>; partitions: PartitionState[] }
@@ -69,44 +91,86 @@ const SINGLE_READ: Observation = { isSteady: () => true, watchedMs: Number.POSIT
 /** Nodes that are started together get this long to come up. */
 const STARTING_MS = 60_000
 
-export function clusterViewOf(
+/** What the rebalancer knows beyond records and reports. */
+export type Insight = { observation: Observation; spaces: ReadonlyMap<string, NodeSpace>; weights: Weights }
+
+const NO_FAILURES: ReadonlyMap<string, string> = new Map()
+
+/** The view has the tables, partitions and nodes that exist at its first step. */
+export function* clusterViewOf(
   view: ClusterState,
   reports: Reports,
   options: ControllerRecord,
   now: number,
-  observation: Observation = SINGLE_READ,
-): ClusterView {
-  const nodes = nodeStates(view, options, now, observation)
-  const names = namesOf(view.tables)
-  const partitions = [...view.partitions.values()].map(({ record, version }): PartitionState => {
-    const { id, tableId } = record
-    const { table, name = tableId, group } = names.get(id) ?? {}
-    const holders = holdersOf(record)
-    const end = reached(reports, id, holders)
-    const healthy = holders.filter(node => nodes.get(node)?.live && isHealthy(reports.get(node)?.get(id), end))
-    const failures = holders.flatMap(node => {
-      const reason = failureOf(reports.get(node)?.get(id))
-      return reason === undefined ? [] : [[node, reason] as const]
-    })
-    const leader = view.leaders.get(id)?.node
-    const desired = placementOf(table && view.placements.get(qualifiedName(table)), options.placement)
-    return {
-      record,
-      version,
-      table,
-      name,
-      group,
-      desired,
-      leader,
-      logZone: holders.map(node => reports.get(node)?.get(id)?.logZone).find(zone => zone !== undefined),
-      end,
-      healthy: new Set(healthy),
-      hasDeadRows: holders.some(node => reports.get(node)?.get(id)?.hasDeadRows),
-      failures: new Map(failures),
-    }
-  })
+  insight: Insight = { observation: SINGLE_READ, spaces: new Map(), weights: new Weights() },
+): Pausing<ClusterView> {
+  const effort = new Effort()
+  const records = [...view.partitions.values()]
+  const nodes = nodeStates(view, reports, options, now, insight)
+  const names = yield* namesOf(view, options.placement, effort)
+  const partitions: PartitionState[] = []
+  for (const { record, version } of records) {
+    const named = names.get(record.id) ?? { table: undefined, name: record.tableId, desired: options.placement }
+    const leader = view.leaders.get(record.id)?.node
+    partitions.push(partitionState({ record, version, leader }, named, nodes, reports, insight.weights))
+    if (effort.spend(4)) yield
+  }
   partitions.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.record.id < b.record.id ? -1 : 1))
+  if (effort.spend(partitions.length)) yield
   return { now, nodes, partitions }
+}
+
+function partitionState(
+  { record, version, leader }: Pick<PartitionState, 'record' | 'version' | 'leader'>,
+  { table, name, group, desired, isPassing }: Named,
+  nodes: ReadonlyMap<string, NodeState>,
+  reports: Reports,
+  weights: Weights,
+): PartitionState {
+  const { id, move } = record
+  const holders = holdersOf(record)
+  const end = reached(reports, id, holders)
+  const healthy = new Set<string>()
+  let failures = NO_FAILURES
+  let logZone: string | undefined
+  let kept: number | undefined
+  let [bytes, hasDeadRows] = [0, false]
+  for (const node of holders) {
+    const report = reports.get(node)?.get(id)
+    if (!report) continue
+    if (nodes.get(node)?.live && isHealthy(report, end)) healthy.add(node)
+    const reason = failureOf(report)
+    if (reason !== undefined) failures = new Map([...failures, [node, reason]])
+    logZone ??= report.logZone
+    hasDeadRows ||= report.hasDeadRows === true
+    if (node === move?.joining) continue
+    bytes = Math.max(bytes, report.bytes)
+    kept = Math.max(kept ?? 0, Math.min(report.bytes, report.keptBytes ?? report.bytes))
+  }
+  const copy = move?.joining === undefined ? undefined : reports.get(move.joining)?.get(id)
+  const size = weights.sizeOf(id, kept)
+  const serves = group !== undefined || table === undefined
+  return {
+    record,
+    version,
+    table,
+    name,
+    group,
+    desired,
+    leader,
+    logZone,
+    end,
+    healthy,
+    hasDeadRows,
+    failures,
+    bytes,
+    uncopied: copy && copy.state !== 'opening' ? 0 : Math.max(0, bytes - (copy?.received ?? copy?.bytes ?? 0)),
+    isCopyAdvancing: copy?.isCopyAdvancing,
+    weight: serves ? size.bytes : 0,
+    isLarge: size.isLarge,
+    isPassing,
+    work: serves ? weights.workOf(id) : 0,
+  }
 }
 
 /** Returns the age of the oldest unpublished change, or undefined if the leader does not publish. */
@@ -117,13 +181,13 @@ export function publishLagOf({ record, leader }: PartitionState, reports: Report
 /** Returns the state of all live nodes and of all nodes that a record names. */
 function nodeStates(
   view: ClusterState,
+  reports: Reports,
   { repairAfterMs }: ControllerRecord,
   now: number,
-  observation: Observation,
+  { observation, spaces }: Insight,
 ): Map<string, NodeState> {
   const mayBeStarting = observation.watchedMs < Math.min(STARTING_MS, repairAfterMs)
-  const named = [...view.partitions.values()].flatMap(({ record }) => holdersOf(record))
-  const names = new Set([...view.nodes.keys(), ...named, ...view.drains.keys()])
+  const names = new Set([...view.nodes.keys(), ...namedNodes(view), ...view.drains.keys()])
   const state = (name: string): NodeState => {
     const node = view.nodes.get(name)
     const outage = node ? undefined : view.downNodes.get(name)
@@ -139,27 +203,41 @@ function nodeStates(
       lost: outage !== undefined && now - outage.since >= repairAfterMs && !mayBeStarting,
       draining: view.drains.has(name),
       steady: observation.isSteady(name),
+      isSilent: node !== undefined && !reports.has(name),
+      ...(spaces.get(name) ?? { room: reports.get(name)?.values().next().value?.room }),
     }
   }
   return new Map([...names].sort().map(name => [name, state(name)]))
 }
 
-type Named = Pick<PartitionState, 'table' | 'name' | 'group'>
+/** Returns the nodes that hold a replica or are copying one. */
+export function namedNodes({ partitions }: ClusterState): Set<string> {
+  const names = new Set<string>()
+  for (const { record } of partitions.values()) for (const node of holdersOf(record)) names.add(node)
+  return names
+}
+
+type Named = Pick<PartitionState, 'table' | 'name' | 'group' | 'desired' | 'isPassing'>
 
 /** Maps each partition to its table and name. `next` marks the children of a split, and `past` retired parents. */
-function namesOf(tables: Iterable<TableRecord>): Map<string, Named> {
+function* namesOf(view: ClusterState, usual: PlacementRecord, effort: Effort): Pausing<Map<string, Named>> {
   const names = new Map<string, Named>()
-  for (const table of tables) {
-    const add = (slices: PartitionSlice[], prefix: string, group?: string) => {
-      for (const [i, { id }] of slices.entries())
-        names.set(id, { table, name: `${qualifiedName(table)}${prefix}${i + 1}`, group })
+  for (const table of view.tables) {
+    const tableName = qualifiedName(table)
+    const desired = placementOf(view.placements.get(tableName), usual)
+    function* add(slices: PartitionSlice[], prefix: string, group?: string): Pausing {
+      for (const [i, { id }] of slices.entries()) {
+        const isPassing = group === undefined || table.resharding?.parents.includes(id)
+        names.set(id, { table, name: `${tableName}${prefix}${i + 1}`, group, desired, isPassing })
+        if (effort.spend()) yield
+      }
     }
-    add(table.partitions, '/', table.id)
-    add(table.retired ?? [], '/past-')
-    add(childrenOf(table, undefined), '/next-')
+    yield* add(table.partitions, '/', table.id)
+    yield* add(table.retired ?? [], '/past-')
+    yield* add(childrenOf(table, undefined), '/next-')
     for (const index of table.globalIndexes) {
-      add(index.partitions, `.${index.name}/`, index.id)
-      add(childrenOf(table, index.id), `.${index.name}/next-`)
+      yield* add(index.partitions, `.${index.name}/`, index.id)
+      yield* add(childrenOf(table, index.id), `.${index.name}/next-`)
     }
   }
   return names

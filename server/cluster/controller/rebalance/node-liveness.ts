@@ -2,8 +2,8 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import type { ClusterState } from '../../state/cluster-state.ts'
-import { holdersOf, type NodeDownRecord, type NodeRecord, nodeDownKey } from '../../state/records.ts'
-import type { Observation } from './cluster-view.ts'
+import { type NodeDownRecord, type NodeRecord, nodeDownKey } from '../../state/records.ts'
+import { namedNodes, type Observation } from './cluster-view.ts'
 
 export class NodeLiveness implements Observation {
   readonly #view: ClusterState
@@ -35,13 +35,13 @@ export class NodeLiveness implements Observation {
 
   /** Records the nodes that have gone down or come back. Errors: MetadataUnavailable. */
   async note(): Promise<void> {
-    const { nodes, downNodes, partitions } = this.#view
+    const { nodes, downNodes } = this.#view
     for (const [name, node] of nodes) {
       if (!this.#since.has(name)) this.#since.set(name, this.#clock.monotonic())
       this.#last.set(name, node)
     }
     for (const name of this.#since.keys()) if (!nodes.has(name)) this.#since.delete(name)
-    const named = new Set([...partitions.values()].flatMap(({ record }) => holdersOf(record)))
+    const named = namedNodes(this.#view)
     const away = [...named].filter(name => !nodes.has(name) && !downNodes.has(name))
     const back = [...downNodes.keys()].filter(name => nodes.has(name) || !named.has(name))
     for (const name of away) {

@@ -1,48 +1,110 @@
-/** Counts the replicas per node as they will be when the moves in progress are complete. */
+/** The load of each node as it will be when the moves in progress are complete, and its part in those moves. */
 import type { PartitionRecord } from '../../state/records.ts'
-import type { PartitionState } from './cluster-view.ts'
+import type { NodeStates } from './candidates.ts'
+import type { NodeState, PartitionState } from './cluster-view.ts'
+import { ceilingOf, overloadChange } from './overload.ts'
+
+/** Moving a replica is costly, so a node may hold this multiple of its share of the work. */
+const WORK_TOLERANCE = 1.25
+
+export type NodeLoad = {
+  /** The number of its replicas of small partitions. */
+  small: number
+  bytes: number
+  /** The size of its volume, or the usual one if that is unknown. */
+  volumeBytes: number
+  /** The requests per second of the partitions that it holds, whoever leads them. See overload.ts. */
+  work: number
+  ceiling: number
+  /** The numbers of copies that it receives and sends, and of replicas that it is giving up. */
+  joining: number
+  sending: number
+  leaving: number
+  /** The bytes that it has yet to receive. */
+  incoming: number
+}
 
 /** Returns the nodes that will hold the partition. */
 function futureOf({ replicas, move }: PartitionRecord): string[] {
-  const staying = replicas.filter(node => node !== move?.leaving)
-  return move?.joining === undefined ? staying : [...staying, move.joining]
+  if (!move) return replicas
+  const staying = replicas.filter(node => node !== move.leaving)
+  return move.joining === undefined ? staying : [...staying, move.joining]
 }
 
 export class Loads {
-  readonly #held = new Map<string, number>()
-  /** The replica counts by node and table. */
-  readonly #ofTable = new Map<string, number>()
-  /** The number of replicas that each node is copying. */
-  readonly #joining = new Map<string, number>()
+  /** The number of copies in the whole cluster. */
+  copies = 0
+  readonly #loads = new Map<string, NodeLoad>()
+  readonly #volumeBytes: number
+  /** The replica counts by table and node. */
+  readonly #ofTable = new Map<string, Map<string, number>>()
 
-  constructor(partitions: Iterable<PartitionState>) {
-    for (const { record } of partitions) this.#count(record, 1)
+  /** Call `count` for each partition, and then `setCeilings`. */
+  constructor(nodes: NodeStates) {
+    const volumes = [...nodes.values()].flatMap(({ volumeBytes }) => volumeBytes ?? []).sort((a, b) => a - b)
+    this.#volumeBytes = volumes[volumes.length >> 1] ?? 1
+    for (const { name, volumeBytes } of nodes.values()) this.of(name).volumeBytes = volumeBytes ?? this.#volumeBytes
   }
 
-  held(node: string): number {
-    return this.#held.get(node) ?? 0
-  }
-
-  joining(node: string): number {
-    return this.#joining.get(node) ?? 0
+  of(node: string): NodeLoad {
+    let load = this.#loads.get(node)
+    if (!load) {
+      const moves = { joining: 0, sending: 0, leaving: 0, incoming: 0 }
+      load = { small: 0, bytes: 0, volumeBytes: this.#volumeBytes, work: 0, ceiling: 0, ...moves }
+      this.#loads.set(node, load)
+    }
+    return load
   }
 
   ofTable(node: string, table: string): number {
-    return this.#ofTable.get(`${node} ${table}`) ?? 0
+    return this.#ofTable.get(table)?.get(node) ?? 0
   }
 
-  /** Updates the counts for a planned change. */
-  replace(before: PartitionRecord, after: PartitionRecord): void {
-    this.#count(before, -1)
-    this.#count(after, 1)
+  /** Returns how loaded the node is in the measure by which partitions of this size are balanced. */
+  level(node: string, { isLarge }: PartitionState): number {
+    const { small, bytes, volumeBytes } = this.of(node)
+    return isLarge ? bytes / volumeBytes : small
   }
 
-  #count(record: PartitionRecord, by: number): void {
-    const add = (map: Map<string, number>, key: string) => map.set(key, (map.get(key) ?? 0) + by)
+  /** Returns the change of the overload if the node takes a replica, or with -1 if it gives one up. */
+  overloadChange(node: string, { work }: PartitionState, by: 1 | -1): number {
+    return work === 0 ? 0 : overloadChange(this.of(node), by * work)
+  }
+
+  /** Adds a partition, or removes it with -1. */
+  count({ record, isLarge, weight, work, uncopied }: PartitionState, by: 1 | -1): void {
+    let ofTable = this.#ofTable.get(record.tableId)
+    if (!ofTable) this.#ofTable.set(record.tableId, (ofTable = new Map()))
     for (const node of futureOf(record)) {
-      add(this.#held, node)
-      add(this.#ofTable, `${node} ${record.tableId}`)
+      const load = this.of(node)
+      if (!isLarge) load.small += by
+      load.bytes += by * weight
+      load.work += by * work
+      ofTable.set(node, (ofTable.get(node) ?? 0) + by)
     }
-    if (record.move?.joining !== undefined) add(this.#joining, record.move.joining)
+    const { joining, leaving, source } = record.move ?? {}
+    if (joining === undefined) {
+      if (leaving !== undefined) this.of(leaving).leaving += by
+      return
+    }
+    this.copies += by
+    this.of(joining).joining += by
+    this.of(joining).incoming += by * uncopied
+    if (source !== undefined) this.of(source).sending += by
   }
+
+  /** The zones of a pool share its work equally, and so do the nodes of a zone. Moves within a pool change no ceiling. */
+  setCeilings(nodes: NodeStates): void {
+    for (const pool of Map.groupBy(nodes.values(), ({ pool }) => pool).values()) {
+      const work = pool.reduce((sum, { name }) => sum + this.of(name).work, 0)
+      const zones = Map.groupBy(pool.filter(isStaying), ({ zone }) => zone)
+      for (const peers of zones.values())
+        for (const { name } of peers)
+          this.of(name).ceiling = ceilingOf(work / zones.size / peers.length, WORK_TOLERANCE)
+    }
+  }
+}
+
+export function isStaying({ lost, draining }: NodeState): boolean {
+  return !lost && !draining
 }

@@ -7,6 +7,8 @@ import type { ClusterView, PartitionState } from './cluster-view.ts'
 const TRANSFER_TIMEOUT_MS = 10_000
 /** A move is abandoned when the joining node has been down or failing for this long. */
 const JOIN_TIMEOUT_MS = 60_000
+/** A large copy waits longer for its node, because it continues where it stopped. */
+const LARGE_AWAY_MS = 300_000
 
 /** A partition's next record and a log message. `givesUp` delays the next attempt at the same move or transfer. */
 export type Advance = { next: PartitionRecord; what: string; givesUp?: boolean }
@@ -42,18 +44,27 @@ function advanceJoining(
   joining: string,
   { now, nodes }: ClusterView,
 ): Advance | undefined {
-  const { record, healthy, failures } = partition
-  const { joining: _, ...rest } = move
+  const { record, healthy, failures, isLarge, uncopied, isCopyAdvancing } = partition
+  const { failingSince, ...sound } = move
+  const { joining: _, source: __, ...rest } = sound
   const unmoved = without(record, 'move')
   if (isNeedless(move, partition, nodes)) return { next: unmoved, what: `the move to ${joining} is no longer needed` }
-  const { awaySince } = nodes.get(joining) ?? {}
-  const isAway = awaySince !== undefined && now - awaySince > JOIN_TIMEOUT_MS
+  const { awaySince, room } = nodes.get(joining) ?? {}
+  const isAway = awaySince !== undefined && now - awaySince > (isLarge ? LARGE_AWAY_MS : JOIN_TIMEOUT_MS)
   if (isAway || !mayStay(nodes.get(joining), partition))
     return { next: unmoved, what: `the move was abandoned because ${joining} is unavailable`, givesUp: true }
-  const failure = failures.get(joining)
-  if (failure !== undefined && now - move.since > JOIN_TIMEOUT_MS)
+  if (!healthy.has(joining)) {
+    if (room !== undefined && room < uncopied)
+      return { next: unmoved, what: `the move was abandoned because ${joining} has too little room`, givesUp: true }
+    // A replica reports its last error until it is open, even while its copy continues.
+    const failure = isCopyAdvancing ? undefined : failures.get(joining)
+    if (failure === undefined)
+      return failingSince === undefined ? undefined : { next: { ...record, move: sound }, what: 'the copy continues' }
+    if (failingSince === undefined)
+      return { next: { ...record, move: { ...move, failingSince: now } }, what: `the copy was interrupted: ${failure}` }
+    if (Math.abs(now - failingSince) <= JOIN_TIMEOUT_MS) return undefined
     return { next: unmoved, what: `${joining} cannot copy the partition: ${failure}`, givesUp: true }
-  if (!healthy.has(joining)) return undefined
+  }
   const joined = { ...unmoved, replicas: [...record.replicas, joining] }
   const next = move.leaving === undefined ? joined : { ...joined, move: rest }
   return { next, what: `${joining} has joined` }

@@ -1,22 +1,24 @@
 /** The pure planner of the rebalancer. Each step changes one partition record, and the plan keeps no other state. */
-import type { MoveReason, PartitionRecord } from '../../state/records.ts'
-import { balanceLeaders, balanceReplicas } from './balance.ts'
+import { invariant } from '../../../base/invariant.ts'
+import { Effort, type Pausing } from '../../../base/pausing.ts'
+import type { MoveReason } from '../../state/records.ts'
+import { ReplicaBalance } from './balance.ts'
 import type { ClusterView, PartitionState } from './cluster-view.ts'
 import { balancingTransfer, urgentTransfer } from './leader-balance.ts'
 import { Loads } from './node-load.ts'
 import { type Advance, advanceMove, advanceTransfer } from './pending-moves.ts'
-import { type IsInBackoff, type Places, type PlannedMove, REPLICA_CHECKS } from './replica-checker.ts'
+import { bestSource, type IsInBackoff, type Places } from './places.ts'
+import { PreferredLeaders } from './preferred-leaders.ts'
+import { isPlaced, type PlannedMove, REPLICA_CHECKS } from './replica-checker.ts'
 
 export type MoveLimits = {
-  /** The maximum number of concurrent moves. */
-  moves: number
-  /** The maximum number of concurrent moves to one node. */
+  /** The maximum number of concurrent copies to one node, and from one node. The cluster as a whole has no limit. */
   movesPerNode: number
   /** The maximum number of concurrent leadership transfers in a small cluster. */
   transfers: number
 }
 
-export const MOVE_LIMITS: MoveLimits = { moves: 4, movesPerNode: 2, transfers: 1 }
+export const MOVE_LIMITS: MoveLimits = { movesPerNode: 2, transfers: 1 }
 /** Between distant sites, a transfer takes seconds, nearly all of which it waits for the network. */
 export const DISTANT_MOVE_LIMITS: MoveLimits = { ...MOVE_LIMITS, transfers: 8 }
 
@@ -25,8 +27,8 @@ const PARTITIONS_PER_TRANSFER = 200
 
 const SPREADING: MoveReason[] = ['zones', 'spread']
 
-/** A round changes at most this many preferred leaders. */
-const MAX_PREFERENCE_CHANGES = 16
+/** A round changes about this many preferred leaders, or as many as it may transfer. */
+const PREFERENCE_CHANGES = 16
 
 export type RebalanceStep = Advance & { partition: PartitionState }
 
@@ -35,85 +37,100 @@ export function nextSteps(
   view: ClusterView,
   limits: MoveLimits,
   isInBackoff: IsInBackoff = () => false,
-): RebalanceStep[] {
+): Pausing<RebalanceStep[]> {
   return new Planner(view, limits, isInBackoff).steps()
 }
 
 class Planner {
   readonly #view: ClusterView
-  readonly #limits: MoveLimits
   readonly #places: Places
-  readonly #leads: Map<string, number>
-  /** The partitions by ID, with the steps planned so far applied. */
-  readonly #partitions: Map<string, PartitionState>
+  readonly #effort = new Effort()
+  readonly #leads = new Map<string, number>()
   readonly #steps = new Map<string, RebalanceStep>()
-  #moves = 0
+  readonly #maxTransfers: number
   #transfers = 0
+  /** The number of moves that do more than improve the balance. */
+  #urgentMoves = 0
 
-  constructor(view: ClusterView, limits: MoveLimits, isInBackoff: IsInBackoff) {
-    this.#view = view
-    this.#limits = limits
+  constructor(view: ClusterView, { movesPerNode, transfers }: MoveLimits, isInBackoff: IsInBackoff) {
     const { partitions, nodes } = view
-    this.#partitions = new Map(partitions.map(partition => [partition.record.id, partition]))
-    for (const { record } of partitions) this.#count(record, 1)
-    this.#leads = new Map(
-      [...nodes.keys()].map(node => [node, partitions.filter(({ leader }) => leader === node).length]),
-    )
-    const loads = new Loads(partitions)
-    const isOpen = ({ record }: PartitionState, node: string) =>
-      loads.joining(node) < limits.movesPerNode && !isInBackoff(record.id, node)
-    this.#places = { nodes, loads, isOpen, isInBackoff }
+    this.#view = view
+    this.#places = { nodes, loads: new Loads(nodes), movesPerNode, isInBackoff }
+    this.#maxTransfers = Math.max(transfers, Math.floor(partitions.length / PARTITIONS_PER_TRANSFER))
   }
 
-  steps(): RebalanceStep[] {
-    for (const partition of this.#view.partitions)
+  *steps(): Pausing<RebalanceStep[]> {
+    const { partitions, nodes } = this.#view
+    for (const partition of partitions) {
+      const { leader } = partition
+      if (leader !== undefined) this.#leads.set(leader, (this.#leads.get(leader) ?? 0) + 1)
+      this.#count(partition, 1)
       this.#take(partition, advanceTransfer(partition, this.#view) ?? advanceMove(partition, this.#view))
-    this.#transferLeadership(partition => urgentTransfer(partition, this.#places.nodes, this.#leads))
-    for (const need of REPLICA_CHECKS)
-      for (const partition of this.#idle()) if (!this.#isBusy) this.#begin(partition, need(partition, this.#places))
-    this.#spread()
+      if (this.#effort.spend(2)) yield
+    }
+    this.#places.loads.setCeilings(nodes)
+    yield* this.#transferLeadership(partition => urgentTransfer(partition, nodes, this.#leads))
+    yield* this.#checkReplicas()
+    // Balancing would take the copies that more urgent moves are waiting for.
+    if (this.#urgentMoves === 0) {
+      const balance = new ReplicaBalance(this.#places, this.#effort, (partition, move) => this.#begin(partition, move))
+      yield* balance.run(partitions.filter(partition => this.#isIdle(partition)))
+    }
+    yield* this.#balanceLeaders()
+    yield* this.#transferLeadership(partition => balancingTransfer(partition, nodes))
     return [...this.#steps.values()]
   }
 
-  /** Balances replicas and leaders, unless a more urgent move is in progress. */
-  #spread(): void {
-    const { nodes } = this.#places
-    if (![...this.#partitions.values()].every(({ record: { move } }) => !move || SPREADING.includes(move.why))) return
-    while (!this.#isBusy) {
-      const best = balanceReplicas(this.#idle(), this.#places)
-      if (!best) break
-      this.#begin(best.partition, best.need)
+  /** The partitions with the fewest healthy replicas come first, except that those without any have nothing to copy. */
+  *#checkReplicas(): Pausing {
+    const wanting: PartitionState[] = []
+    for (const partition of this.#view.partitions) {
+      if (this.#isIdle(partition) && !isPlaced(partition, this.#places)) wanting.push(partition)
+      if (this.#effort.spend()) yield
     }
-    for (let i = 0; i < MAX_PREFERENCE_CHANGES; i++) {
-      const order = balanceLeaders([...this.#partitions.values()], nodes)
-      if (!order || this.#steps.has(order.partition.record.id)) break
-      this.#take(order.partition, { next: order.next, what: `${order.next.replicas[0]} is now the preferred leader` })
-    }
-    this.#transferLeadership(partition => balancingTransfer(partition, nodes))
+    const rankOf = ({ healthy }: PartitionState) => healthy.size || Number.MAX_SAFE_INTEGER
+    wanting.sort((a, b) => rankOf(a) - rankOf(b))
+    for (const need of REPLICA_CHECKS)
+      for (const partition of wanting) {
+        if (this.#isIdle(partition)) this.#begin(partition, need(partition, this.#places))
+        if (this.#effort.spend(1 + this.#view.nodes.size / 8)) yield
+      }
   }
 
-  get #isBusy(): boolean {
-    return this.#moves >= this.#limits.moves
+  #balanceLeaders(): Pausing {
+    const planned = (partition: PartitionState) => {
+      const step = this.#steps.get(partition.record.id)
+      return step ? { ...partition, record: step.next } : partition
+    }
+    return new PreferredLeaders(this.#view.nodes, this.#effort, {
+      limit: Math.max(PREFERENCE_CHANGES, this.#maxTransfers),
+      isFree: ({ record }) => !this.#steps.has(record.id),
+      prefer: (partition, first) => {
+        const replicas = [first, ...partition.record.replicas.filter(node => node !== first)]
+        this.#take(partition, { next: { ...partition.record, replicas }, what: `${first} is now the preferred leader` })
+      },
+    }).run(this.#view.partitions.map(planned))
   }
 
-  /** Returns the partitions without a move or a planned step. */
-  #idle(): PartitionState[] {
-    return [...this.#partitions.values()].filter(({ record }) => !record.move && !this.#steps.has(record.id))
+  /** Tells whether the partition has no move and no planned step. */
+  #isIdle({ record }: PartitionState): boolean {
+    return !record.move && !this.#steps.has(record.id)
   }
 
   #begin(partition: PartitionState, need: PlannedMove | undefined): void {
     if (!need) return
     const { joining, leaving, why } = need
+    const source = joining && bestSource(partition, joining, this.#places)
     const parts = [joining && `${joining} joins`, leaving && `${leaving} leaves`].filter(part => part !== undefined)
-    const next = { ...partition.record, move: { ...need, since: this.#view.now } }
+    const next = { ...partition.record, move: { ...need, ...(source && { source }), since: this.#view.now } }
     this.#take(partition, { next, what: `${parts.join(', ')} (${why})` })
   }
 
-  #transferLeadership(successor: (partition: PartitionState) => string | undefined): void {
-    const limit = Math.max(this.#limits.transfers, Math.floor(this.#partitions.size / PARTITIONS_PER_TRANSFER))
-    for (const partition of this.#partitions.values()) {
+  *#transferLeadership(successor: (partition: PartitionState) => string | undefined): Pausing {
+    for (const partition of this.#view.partitions) {
+      if (this.#transfers >= this.#maxTransfers) return
+      if (this.#effort.spend()) yield
       const { record } = partition
-      if (this.#transfers >= limit) return
       const node = record.lead || this.#steps.has(record.id) ? undefined : successor(partition)
       if (node === undefined || this.#places.isInBackoff(record.id, node)) continue
       this.#take(partition, {
@@ -125,16 +142,16 @@ class Planner {
 
   #take(partition: PartitionState, advance: Advance | undefined): void {
     if (!advance) return
-    const { record } = partition
-    this.#steps.set(record.id, { ...advance, partition })
-    this.#partitions.set(record.id, { ...partition, record: advance.next })
-    this.#places.loads.replace(record, advance.next)
-    this.#count(record, -1)
-    this.#count(advance.next, 1)
+    invariant(!this.#steps.has(partition.record.id), 'a partition has one step in a round')
+    this.#steps.set(partition.record.id, { ...advance, partition })
+    this.#count(partition, -1)
+    this.#count({ ...partition, record: advance.next }, 1)
   }
 
-  #count({ move, lead }: PartitionRecord, by: number): void {
-    if (move) this.#moves += by
+  #count(partition: PartitionState, by: 1 | -1): void {
+    const { move, lead } = partition.record
+    this.#places.loads.count(partition, by)
+    if (move && !SPREADING.includes(move.why)) this.#urgentMoves += by
     if (lead) this.#transfers += by
   }
 }

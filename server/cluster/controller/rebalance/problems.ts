@@ -26,11 +26,16 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
   const { nodes, partitions } = view
   const lacksLog = ({ record }: PartitionState) =>
     record.replicas.some(node => reports.get(node)?.get(record.id)?.lacksLog)
+  const held = new Map([...nodes.keys()].map(name => [name, [] as PartitionState[]]))
+  for (const partition of partitions) for (const node of holdersOf(partition.record)) held.get(node)?.push(partition)
   return [
     ...lostLogProblems(partitions.filter(lacksLog), reports),
     ...(controller ? [] : [NO_CONTROLLER]),
     ...[...nodes.values()].flatMap(node =>
-      nodeProblems(node, view, reports, controller).map(problem => ({ ...problem, nodes: [node.name] })),
+      nodeProblems(node, held.get(node.name)!, view, reports, controller).map(problem => ({
+        ...problem,
+        nodes: [node.name],
+      })),
     ),
     ...homeProblems(view, controller),
     ...formatProblems(view, reports),
@@ -90,12 +95,12 @@ function lossOf(table: string, partitions: PartitionState[], reports: Reports): 
 
 function nodeProblems(
   node: NodeState,
+  held: PartitionState[],
   view: ClusterView,
   reports: Reports,
   controller: ControllerRecord | undefined,
 ): Problem[] {
   const { name, live, draining } = node
-  const held = view.partitions.filter(({ record }) => holdersOf(record).includes(name))
   if (held.length === 0) return []
   const replicas = count(held.length, 'replica')
   if (!live) {

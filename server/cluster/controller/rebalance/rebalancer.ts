@@ -5,16 +5,18 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { withPauses } from '../../../base/pausing.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { CONTROLLER } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { ClusterState } from '../../state/cluster-state.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
 import { type ControllerRecord, partitionKey } from '../../state/records.ts'
-import { askForReports, type Reporters } from '../../state/replica-reports.ts'
+import { askForReports, askForSpaces, type Reporters } from '../../state/replica-reports.ts'
 import { type ClusterView, clusterViewOf } from './cluster-view.ts'
 import { NodeLiveness } from './node-liveness.ts'
 import { MOVE_LIMITS, type MoveLimits, nextSteps, type RebalanceStep } from './planner.ts'
+import { Weights } from './weights.ts'
 
 export type RebalancerDeps = {
   metadata: Metadata
@@ -22,6 +24,8 @@ export type RebalancerDeps = {
   reporters: Reporters
   clock: Clock
   logger: Logger
+  /** The sampler of splits supplies the work of the partitions. Without it, only sizes and numbers count. */
+  weights?: Weights
 }
 
 export type RebalancerOptions = ControllerRecord & {
@@ -54,8 +58,10 @@ const SOON_MS = 50
 /** After a round, pause up to ten times as long as it took, so that constant changes do not keep the planner busy. */
 const PAUSE_FACTOR = 10
 /** A round reads the reports of all replicas. After one that had nothing to do, the pause grows with their number. */
-const PAUSE_MS_PER_PARTITION = 1
-/** While all is well, only a change of the records can call for a step. This interval is a fallback. */
+const PAUSE_MS_PER_PARTITION = { busy: 0.2, otherwise: 1 }
+/** A change of the work starts a round after this delay. */
+const WORK_MS = 15_000
+/** While all is well, records and work announce their changes. Sizes change slowly, and are compared at this interval. */
 const CALM_MS = 600_000
 
 /** `busy` expects more work soon. `waiting` depends on the time or on reports, for example while a node is down. */
@@ -68,6 +74,7 @@ export class Rebalancer {
   #running: { state: ClusterState; liveness: NodeLiveness } | undefined
   /** The end of each backoff, by partition and node. */
   readonly #backoffs = new Map<string, number>()
+  readonly #weights: Weights
   readonly #rounds: Periodic
   /** When the next round is due, by the monotonic clock. */
   #due = Number.POSITIVE_INFINITY
@@ -83,6 +90,8 @@ export class Rebalancer {
     this.#deps = deps
     this.#options = options
     this.#intervals = options.intervals ?? INTERVALS
+    this.#weights = deps.weights ?? new Weights()
+    this.#weights.onChange = () => this.#wake(WORK_MS)
     this.#rounds = new Periodic(deps.clock, this.#intervals.idleMs, () => this.#round())
   }
 
@@ -136,7 +145,8 @@ export class Rebalancer {
     this.#isInRound = false
     const { busyMs, idleMs } = this.#intervals
     this.#pauseMs = Math.min(busyMs, (this.#deps.clock.monotonic() - startedAt) * PAUSE_FACTOR)
-    const restMs = outlook === 'busy' ? 0 : (this.#running?.state.partitions.size ?? 0) * PAUSE_MS_PER_PARTITION
+    const partitions = this.#running?.state.partitions.size ?? 0
+    const restMs = partitions * PAUSE_MS_PER_PARTITION[outlook === 'busy' ? 'busy' : 'otherwise']
     this.#notBefore = this.#deps.clock.monotonic() + Math.min(idleMs, restMs)
     this.#wake(this.#isStale ? SOON_MS : { busy: busyMs, waiting: idleMs, calm: CALM_MS }[outlook])
   }
@@ -149,10 +159,17 @@ export class Rebalancer {
     const { clock, reporters, logger } = this.#deps
     try {
       await liveness.note()
-      const reports = await askForReports(reporters, state.nodes.values(), clock)
+      const [reports, spaces] = await Promise.all([
+        askForReports(reporters, state.nodes.values(), clock),
+        askForSpaces(reporters, state.nodes.values(), clock),
+      ])
       if (this.#running !== running) return 'waiting'
-      const view = clusterViewOf(state, reports, this.#options, clock.now(), liveness)
-      const steps = nextSteps(view, this.#options.limits ?? MOVE_LIMITS, (id, node) => this.#isInBackoff(id, node))
+      this.#weights.forgetAllBut(state.partitions)
+      const insight = { observation: liveness, spaces, weights: this.#weights }
+      const view = await withPauses(clock, clusterViewOf(state, reports, this.#options, clock.now(), insight))
+      const plan = nextSteps(view, this.#options.limits ?? MOVE_LIMITS, (id, node) => this.#isInBackoff(id, node))
+      const steps = await withPauses(clock, plan)
+      if (this.#running !== running) return 'waiting'
       for (const step of steps) await this.#commit(step)
       if (steps.length > 0 || view.partitions.some(({ record }) => record.move || record.lead)) return 'busy'
       return this.#isCalm(view) ? 'calm' : 'waiting'
@@ -192,6 +209,7 @@ export class Rebalancer {
   }
 
   #isInBackoff(partition: string, node: string): boolean {
+    if (this.#backoffs.size === 0) return false
     const until = this.#backoffs.get(`${partition} ${node}`)
     if (until === undefined) return false
     if (until > this.#deps.clock.monotonic()) return true

@@ -15,6 +15,7 @@ import type { Placement } from '../../state/placement.ts'
 import { listNodes, type PlacementRecord } from '../../state/records.ts'
 import { askForReports, type Reporters } from '../../state/replica-reports.ts'
 import { isFork } from '../../state/table-partitions.ts'
+import type { Weights } from '../rebalance/weights.ts'
 import { BlockedSplits, type Obstacle } from './blocked-splits.ts'
 import { HiddenTables } from './hidden-tables.ts'
 import { chooseSplits } from './next-change.ts'
@@ -32,6 +33,8 @@ export type AutoSplitDeps = {
   clock: Clock
   random: Random
   logger: Logger
+  /** It gets the sampled rates, for the rebalancer. */
+  weights?: Weights
 }
 
 /** The other members of the policy come from each table's placement and demand. */
@@ -43,6 +46,8 @@ type Round = { room?: Promise<SplitRoom> }
 const INTERVAL_MS = 5000
 /** Idle tables take turns, with about this many partitions in each round. They may be due for a merge. */
 const IDLE_PER_ROUND = 16
+/** Sending more questions at once would keep the thread from its requests. */
+const SAMPLES_AT_ONCE = 500
 /** The status shows a fork that has not ended after this time. */
 const SLOW_FORK_MS = 30_000
 
@@ -102,6 +107,7 @@ export class AutoSplit extends Periodic {
     const round: Round = {}
     for (const table of count > IDLE_PER_ROUND ? await this.#choose(all) : all)
       this.#blocked.note(table.id, qualifiedName(table), await this.#checkTable(table, hidden.includes(table), round))
+    this.#deps.weights?.noteRates(this.#samples, this.#deps.clock.monotonic())
     await this.#blocked.record(all)
   }
 
@@ -139,7 +145,10 @@ export class AutoSplit extends Periodic {
     let blocked: Obstacle | undefined
     for (const index of [undefined, ...table.globalIndexes.filter(({ status }) => status === 'ACTIVE')]) {
       const { partitions } = index ?? table
-      await Promise.all(partitions.map(slice => this.#sample(slice, index?.vector !== undefined)))
+      for (let from = 0; from < partitions.length; from += SAMPLES_AT_ONCE) {
+        const some = partitions.slice(from, from + SAMPLES_AT_ONCE)
+        await Promise.all(some.map(slice => this.#sample(slice, index?.vector !== undefined)))
+      }
       // Servers that cannot fork would not follow a split of the hidden table either.
       if (isHidden && !partitions.every(({ id }) => this.#samples.get(id)?.canFork)) return undefined
       const demand = isHidden ? Number.POSITIVE_INFINITY : partitionsFor(index ?? table)
