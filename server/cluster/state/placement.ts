@@ -18,6 +18,7 @@ import {
   partitionKey,
   placementKey,
 } from './records.ts'
+import { fullNodes, readShortages } from './shortages.ts'
 
 export type Placement = {
   /** Returns the desired placement of the table with this qualified name. */
@@ -26,10 +27,13 @@ export type Placement = {
    * Chooses nodes for `count` new partitions, with the preferred leader first in each list. `ids` are those of the
    * partitions. Errors: InternalServerError if no node is available.
    */
-  place(count: number, desired: PlacementRecord, ids?: string[]): Promise<string[][]>
+  place(count: number, desired: PlacementRecord, ids?: string[], sizes?: Sizes): Promise<string[][]>
   /** Counts the nodes that could take a partition now. A single process lacks this, and ignores demand. */
   countNodes?(desired: PlacementRecord): Promise<number>
 }
+
+/** The bytes that each new partition will have, and the free bytes of the nodes for which they are known. */
+export type Sizes = { bytes: number[]; rooms: ReadonlyMap<string, number> }
 
 type Placed = Pick<PartitionRecord, 'replicas' | 'move'>
 
@@ -85,11 +89,11 @@ export function overNodes(
         ...(home && { home }),
       })
     },
-    async place(count, desired, ids = []) {
-      const nodes = await availableNodes(metadata, desired)
+    async place(count, desired, ids = [], sizes) {
+      const [nodes, space] = await Promise.all([availableNodes(metadata, desired), sizes ?? fullDisks(metadata)])
       const existing = known?.all() ?? (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
-      const places = spread(nodes, existing, count, desired.replicas, desired.home)
+      const places = spread(nodes, existing, count, desired.replicas, desired.home, space)
       for (const [i, id] of ids.entries()) known?.add(id, places[i]!)
       return places
     },
@@ -100,6 +104,10 @@ export function overNodes(
 async function availableNodes(metadata: Metadata, desired: PlacementRecord): Promise<NodeRecord[]> {
   const drained = new Set((await metadata.list(DRAINS)).map(({ key }) => key.slice(DRAINS.length)))
   return (await listNodes(metadata)).filter(node => isAllowedNode(node, desired) && !drained.has(node.node))
+}
+
+async function fullDisks(metadata: Metadata): Promise<Sizes> {
+  return { bytes: [], rooms: new Map(Array.from(fullNodes(await readShortages(metadata)), node => [node, 0])) }
 }
 
 function noNodeFor({ pool, zones }: PlacementRecord): string {
@@ -127,9 +135,12 @@ export function isAllowedNode({ pool, zone }: Pick<NodeRecord, 'pool' | 'zone'>,
   return pool === desired.pool && (desired.zones === undefined || desired.zones.includes(zone))
 }
 
+type NodeLoad = { node: string; zone: string; leads: number; holds: number; room: number }
+
 /**
- * Chooses nodes for `count` partitions. Each partition covers as many zones as possible. Leaders first, and then
- * replicas, are balanced over the nodes, counting the existing partitions. Leaders are in the zone `home` if it has nodes.
+ * Chooses nodes for `count` partitions. Each partition covers as many zones as possible, and avoids nodes without room for
+ * it. Leaders first, and then replicas, are balanced over the nodes, counting the existing partitions. Leaders are in the
+ * zone `home` if it has nodes.
  */
 export function spread(
   nodes: NodeRecord[],
@@ -137,30 +148,34 @@ export function spread(
   count: number,
   replicas: number,
   home?: string,
+  sizes?: Sizes,
 ): string[][] {
-  const atHome = nodes.filter(({ zone }) => zone === home)
-  const leads = new Map(nodes.map(({ node }) => [node, 0]))
-  const holds = new Map(leads)
-  const add = (loads: Map<string, number>, node: string | undefined) => {
-    if (node !== undefined && loads.has(node)) loads.set(node, loads.get(node)! + 1)
-  }
-  for (const partition of existing) {
-    add(leads, partition.replicas[0])
-    for (const node of holdersOf(partition)) add(holds, node)
-  }
-  return Array.from({ length: count }, () => {
-    const chosen: NodeRecord[] = []
-    while (chosen.length < Math.min(replicas, nodes.length)) {
-      const zones = new Set(chosen.map(({ zone }) => zone))
-      const left = nodes.filter(node => !chosen.includes(node))
-      const best = chosen.length === 0 ? atHome : left.filter(({ zone }) => !zones.has(zone))
-      const loads = chosen.length === 0 ? [leads, holds] : [holds, leads]
-      chosen.push(leastLoaded(best.length > 0 ? best : left, loads))
+  const roomOf = (node: string) => sizes?.rooms.get(node) ?? Number.POSITIVE_INFINITY
+  const loads = nodes.map(({ node, zone }): NodeLoad => ({ node, zone, leads: 0, holds: 0, room: roomOf(node) }))
+  const byName = new Map(loads.map(load => [load.node, load]))
+  for (const partition of existing)
+    for (const node of holdersOf(partition)) {
+      const load = byName.get(node)
+      if (load) load.holds += 1
+      if (load && node === partition.replicas[0]) load.leads += 1
     }
-    const names = chosen.map(({ node }) => node)
-    add(leads, names[0])
-    for (const name of names) add(holds, name)
-    return names
+  const atHome = loads.filter(({ zone }) => zone === home)
+  const zones = [...Map.groupBy(loads, ({ zone }) => zone).values()]
+  return Array.from({ length: count }, (_, i) => {
+    const bytes = sizes?.bytes[i] ?? 0
+    const chosen: NodeLoad[] = []
+    while (chosen.length < Math.min(replicas, loads.length)) {
+      const isLeader = chosen.length === 0
+      const unused = zones.filter(([first]) => !chosen.some(({ zone }) => zone === first!.zone))
+      const best = isLeader && atHome.length > 0 ? atHome : unused.map(zone => leastLoaded(zone, bytes, isLeader))
+      chosen.push(leastLoaded(best.length > 0 ? best : loads.filter(load => !chosen.includes(load)), bytes, isLeader))
+    }
+    for (const load of chosen) {
+      if (load === chosen[0]) load.leads += 1
+      load.holds += 1
+      load.room -= bytes
+    }
+    return chosen.map(({ node }) => node)
   })
 }
 
@@ -176,13 +191,12 @@ export async function zoneForLog(metadata: Metadata, partition: string): Promise
   return sorted.length > 1 ? sorted[(sorted.indexOf(zones[0]!) + 1) % sorted.length] : undefined
 }
 
-function leastLoaded(nodes: NodeRecord[], loads: Map<string, number>[]): NodeRecord {
-  const compare = (a: NodeRecord, b: NodeRecord) => {
-    for (const load of loads) {
-      const difference = load.get(a.node)! - load.get(b.node)!
-      if (difference !== 0) return difference
-    }
-    return a.node < b.node ? -1 : 1
-  }
-  return [...nodes].sort(compare)[0]!
+function leastLoaded(loads: NodeLoad[], bytes: number, isLeader: boolean): NodeLoad {
+  return loads.reduce((best, load) => {
+    const leads = load.leads - best.leads
+    const holds = load.holds - best.holds
+    const order =
+      Number(load.room <= bytes) - Number(best.room <= bytes) || (isLeader ? leads || holds : holds || leads)
+    return order < 0 || (order === 0 && load.node < best.node) ? load : best
+  })
 }

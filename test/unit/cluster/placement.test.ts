@@ -55,6 +55,16 @@ test('replicas are balanced when zones have equal sizes', t => {
   for (const { node } of nodes) t.is(loadOf(places, node), 15)
 })
 
+test('new partitions avoid nodes without room, unless their zone has no other', t => {
+  const nodes = [node('a', 'x'), node('b', 'x'), node('c', 'y')]
+  const rooms = new Map(Object.entries({ a: 25, b: 1000, c: 0 }))
+  const places = spread(nodes, [], 10, 2, undefined, { bytes: Array(10).fill(10), rooms })
+  t.deepEqual(
+    nodes.map(({ node }) => loadOf(places, node)),
+    [2, 8, 10],
+  )
+})
+
 test('existing partitions count towards the balance', t => {
   const nodes = [node('a', 'x'), node('b', 'y'), node('c', 'z')]
   const there = [1, 2, 3].map(i => ({ id: `p${i}`, tableId: 't', replicas: ['a', 'gone', 'b'] }))

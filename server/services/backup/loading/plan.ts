@@ -78,14 +78,21 @@ export async function layOut(
   const table = { ...current, partitions, globalIndexes }
 
   const ids = partitionIds(table)
-  const places = await placement.place(ids.length, desired)
+  const others = await listSharedJobs(metadata)
+  const roomOf = (node: string) => {
+    const promised = others.reduce((sum, { needs, progress }) => sum + (needs?.[node] ?? 0) * (1 - progress), 0)
+    return Math.max(0, (spaces.get(node)?.room ?? 0) - promised)
+  }
+  const rooms = new Map(Array.from(spaces.keys(), node => [node, roomOf(node)]))
+  const places = await placement.place(ids.length, desired, [], {
+    bytes: ids.map(id => MARGIN * bytesOf.get(id)!),
+    rooms,
+  })
   const needs: Record<string, number> = {}
   for (const [at, id] of ids.entries())
     for (const node of places[at]!) needs[node] = (needs[node] ?? 0) + Math.ceil(bytesOf.get(id)!)
-  const others = await listSharedJobs(metadata)
   const [lacksSpace] = Object.entries(needs).flatMap(([node, bytes]) => {
-    const promised = others.reduce((sum, { needs, progress }) => sum + (needs?.[node] ?? 0) * (1 - progress), 0)
-    const room = Math.max(0, (spaces.get(node)?.room ?? 0) - promised)
+    const room = roomOf(node)
     return MARGIN * bytes > room
       ? `${node} has ${gigabytes(room)} of disk left, and needs ${gigabytes(MARGIN * bytes)}`
       : []
