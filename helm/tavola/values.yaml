@@ -218,6 +218,8 @@ nats:
     repository: docker.io/library/nats
     tag: 2.15.2-alpine
     pullPolicy: IfNotPresent
+  # The servers in each of three zones. Run `kubectl tavola remove-nats` before you lower it.
+  serversPerZone: 1
   # The number of copies of each log.
   replicas: 3
   # Keeps log copies and etcd members in different zones. Set it to false with fewer than three zones.

@@ -1,9 +1,12 @@
 /** Runs a local NATS cluster with the JetStream settings that Tavola needs. */
 
+import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Distance } from '../../server/base/network-timeouts.ts'
 import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
+import { ADDED_TAG, SET_SIZE, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
+import { REMOVER } from '../../server/ports/log/jetstream/sets/removal.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
@@ -14,6 +17,10 @@ export type NatsOptions = Distance & {
   /** The first port. Each server takes a client, a route and a monitoring port. */
   port: number
   servers?: number
+  /** The number of sets of three servers, each with one server per zone. */
+  perZone?: number
+  /** The first port of the added sets. By default, it follows those of the first. */
+  addedPort?: number
   maxPayloadMb?: number
   /** JetStream's `max_file_store`. */
   storeMb?: number
@@ -31,45 +38,73 @@ type StreamDetail = { name: string; state: { last_seq: number; num_subjects: num
 const MAX_PAYLOAD = 16
 export const STORE_MB = 100 * 1024
 
+const REMOVER_ACCOUNT = `accounts { $SYS { users: [{ user: ${REMOVER}, permissions: { publish: "$JS.API.SERVER.REMOVE", subscribe: "${REMOVER}.>" } }] } }`
+
 export class NatsCluster {
-  readonly servers: Server[]
+  readonly servers: Server[] = []
   /** The client URLs. */
-  readonly urls: string[]
+  readonly urls: string[] = []
   readonly #folder: string
   readonly #sync: string
   readonly #maxPayloadMb: number
   readonly #options: NatsOptions
 
   constructor(options: NatsOptions) {
-    const { binary, folder, port, servers = 3, sync = 'always', zones, maxPayloadMb = MAX_PAYLOAD } = options
+    const { folder, servers = SET_SIZE, perZone = 1, sync = 'always', maxPayloadMb = MAX_PAYLOAD } = options
     this.#options = options
     this.#folder = folder
     this.#sync = sync
     this.#maxPayloadMb = maxPayloadMb
-    const ports = Array.from({ length: servers }, (_, i) => port + 3 * i)
-    const originOf = (i: number) => (options.tls ? 'tls://localhost' : `nats://${zoneAt(zones, i).front}`)
-    this.urls = ports.map((port, i) => `${originOf(i)}:${port}`)
-    this.servers = ports.map((port, i) => {
-      const { host, enter } = zoneAt(zones, i)
-      const name = `nats-${i + 1}`
-      const files = { config: join(folder, `${name}.conf`), log: join(folder, `${name}.log`) }
-      return new Server({
-        name,
-        command: [...enter, binary, '--config', files.config],
-        log: files.log,
-        ready: () => isHealthy(`http://${host}:${port + 2}`),
-      })
-    })
+    for (let i = 0; i < servers * perZone; i++) this.#define(i)
   }
 
   /** Starts all servers and waits until JetStream has a leader. */
   async start(): Promise<void> {
+    // NATS deletes this folder when a server is removed.
+    const next = `nats-${this.servers.length + 1}`
+    if (existsSync(join(this.#folder, next, 'jetstream', '$SYS', '_js_', '_meta_')))
+      throw new Error(
+        `${next} is still a member of NATS: start with more servers per zone, and run \`tavola remove-nats\` first`,
+      )
     await mkdir(this.#folder, { recursive: true })
-    for (const [i, server] of this.servers.entries()) {
-      await writeFile(join(this.#folder, `${server.name}.conf`), this.#config(i))
+    await this.#launch(this.servers)
+  }
+
+  /** Starts one more server in each zone, and returns them. */
+  async addSet(): Promise<Server[]> {
+    const added = Array.from({ length: SET_SIZE }, () => this.#define(this.servers.length))
+    await this.#launch(added)
+    return added
+  }
+
+  /** Stops the last set, which must have been removed from JetStream, and throws away its disks. */
+  async dropSet(): Promise<void> {
+    this.urls.splice(-SET_SIZE)
+    for (const server of this.servers.splice(-SET_SIZE)) await server.stop().then(() => this.wipe(server))
+  }
+
+  #define(i: number): Server {
+    const { binary, zones, tls, port: firstPort, addedPort = firstPort + 3 * SET_SIZE } = this.#options
+    const { host, front, enter } = zoneAt(zones, i)
+    const port = i < SET_SIZE ? firstPort + 3 * i : addedPort + 3 * (i - SET_SIZE)
+    const name = `nats-${i + 1}`
+    const server = new Server({
+      name,
+      command: [...enter, binary, '--config', join(this.#folder, `${name}.conf`)],
+      log: join(this.#folder, `${name}.log`),
+      ready: () => isHealthy(`http://${host}:${port + 2}`),
+    })
+    this.urls.push(`${tls ? 'tls://localhost' : `nats://${front}`}:${port}`)
+    this.servers.push(server)
+    return server
+  }
+
+  async #launch(servers: Server[]): Promise<void> {
+    for (const server of servers) {
+      await writeFile(join(this.#folder, `${server.name}.conf`), this.#config(this.servers.indexOf(server)))
       server.launch()
     }
-    await Promise.all(this.servers.map(server => server.serves()))
+    await Promise.all(servers.map(server => server.serves()))
   }
 
   /** Throws away the disk of a server that is stopped. */
@@ -104,16 +139,20 @@ export class NatsCluster {
       ...(this.#options.roundTripMs ? ['ping_interval: "1s"', 'ping_max: 2'] : []),
       'pool_size: 3',
     ]
-    const routes = this.urls.map(url => `nats://${placeOf(url, 1)}`)
+    // A set dials the sets up to its own, so adding one changes no other's configuration.
+    const set = Math.floor(i / SET_SIZE) + 1
+    const tags = [`az:zone-${(i % SET_SIZE) + 1}`, ...(set > 1 ? [ADDED_TAG, ...tagsOfSet(set)] : [])]
+    const routes = this.urls.slice(0, set * SET_SIZE).map(url => `nats://${placeOf(url, 1)}`)
     const server = this.servers[i]!
     return `
 server_name: ${server.name}
-server_tags: ["az:zone-${i + 1}"]
+server_tags: ${JSON.stringify(tags)}
 listen: ${client}
 http: ${http}
 max_payload: ${this.#maxPayloadMb}MB
 ping_interval: "5s"
 ${tls}
+${set > 1 ? REMOVER_ACCOUNT : ''}
 jetstream {
   store_dir: ${JSON.stringify(this.disk(server))}
   sync_interval: ${JSON.stringify(this.#sync)}

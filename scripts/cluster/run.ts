@@ -7,14 +7,21 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { Command, Option } from 'commander'
 import type { Server } from './process.ts'
-import { MAIN, type ProcessRecord, TavolaCluster } from './tavola.ts'
+import { MAIN, MAX_NATS_PER_ZONE, type ProcessRecord, TavolaCluster } from './tavola.ts'
 
 /** Under npm, one Ctrl-C is delivered twice. */
 const SAME_SIGNAL_MS = 500
 const LOOK_MS = 500
 const EXPLAIN_MS = 15_000
 
-type Options = { port: string; dataDir: string; storage: string; partitions: string; log: 'jetstream' | 'etcd' }
+type Options = {
+  port: string
+  dataDir: string
+  storage: string
+  natsPerZone: string
+  partitions: string
+  log: 'jetstream' | 'etcd'
+}
 
 const options = new Command('npm run cluster --')
   .description('3 etcd, 3 nats-server, 3 storage nodes in 3 zones and 2 servers, on this machine, until Ctrl-C.')
@@ -25,6 +32,11 @@ const options = new Command('npm run cluster --')
     'data/cluster',
   )
   .option('--storage <n>', 'storage nodes', '3')
+  .addOption(
+    new Option('--nats-per-zone <n>', 'NATS servers in each zone')
+      .choices(Array.from({ length: MAX_NATS_PER_ZONE }, (_, i) => `${i + 1}`))
+      .default('1'),
+  )
   .option('--partitions <n>', 'partitions per new table', '3')
   .addOption(
     new Option('--log <kind>', "where the partitions' logs are").choices(['jetstream', 'etcd']).default('jetstream'),
@@ -51,7 +63,9 @@ const file = join(folder, 'cluster.json')
 try {
   const { port, storage, partitions, log } = options
   const numbers = { port: Number(port), storageNodes: Number(storage), partitions: Number(partitions) }
-  cluster = await TavolaCluster.prepare({ ...numbers, folder, log }, line => console.log(line))
+  cluster = await TavolaCluster.prepare({ ...numbers, natsPerZone: Number(options.natsPerZone), folder, log }, line =>
+    console.log(line),
+  )
   await cluster.startStores()
   await start(cluster, cluster.storage)
   await start(cluster, cluster.servers)

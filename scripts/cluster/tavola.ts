@@ -20,6 +20,8 @@ export type TavolaClusterOptions = Distance & {
   folder: string
   storageNodes?: number
   servers?: number
+  /** The NATS servers in each zone, up to `MAX_NATS_PER_ZONE`. */
+  natsPerZone?: number
   /** Where the partitions' logs are. */
   log?: 'jetstream' | 'etcd'
   /** The size limits of each NATS server and etcd member. */
@@ -50,7 +52,9 @@ export type ProcessRecord = {
 export const MAIN = fileURLToPath(new URL('../../bin/tavola.js', import.meta.url))
 const ZONES = 3
 /** These are offsets from the port of the first API server. */
-const PORTS = { etcd: 10, nats: 20, rpc: 30, status: 50 }
+const PORTS = { etcd: 10, nats: 20, rpc: 30, status: 50, addedNats: 70 }
+/** More would not fit into the cluster's hundred ports. */
+export const MAX_NATS_PER_ZONE = 4
 
 type Place = { server: Server; zone: string; address: string }
 
@@ -84,10 +88,11 @@ export class TavolaCluster {
       port: port + PORTS.etcd,
       ...sites,
     })
+    const natsPlaces = { port: port + PORTS.nats, addedPort: port + PORTS.addedNats, perZone: options.natsPerZone }
     this.nats =
       log === 'etcd'
         ? undefined
-        : new NatsCluster({ binary: programs.nats, folder: join(folder, 'nats'), port: port + PORTS.nats, ...sites })
+        : new NatsCluster({ binary: programs.nats, folder: join(folder, 'nats'), ...natsPlaces, ...sites })
     const storage = Array.from({ length: storageNodes }, (_, i) => this.#storageNode(i))
     const server = Array.from({ length: servers }, (_, i) => this.#server(i))
     this.#places = { storage, server }
@@ -149,7 +154,6 @@ export class TavolaCluster {
     const [rpc, status] = [port + PORTS.rpc + i, port + PORTS.status + i]
     const flags = {
       ...{ node: name, 'data-dir': join(folder, name), host, 'rpc-host': host, 'rpc-port': rpc, port: status, log },
-      ...(this.nats && { nats: this.nats.urls.join() }),
       ...(front !== host && { advertise: front }),
       ...(this.#options.tls && { advertise: 'localhost' }),
     }
@@ -160,9 +164,7 @@ export class TavolaCluster {
     const { port, folder, partitions = 1, zones } = this.#options
     const { host } = zoneAt(zones, i)
     const own = port + i
-    const nats = this.nats && { nats: this.nats.urls.join() }
-    const triggers = { ...nats, 'trigger-hosts': '127.0.0.1' }
-    const flags = { host, port: own, partitions, 'data-dir': join(folder, 'shared'), ...triggers }
+    const flags = { host, port: own, partitions, 'data-dir': join(folder, 'shared'), 'trigger-hosts': '127.0.0.1' }
     return { ...this.#process('server', `server-${i + 1}`, i, flags), address: `http://${host}:${own}` }
   }
 
@@ -176,11 +178,15 @@ export class TavolaCluster {
       ...(roundTripMs && { 'round-trip-ms': roundTripMs }),
       ...(tls && { 'tls-ca': tls.ca, 'tls-cert': tls.certificate, 'tls-key': tls.key }),
     }
-    const words = [role, ...Object.entries(all).map(([flag, value]) => `--${flag}=${value}`)]
+    // NATS servers may be added or dropped between two starts.
+    const words = () =>
+      Object.entries({ ...all, ...(this.nats && { nats: this.nats.urls.join() }) }).map(
+        ([flag, value]) => `--${flag}=${value}`,
+      )
     const program = {
       name,
       get command() {
-        return [...enter, process.execPath, typeof main === 'string' ? main : main(name), ...words]
+        return [...enter, process.execPath, typeof main === 'string' ? main : main(name), role, ...words()]
       },
       log: join(folder, `${name}.log`),
       ready: () => isReady(`http://${flags.host}:${flags.port}`),

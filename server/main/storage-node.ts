@@ -187,7 +187,8 @@ export async function buildStorage(
   }
   const { host, sources, start } = createStorageHost(base, backend, hostOptions, shutdown)
   const name = childNumber ? `${node} (process ${childNumber})` : node
-  await shutdown.start(new ProcessMonitor(base, { name, node, appends: sources.appends, files: sources.checkpoints }))
+  const observed = { name, node, appends: sources.appends, logs: backend.logs, files: sources.checkpoints }
+  await shutdown.start(new ProcessMonitor(base, observed))
   await directory.start()
   const catalogDeps = { ...base, leaders: directory }
   const tables = await shutdown.start(new AllTables(catalogDeps, options.region, onOneNode(node, 1)))

@@ -21,6 +21,7 @@ export type Manifest = {
   metadata: { name: string; namespace?: string; labels?: Record<string, string>; annotations?: Record<string, string> }
   // biome-ignore lint/suspicious/noExplicitAny: of any kind; tests look where they know what is there.
   spec?: any
+  data?: Record<string, string>
   roleRef?: { kind: string }
 }
 

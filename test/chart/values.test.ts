@@ -9,6 +9,8 @@ import { poolOf } from '../../operator/specs/pool.ts'
 import { storageManifests } from '../../operator/specs/storage.ts'
 import { alertRules, alertsPage, RULES } from '../../scripts/docs/alerts.ts'
 import { PROBLEM_REASONS } from '../../server/cluster/state/problems/reasons.ts'
+import { ADDED_TAG, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
+import { REMOVER } from '../../server/ports/log/jetstream/sets/removal.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { POOL_DEFAULTS, STORAGE } from '../unit/operator/tables.ts'
 import { CHART, helm, type Manifest, manifestsOf, OWN_SECRETS, only, render } from './chart.ts'
@@ -41,6 +43,28 @@ test('by default, every component has a disruption budget and is spread over zon
   t.is(all.filter(({ kind }) => kind === 'HorizontalPodAutoscaler').length, 1)
   t.false('replicas' in only(all, 'Deployment', 'server').spec, 'the autoscaler has them')
   t.is(variables(only(all, 'Deployment', 'operator')).TAVOLA_POOL_NODES, '3')
+})
+
+test('each set of NATS servers is spread and protected on its own, and the first keeps its configuration', async t => {
+  const [one, three] = await Promise.all([render(), render('nats.serversPerZone=3')])
+  const ofKind = (all: Manifest[], kind: string) => all.filter(each => each.kind === kind && isOf(each, 'nats'))
+  const configs = ofKind(three, 'ConfigMap').map(({ data }) => data!['nats.conf']!)
+  t.is(configs[0], ofKind(one, 'ConfigMap')[0]!.data!['nats.conf'])
+  t.deepEqual(
+    configs.map(config => config.match(/nats:\/\//g)!.length),
+    [3, 6, 9],
+  )
+  for (const part of [ADDED_TAG, ...tagsOfSet(3), `user: ${REMOVER}`]) t.true(configs[2]!.includes(part), part)
+  const selectors = ofKind(three, 'StatefulSet').map(set => podSpec(set).topologySpreadConstraints[0].labelSelector)
+  t.deepEqual(
+    selectors.map(({ matchExpressions: [{ operator, values }] }) => values ?? operator),
+    ['DoesNotExist', ['2'], ['3']],
+  )
+  t.deepEqual(
+    ofKind(three, 'PodDisruptionBudget').map(({ spec }) => spec.selector),
+    selectors,
+  )
+  t.is(new Set(variables(only(three, 'Deployment', 'operator')).TAVOLA_NATS!.split(',')).size, 9)
 })
 
 test('only etcd and NATS are spread strictly, and only with unique zones', async t => {

@@ -13,9 +13,9 @@ export async function startEtcd(): Promise<TestCluster<EtcdCluster>> {
   return started(new EtcdCluster({ binary, folder: folder.path, port }), folder)
 }
 
-/** Three nats-servers; the caller removes them. */
+/** Three nats-servers, with ports for three more; the caller removes them. */
 export async function startNats(): Promise<TestCluster<NatsCluster>> {
-  const [{ nats: binary }, folder, port] = [binariesHere(), await makeTempFolder(), await freePorts(9)]
+  const [{ nats: binary }, folder, port] = [binariesHere(), await makeTempFolder(), await freePorts(18)]
   return started(new NatsCluster({ binary, folder: folder.path, port }), folder)
 }
 

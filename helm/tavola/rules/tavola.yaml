@@ -553,6 +553,16 @@ groups:
           summary: A NATS server is down or cut off.
           action: Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart another
             server until it is back, because writes stop without a majority.
+      - alert: TavolaNatsBusy
+        expr: max(tavola_problems{reason="NatsBusy"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          problem: NatsBusy
+          summary: NATS limits the rate of writes.
+          action: Run `tavola status` to see which servers are slow, and check their disks, CPU and network. Raise
+            `nats.serversPerZone` if all are busy. The steps are in docs/reference/nats.md.
       - alert: TavolaNatsAlmostFull
         expr: max(tavola_problems{reason="NatsAlmostFull"}) > 0
         for: 5m
@@ -560,7 +570,7 @@ groups:
           severity: warning
         annotations:
           problem: NatsAlmostFull
-          summary: NATS uses over 80% of its space.
+          summary: A NATS server uses over 80% of its space.
           action: Delete other streams, lower `--changes-retention-mb`, or enlarge the volumes of NATS and raise
             `max_file_store` and `--nats-store-mb`.
       - alert: TavolaNatsFull

@@ -44,7 +44,7 @@ labels:
 {{- toJson $own }}
 {{- end }}
 
-{{- /* The metadata of a pod template: (list . "component" extraAnnotations) */ -}}
+{{- /* The metadata of a pod template: (list . "component" extraAnnotations [extraLabels]) */ -}}
 {{- define "tavola.podMetadata" -}}
 {{- $pods := include "tavola.pods" . | fromJson -}}
 {{- $annotations := merge (dict "tavola.dev/tls" (include "tavola.tlsMode" (index . 0))) (index . 2) ($pods.annotations | default dict) -}}
@@ -52,6 +52,9 @@ labels:
   {{- include "tavola.selector" . | nindent 2 }}
   {{- if include "tavola.waitsForZone" . }}
   tavola.dev/needs-zone: 'true'
+  {{- end }}
+  {{- range slice . 3 | compact }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- with $pods.labels }}
   {{- toYaml . | nindent 2 }}
@@ -182,7 +185,8 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end }}
 
-{{- /* Spreads pods over zones and nodes: (list . "component" whenUnsatisfiable) */ -}}
+{{- /* Spreads pods over zones and nodes: (list . "component" whenUnsatisfiable [expression]). Only the pods that match the
+expression are spread over zones together. */ -}}
 {{- define "tavola.spread" -}}
 {{- /* A rollout must not count the pods that it replaces, or a zone can end up without a server. */ -}}
 {{- $isDeployment := has (index . 1) (list "server" "operator") -}}
@@ -199,19 +203,24 @@ topologySpreadConstraints:
     {{- if $isDeployment }}
     matchLabelKeys: [pod-template-hash]
     {{- end }}
-    labelSelector: &selector
+    labelSelector:
       matchLabels:
         {{- include "tavola.selector" . | nindent 8 }}
+      {{- with slice . 3 | compact }}
+      matchExpressions: {{ toJson . }}
+      {{- end }}
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
-    labelSelector: *selector
+    labelSelector:
+      matchLabels:
+        {{- include "tavola.selector" . | nindent 8 }}
     {{- if $isDeployment }}
     matchLabelKeys: [pod-template-hash]
     {{- end }}
 {{- end }}
 
-{{- /* A PodDisruptionBudget: (list . "component" "name") */ -}}
+{{- /* A PodDisruptionBudget: (list . "component" "name" [expression]) */ -}}
 {{- define "tavola.budget" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -223,6 +232,9 @@ spec:
   selector:
     matchLabels:
       {{- include "tavola.selector" . | nindent 6 }}
+    {{- with slice . 3 | compact }}
+    matchExpressions: {{ toJson . }}
+    {{- end }}
 {{- end }}
 
 {{- /* With fewer than three zones, strict spreading would keep pods from their volumes once a zone is added. */ -}}
@@ -270,12 +282,11 @@ volumeClaimTemplates:
 {{- end }}
 
 {{- define "tavola.natsUrls" -}}
-{{- $name := printf "%s-nats" (include "tavola.fullname" .) -}}
 {{- $urls := .Values.nats.urls -}}
 {{- if .Values.nats.enabled -}}
 {{- $urls = list -}}
 {{- $scheme := empty (include "tavola.dialsTls" .) | ternary "nats" "tls" -}}
-{{- range $i := until 3 }}{{ $urls = append $urls (printf "%s://%s-%d.%s.%s.svc:4222" $scheme $name $i $name $.Release.Namespace) }}{{ end -}}
+{{- range include "tavola.natsHosts" (list . (include "tavola.natsSets" .)) | fromJsonArray }}{{ $urls = append $urls (printf "%s://%s:4222" $scheme .) }}{{ end -}}
 {{- end -}}
 {{- join "," $urls -}}
 {{- end }}

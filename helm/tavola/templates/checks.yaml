@@ -4,6 +4,9 @@
 {{- if and (not .Values.nats.enabled) (empty .Values.nats.urls) }}
 {{- fail "nats.urls: set the URLs of your NATS, or leave nats.enabled true for the built-in one" }}
 {{- end }}
+{{- if and .Values.nats.enabled (gt (int (include "tavola.natsSets" .)) 1) (gt (int .Values.nats.replicas) 3) }}
+{{- fail "nats.replicas: a log is kept on one set of three servers, so it can have at most 3 copies" }}
+{{- end }}
 {{- $urls := join "," (.Values.changes).urls }}
 {{- if not .Values.etcd.enabled }}{{ $urls = print $urls "," (include "tavola.etcdUrls" .) }}{{ end }}
 {{- if not .Values.nats.enabled }}{{ $urls = print $urls "," (include "tavola.natsUrls" .) }}{{ end }}

@@ -51,7 +51,8 @@ function diskProblems(shortages: ShortageRecord[], { partitions }: State): Probl
 function logProblems(shortages: ShortageRecord[]): Problem[] {
   const [worst] = shortages.flatMap(({ log }) => log ?? []).sort((a, b) => SHARES[b.level] - SHARES[a.level])
   if (!worst) return []
-  const { name, reasons, doing } = SERVICES[worst.service]
+  const { reasons, doing, ...service } = SERVICES[worst.service]
+  const name = worst.servers ? `${service.name} on ${worst.servers.join(', ')}` : service.name
   if (worst.level === 'low') {
     const what = `${name} uses over ${SHARES.low * 100}% of its space; from ${SHARES.full * 100}%, puts and updates are refused`
     return [{ reason: reasons[0], level: 'risk', what, doing }]

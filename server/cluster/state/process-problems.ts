@@ -8,6 +8,7 @@ import { LATENESS_WINDOW_MS } from '../../base/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
+import type { LogStore } from '../../ports/log/log.ts'
 import { PROCESS_PROBLEMS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from './lease-keeper.ts'
@@ -34,6 +35,7 @@ export type Observed = {
   name: string
   node?: string
   appends?: AppendMeter
+  logs?: Pick<LogStore, 'bottleneck'>
   files?: { waitsFor: StoreSync | undefined }
 }
 
@@ -87,8 +89,9 @@ export class ProcessMonitor {
   async #check(): Promise<void> {
     const { metadata, clock, logger } = this.#deps
     const { name, node } = this.#process
-    const problems = [this.#starvation(), this.#slowLog(), this.#slowStores()].flatMap((found): ProcessProblem[] =>
-      found ? [{ ...found, level: 'risk', nodes: node === undefined ? [] : [node] }] : [],
+    const findings = [this.#starvation(), this.#slowLog() ?? this.#busyNats(), this.#slowStores()]
+    const problems = findings.flatMap((found): ProcessProblem[] =>
+      found ? [{ level: 'risk', ...found, nodes: node === undefined ? [] : [node] }] : [],
     )
     if (problems.length === 0 && this.#reported.length === 0) return
     for (const { reason, what, doing } of problems)
@@ -125,6 +128,18 @@ export class ProcessMonitor {
       reason: 'FileSyncSlow' as const,
       what: `the disk of ${name} is slow: a ${kind} of a store has taken more than ${seconds} s`,
       doing: 'check its volume for competing load, IOPS limits and hardware errors; the log keeps the writes meanwhile',
+    }
+  }
+
+  #busyNats() {
+    const { name, logs } = this.#process
+    const servers = logs?.bottleneck?.()
+    if (servers === undefined) return undefined
+    return {
+      reason: 'NatsBusy' as const,
+      level: 'note' as const,
+      what: `NATS limits the writes of ${name}, which has CPU to spare and waits for ${servers}`,
+      doing: 'add NATS servers, or give them faster disks or more CPU; see docs/reference/nats.md',
     }
   }
 

@@ -21,6 +21,7 @@ const REVISIONS = {
   'idle archives': 6,
   /** Logs share streams. */
   'shared streams': 7,
+  'logs that change streams': 11,
   'quorum reports': 8,
   /** API servers decode entries for backups and archives. */
   'entries with cells': 9,

@@ -13,7 +13,7 @@ export type ShortageRecord = {
   disk?: 'full' | 'exhausted'
   /** The error with which the disk refuses writes. */
   diskError?: string
-  log?: { service: 'nats' | 'etcd'; level: keyof typeof SHARES }
+  log?: { service: 'nats' | 'etcd'; level: keyof typeof SHARES; servers?: string[] }
   /** The tables whose logs are over their limit, by ID, each with a description of what holds the most. */
   held?: Record<string, string>
 }

@@ -171,6 +171,8 @@ export async function openLogs(
       // Between distant sites, each log needs a stream whose leader can follow that of its partition.
       mayShare: async name =>
         !options.roundTripMs && isKnownToHolders(metadata, partitionOfLog(name), 'shared streams'),
+      mayMove: name => isKnownToHolders(metadata, partitionOfLog(name), 'logs that change streams'),
+      limitBytes: options.natsStoreMb && options.natsStoreMb * 1024 ** 2,
       zoneFor: async name => (replicas > 1 ? zoneForLog(metadata, partitionOfLog(name)) : undefined),
       zone: options.zone,
       claims: metadata,

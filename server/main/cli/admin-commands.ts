@@ -2,10 +2,17 @@
 import type { Command } from 'commander'
 import type { Credentials } from '../../gateway/signing/sign.ts'
 import type { ToolName } from '../../tools/admin/run.ts'
-import { flagOnly } from './options/declaration.ts'
+import { flagOnly, option } from './options/declaration.ts'
 import { encryptionOptions } from './options/features.ts'
-import { apiOptions, backupStoreOption, clusterOptions, commonOptions, s3Options } from './options/options.ts'
-import { isoTime, store, uuid, words } from './options/parsers.ts'
+import {
+  apiOptions,
+  backupStoreOption,
+  clusterOptions,
+  commonOptions,
+  natsStoreOption,
+  s3Options,
+} from './options/options.ts'
+import { isoTime, natsUrls, store, uuid, words } from './options/parsers.ts'
 import { addSettings } from './options/settings.ts'
 
 /** Without --etcd, a command calls the API with `credentials`. */
@@ -21,6 +28,7 @@ export type DrainConfig = ConfigOf<typeof defineDrain>
 export type AdminConfig = InspectConfig | DrainConfig | ConfigOf<typeof defineUndrain>
 export type UsageConfig = ConfigOf<typeof defineUsage>
 export type RecoverConfig = ConfigOf<typeof defineRecover>
+export type RemoveNatsConfig = ConfigOf<typeof defineRemoveNats>
 
 const SOURCES =
   'It calls --api with the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. With --etcd, it needs no key.'
@@ -29,6 +37,7 @@ const COMMANDS = {
   status: defineStatus,
   drain: defineDrain,
   undrain: defineUndrain,
+  'remove-nats': defineRemoveNats,
   recover: defineRecover,
   'remove-replica': defineRemoveReplica,
   top: defineTool('top', 'Shows the largest tables and the hottest keys.'),
@@ -41,7 +50,7 @@ export function addAdminCommands(
   program: Command,
   version: string,
   credentials: Credentials,
-  accept: (config: AdminConfig | UsageConfig | RecoverConfig) => void,
+  accept: (config: AdminConfig | UsageConfig | RecoverConfig | RemoveNatsConfig) => void,
 ): void {
   for (const [name, define] of Object.entries(COMMANDS)) {
     const command = program.command(name)
@@ -71,6 +80,17 @@ function defineUndrain(command: Command) {
   command.description('Lets a drained storage node hold replicas again.').argument('<node>', 'name of the storage node')
   const read = addSettings(command, sharedOptions(), ['etcd'])
   return () => ({ ...read(), role: 'undrain' as const, target: command.args[0]! })
+}
+
+function defineRemoveNats(command: Command) {
+  command
+    .description(
+      'Moves all streams off added NATS servers, and removes those from JetStream. They may then be stopped.',
+    )
+    .argument('<servers...>', 'names of the NATS servers')
+  const nats = option('--nats <urls>', 'comma-separated URLs of all NATS servers', natsUrls)
+  const read = addSettings(command, [nats, natsStoreOption(), ...sharedOptions()], ['nats'])
+  return () => ({ ...read(), role: 'remove-nats' as const, names: command.args })
 }
 
 function defineRecover(command: Command) {

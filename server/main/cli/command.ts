@@ -6,12 +6,14 @@ import type { Logger } from '../../base/logger.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
-import type { AdminConfig, RecoverConfig, UsageConfig } from './admin-commands.ts'
+import type { AdminConfig, RecoverConfig, RemoveNatsConfig, UsageConfig } from './admin-commands.ts'
 import { tuneCollector } from './collector.ts'
 import { type Config, readConfig } from './config.ts'
 import { consoleGreeting, firstRequest } from './first-request.ts'
 import { createLogger, logProcessEvents } from './logger.ts'
 import type { EmbeddedConfig, NodeConfig, OperatorConfig, ServerConfig, StorageConfig } from './node-commands.ts'
+
+type CommandConfig = AdminConfig | UsageConfig | RecoverConfig | RemoveNatsConfig
 
 const STDOUT = 1
 const SAME_SIGNAL_MS = 500
@@ -67,8 +69,10 @@ export async function run(argv: string[]): Promise<void> {
   }
 }
 
-function isAdmin(config: Config): config is AdminConfig | UsageConfig | RecoverConfig {
-  return ['status', 'drain', 'undrain', 'tool', 'usage', 'recover', 'remove-replica'].includes(config.role)
+function isAdmin(config: Config): config is CommandConfig {
+  return ['status', 'drain', 'undrain', 'tool', 'usage', 'recover', 'remove-replica', 'remove-nats'].includes(
+    config.role,
+  )
 }
 
 async function start(config: NodeConfig, logger: Logger): Promise<RunningNode> {
@@ -129,7 +133,8 @@ function explainMissingClient(error: NodeJS.ErrnoException): never {
   )
 }
 
-async function runAdminCommand(config: AdminConfig | UsageConfig | RecoverConfig, logger: Logger): Promise<void> {
+async function runAdminCommand(config: CommandConfig, logger: Logger): Promise<void> {
+  if (config.role === 'remove-nats') return (await import('./remove-nats.ts')).removeNats(config)
   if (config.role === 'recover') return (await import('./recover.ts')).runRecovery(config, logger)
   const text =
     config.role === 'usage'

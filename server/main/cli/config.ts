@@ -4,7 +4,13 @@ import { readFileSync } from 'node:fs'
 import { findPackageJSON } from 'node:module'
 import { Command } from 'commander'
 import type { Credentials } from '../../gateway/signing/sign.ts'
-import { type AdminConfig, addAdminCommands, type RecoverConfig, type UsageConfig } from './admin-commands.ts'
+import {
+  type AdminConfig,
+  addAdminCommands,
+  type RecoverConfig,
+  type RemoveNatsConfig,
+  type UsageConfig,
+} from './admin-commands.ts'
 import { arrangeHelp, checkCommandName } from './help.ts'
 import { translateLocalFlags } from './local-flags.ts'
 import {
@@ -18,7 +24,7 @@ import {
 } from './node-commands.ts'
 import { addTransferCommands, type TransferConfig } from './transfer/commands.ts'
 
-export type Config = NodeConfig | AdminConfig | UsageConfig | RecoverConfig | TransferConfig
+export type Config = NodeConfig | AdminConfig | UsageConfig | RecoverConfig | RemoveNatsConfig | TransferConfig
 
 /** Prints and exits on `--help`, `--version` and misuse. */
 export function readConfig(argv: string[]): Config {

@@ -66,6 +66,12 @@ export const HELP_PAGES: Record<string, HelpPage> = {
     unused: [...MEMBERSHIP, 'region'],
     example: ['tavola undrain storage-2 --etcd http://etcd-1:2379'],
   },
+  'remove-nats': {
+    summary: 'drain added NATS servers and remove them',
+    usual: ['nats', 'nats-store-mb'],
+    unused: [...MEMBERSHIP, 'region', 'etcd'],
+    example: ['tavola remove-nats nats-4 nats-5 nats-6 --nats nats://nats-4:4222'],
+  },
   recover: {
     summary: 'plan and carry out the recovery from a disaster',
     usual: ['etcd', 'yes', 'without', 'backup-store', 'time', 'from-store'],

@@ -3,6 +3,8 @@
 export type LogSpace = {
   service: 'nats' | 'etcd'
   usedBytes: number
+  /** The servers that are this full, if others have more room. */
+  servers?: string[]
   /** It is undefined if the service does not tell, and none is configured. */
   limitBytes: number | undefined
 }

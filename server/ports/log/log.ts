@@ -77,6 +77,8 @@ export interface LogStore {
   partitions(): string[]
   /** Returns the zone that leads an open log's stream. Only the JetStream adapter has this method. */
   zoneOf?(partition: string): string | undefined
+  /** Names the servers for which the appends of this process wait too long. Only the JetStream adapter has this method. */
+  bottleneck?(): string | undefined
   /** Returns the bytes of untrimmed entries that this process has appended or read. */
   size(): number
   /**

@@ -17,6 +17,8 @@ const SILENT_NS = 3e9
 const BEHIND_ENTRIES = 5000
 /** The cost of a reading must not grow with the number of streams. */
 const SAMPLED_STREAMS = 6
+/** Each added set of servers has one such stream, which shows all its members. */
+const OF_SET = /-log-set-\d+$/
 const LIST_MS = 30_000
 /** JetStream's error code for a stream that does not exist. */
 const STREAM_NOT_FOUND = 10_059
@@ -104,7 +106,8 @@ export class NatsMembers {
   async #list(nats: NatsConnection): Promise<void> {
     const { error, streams } = await this.#ask(nats, 'NAMES', { subject: this.#subject })
     if (error) throw new Error(`NATS cannot list its streams (error ${error.err_code})`)
-    this.#streams = (streams ?? []).slice(0, SAMPLED_STREAMS)
+    const ofSets = (streams ?? []).filter(stream => OF_SET.test(stream))
+    this.#streams = [...new Set([...(streams ?? []).slice(0, SAMPLED_STREAMS), ...ofSets])]
     this.#listedAt = systemClock.monotonic()
   }
 

@@ -28,6 +28,8 @@ test('the notices of a shared stream contain small entries and only the places o
   for (const notice of [
     { first: 1, entries },
     { first: 5, entries: [] },
+    { first: 1, stream: 'r3s2-0-a', entries },
+    { first: 5, stream: 'r3-0', entries: [] },
   ])
     t.deepEqual(decodeNotice(encodeNotice(notice)), notice)
 })

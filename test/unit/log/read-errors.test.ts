@@ -24,11 +24,11 @@ async function logOnDisk() {
     }),
   }
   const streams = some as NatsStreams
-  const writer = new SharedSubject(streams, ADDRESS)
+  const writer = new SharedSubject(streams, ADDRESS, () => {})
   await writer.begin('start', 0)
   await writer.send(1, Buffer.from('entry'))
   const directory = new Directory(streams, { prefix: 'p', replicas: 3 })
-  return { disk, streams, directory, subject: new SharedSubject(streams, ADDRESS) }
+  return { disk, streams, directory, subject: new SharedSubject(streams, ADDRESS, () => {}) }
 }
 
 for (const read of ['next', 'last'] as const)
@@ -46,7 +46,7 @@ for (const read of ['next', 'last'] as const)
     await clock.advance(1000)
     disk.failing = []
     await clock.advance(1000)
-    t.deepEqual(await waiting, { first: 1, end: 1, isContinuation: false })
+    t.deepEqual(await waiting, { first: 1, end: 1, continues: undefined })
   })
 
 test('the search for a log without a record does not pass over a stream that cannot be read', async t => {

@@ -7,14 +7,27 @@
 {{- div (mul (include "tavola.mebibytes" .Values.nats.size) 85) 100 }}
 {{- end }}
 
-{{- /* With sync_interval always, a write is acknowledged after a majority has synced it. 0.0.0.0 includes IPv6. */ -}}
+{{- /*
+The configuration of a set: (list . number). It names no later set, so it stays the same when one is added.
+With sync_interval always, a write is acknowledged after a majority has synced it. 0.0.0.0 includes IPv6.
+*/ -}}
 {{- define "tavola.natsConfig" -}}
+{{- $set := int (index . 1) -}}
+{{- with index . 0 -}}
 {{- $name := printf "%s-nats" (include "tavola.fullname" .) -}}
 {{- $mode := include "tavola.tlsMode" . -}}
 {{- $port := include "tavola.natsRoutePort" . -}}
 {{- $tls := "tls { cert_file: /tls/tls.crt, key_file: /tls/tls.key, ca_file: /tls/ca.crt, verify: true, timeout: 5 }" -}}
 server_name: $POD_NAME
+{{- if eq $set 1 }}
 server_tags: [$ZONE_TAG]
+{{- else }}
+server_tags: [$ZONE_TAG, "tavola:added", "tavola:set-{{ $set }}"]
+# Only the system account may remove a server. This user can do nothing else, and other clients need no name.
+accounts {
+  $SYS { users: [{ user: tavola-remover, permissions: { publish: "$JS.API.SERVER.REMOVE", subscribe: "tavola-remover.>" } }] }
+}
+{{- end }}
 listen: 0.0.0.0:4222
 http: 0.0.0.0:8222
 # An entry of one transaction is a bit over 4 MB.
@@ -50,9 +63,10 @@ cluster {
   {{ $tls }}
   {{- end }}
   routes: [
-    {{- range $i := until 3 }}
-    nats://{{ $name }}-{{ $i }}.{{ $name }}.{{ $.Release.Namespace }}.svc:{{ $port }}
+    {{- range include "tavola.natsHosts" (list . $set) | fromJsonArray }}
+    nats://{{ . }}:{{ $port }}
     {{- end }}
   ]
 }
+{{- end }}
 {{- end }}

@@ -2,15 +2,8 @@
 {{- $name := printf "%s-nats" (include "tavola.fullname" .) }}
 {{- $settings := include "tavola.settings" . | fromJson }}
 {{- $hasTls := ne $settings.tls "disabled" }}
-{{- $config := include "tavola.natsConfig" . }}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "tavola.metadata" (list . "nats" $name) | nindent 2 }}
-data:
-  nats.conf: |
-    {{- $config | nindent 4 }}
----
+{{- $sets := int (include "tavola.natsSets" .) }}
+{{- include "tavola.checkNatsSets" . }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,13 +18,36 @@ spec:
     - { name: client, port: 4222, targetPort: client, protocol: TCP }
     - { name: route, port: {{ include "tavola.natsRoutePort" . }}, targetPort: route, protocol: TCP }
     - { name: monitor, port: 8222, targetPort: monitor, protocol: TCP }
+{{- range $index := until $sets }}
+{{- with $ }}
+{{- $set := add1 $index }}
+{{- $setName := include "tavola.natsSetName" (list . $set) }}
+{{- $config := include "tavola.natsConfig" (list . $set) }}
+{{- $label := "tavola.dev/nats-set" }}
+{{- $labels := dict }}
+{{- $ofSet := dict }}
+{{- if gt $set 1 }}
+{{- $labels = dict $label (toString $set) }}
+{{- $ofSet = dict "key" $label "operator" "In" "values" (list (toString $set)) }}
+{{- else if gt $sets 1 }}
+{{- $ofSet = dict "key" $label "operator" "DoesNotExist" }}
+{{- end }}
 ---
-{{ include "tavola.budget" (list . "nats" $name) }}
+{{- /* Each set has its own budget, so that a node with servers of several sets can be drained. */}}
+{{ include "tavola.budget" (list . "nats" $setName $ofSet) }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "tavola.metadata" (list . "nats" $setName) | nindent 2 }}
+data:
+  nats.conf: |
+    {{- $config | nindent 4 }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "tavola.metadata" (list . "nats" $name) | nindent 2 }}
+  {{- include "tavola.metadata" (list . "nats" $setName) | nindent 2 }}
 spec:
   replicas: 3
   serviceName: {{ $name }}
@@ -40,9 +56,12 @@ spec:
   selector:
     matchLabels:
       {{- include "tavola.selector" (list . "nats") | nindent 6 }}
+      {{- with $labels }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
   template:
     metadata:
-      {{- include "tavola.podMetadata" (list . "nats" (dict "tavola.dev/config" (sha256sum $config | trunc 16))) | nindent 6 }}
+      {{- include "tavola.podMetadata" (list . "nats" (dict "tavola.dev/config" (sha256sum $config | trunc 16)) $labels) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- if $hasTls }}
@@ -50,7 +69,7 @@ spec:
       {{- end }}
       terminationGracePeriodSeconds: 60
       {{- include "tavola.podSpec" (list . "nats" 1000) | nindent 6 }}
-      {{- include "tavola.spread" (list . "nats" (include "tavola.threeZones" .)) | nindent 6 }}
+      {{- include "tavola.spread" (list . "nats" (include "tavola.threeZones" .) $ofSet) | nindent 6 }}
       containers:
         - name: nats
           image: {{ .Values.nats.image.repository }}:{{ .Values.nats.image.tag }}
@@ -69,7 +88,12 @@ spec:
             - { name: monitor, containerPort: 8222, protocol: TCP }
           # The startup probe passes when the server has caught up, which makes it safe to restart the next one.
           startupProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 2, failureThreshold: 450, timeoutSeconds: 5 }
+          {{- if gt $set 1 }}
+          # A server that has been removed runs without JetStream. A restart would make it join again.
+          livenessProbe: { httpGet: { path: /, port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          {{- else }}
           livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          {{- end }}
           readinessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           resources:
             {{- toYaml .Values.nats.resources | nindent 12 }}
@@ -90,6 +114,8 @@ spec:
         {{- if include "tavola.operatorLabelsZones" . }}
         - { name: labels, downwardAPI: { items: [{ path: labels, fieldRef: { fieldPath: metadata.labels } }] } }
         {{- end }}
-        - { name: config, configMap: { name: {{ $name }} } }
+        - { name: config, configMap: { name: {{ $setName }} } }
   {{- include "tavola.claims" (list . "nats" .Values.nats) | nindent 2 }}
+{{- end }}
+{{- end }}
 {{- end }}

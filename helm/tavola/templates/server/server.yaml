@@ -110,6 +110,10 @@ spec:
             - { name: TAVOLA_S3_REGION, value: {{ . | quote }} }
             {{- end }}
             - { name: TAVOLA_NATS, value: {{ include "tavola.natsUrls" . | quote }} }
+            {{- if and .Values.nats.enabled (gt (int (include "tavola.natsSets" .)) 1) }}
+            # `tavola remove-nats` runs in these pods.
+            - { name: TAVOLA_NATS_STORE_MB, value: {{ include "tavola.natsStoreMb" . | quote }} }
+            {{- end }}
             {{- with .Values.triggers.functionEndpoint }}
             - { name: TAVOLA_FUNCTION_ENDPOINT, value: {{ . | quote }} }
             {{- end }}

@@ -75,10 +75,19 @@ export const QUORUM_REASONS = {
       'Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart ' +
       'another server until it is back, because writes stop without a majority.',
   },
+  NatsBusy: {
+    reportedWhen:
+      'a storage process with spare CPU has kept waiting for one set of servers for 15 seconds, and over 50 ms for most appends',
+    alert: { severity: 'warning', for: '15m' },
+    summary: 'NATS limits the rate of writes.',
+    action:
+      'Run `tavola status` to see which servers are slow, and check their disks, CPU and network. Raise ' +
+      '`nats.serversPerZone` if all are busy. The steps are in docs/reference/nats.md.',
+  },
   NatsAlmostFull: {
     concerns: 'cluster',
     alert: { severity: 'warning', for: '5m' },
-    summary: 'NATS uses over 80% of its space.',
+    summary: 'A NATS server uses over 80% of its space.',
     action:
       'Delete other streams, lower `--changes-retention-mb`, or enlarge the volumes of NATS and raise ' +
       '`max_file_store` and `--nats-store-mb`.',

@@ -172,9 +172,9 @@ export class SpaceGuard {
 
   #logLevel(): ShortageRecord['log'] {
     if (!this.log?.limitBytes) return undefined
-    const { service, usedBytes, limitBytes } = this.log
+    const { service, usedBytes, limitBytes, servers } = this.log
     const level = (['exhausted', 'full', 'low'] as const).find(level => usedBytes >= SHARES[level] * limitBytes)
-    return level && { service, level }
+    return level && { service, level, ...(servers && { servers }) }
   }
 
   #warn(message: string, fields: object): void {

@@ -183,6 +183,13 @@ export const logOptions = () =>
     ),
   ])
 
+export const natsStoreOption = () =>
+  option(
+    '--nats-store-mb <n>',
+    'max_file_store of the NATS servers, of which a reserve is kept',
+    integer(1, 2 ** 30),
+  ).default(undefined, 'the limit of the NATS account')
+
 export const storageOptions = () => [
   option('--node <name>', 'unique, stable name of this node', name),
   option(
@@ -201,11 +208,7 @@ export const storageOptions = () => [
     'limit for comparing replicas, in MB per second; 0 disables it',
     integer(0, 10_000),
   ).default(1),
-  option(
-    '--nats-store-mb <n>',
-    'max_file_store of the NATS servers, of which a reserve is kept',
-    integer(1, 2 ** 30),
-  ).default(undefined, 'the limit of the NATS account'),
+  natsStoreOption(),
   vectorMemoryOption(),
   ...group('Calls from other processes:', [
     option('--rpc-port <port>', 'port for calls from servers and other storage nodes', integer(0, 65_535)).default(

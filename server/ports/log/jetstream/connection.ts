@@ -7,6 +7,7 @@ import {
   type JetStreamManager,
   jetstreamManager,
   type MsgRequest,
+  type Placement,
   type PurgeOpts,
   RetentionPolicy,
   StorageType,
@@ -17,12 +18,14 @@ import { natsTlsOption } from '../../../base/nats-tls.ts'
 import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { withTimeout } from '../../../base/timeout.ts'
+import { type ListedStreams, listStreams } from '../../nats/stream-list.ts'
 import { pack, unpack } from '../compression.ts'
 import { LogLost, LogUnavailable } from '../log.ts'
 import { LeaderPlacement } from './leader-placement.ts'
 import { LeaderPull, type StreamLeadership } from './leader-pull.ts'
 import { NearestServer } from './nearest-server.ts'
 import { Requests } from './requests.ts'
+import type { NatsServers } from './sets/stream-placer.ts'
 import {
   type Address,
   type Message,
@@ -63,7 +66,7 @@ const NO_PEERS = 10_005
 
 type Stored = { seq: number; data: Uint8Array; header: MsgHdrs | undefined }
 
-export class JetStream implements NatsStreams {
+export class JetStream implements NatsStreams, NatsServers {
   connection = 0
   readonly #nats: NatsConnection
   readonly #reconnectListeners: (() => void)[] = []
@@ -71,6 +74,7 @@ export class JetStream implements NatsStreams {
   readonly #requests: Requests
   readonly #requestMs: number
   readonly #roundTripMs: number
+  readonly #configuredServers: number
   readonly #placements = new Map<string, LeaderPlacement>()
   /** These two are used only if the servers are in different sites. */
   readonly #pulls = new Map<string, LeaderPull>()
@@ -94,7 +98,8 @@ export class JetStream implements NatsStreams {
         noAsyncTraces: true,
       })
       const timeout = networkTimeouts({ roundTripMs }).natsRequestMs
-      const jetstream = new JetStream(nats, await jetstreamManager(nats, { timeout, checkAPI: false }), { roundTripMs })
+      const manager = await jetstreamManager(nats, { timeout, checkAPI: false })
+      const jetstream = new JetStream(nats, manager, { servers, roundTripMs })
       if (nearest) await jetstream.#stayAt(nearest)
       return jetstream
     } catch (error) {
@@ -102,11 +107,12 @@ export class JetStream implements NatsStreams {
     }
   }
 
-  private constructor(nats: NatsConnection, manager: JetStreamManager, distance: Distance) {
+  private constructor(nats: NatsConnection, manager: JetStreamManager, options: NatsOptions) {
+    this.#configuredServers = options.servers.length
     this.#nats = nats
     this.#manager = manager
-    this.#roundTripMs = distance.roundTripMs ?? 0
-    this.#requestMs = networkTimeouts(distance).natsRequestMs
+    this.#roundTripMs = options.roundTripMs ?? 0
+    this.#requestMs = networkTimeouts(options).natsRequestMs
     this.#requests = new Requests(nats, this.#requestMs)
     void this.#followStatus()
   }
@@ -154,6 +160,18 @@ export class JetStream implements NatsStreams {
     return placement.check(zone)
   }
 
+  get serverCount(): number {
+    return Math.max(this.#configuredServers, this.#nats.info?.connect_urls?.length ?? 0)
+  }
+
+  list(): Promise<ListedStreams> {
+    return listStreams(this.#nats)
+  }
+
+  async place(stream: string, tags: string[]): Promise<void> {
+    await this.#manager.streams.update(stream, { placement: { tags } as Placement })
+  }
+
   async names(subject: string): Promise<string[]> {
     const names: string[] = []
     for await (const name of this.#manager.streams.names(subject)) names.push(name)
@@ -172,7 +190,7 @@ export class JetStream implements NatsStreams {
     return Object.keys(info?.state.subjects ?? {})
   }
 
-  async create({ stream, subject, replicas, first, keepsOnlyLast }: StreamShape): Promise<void> {
+  async create({ stream, subject, replicas, first, keepsOnlyLast, tags }: StreamShape): Promise<void> {
     const config = {
       name: stream,
       subjects: [subject],
@@ -182,6 +200,7 @@ export class JetStream implements NatsStreams {
       discard: DiscardPolicy.New,
       first_seq: first,
       ...(keepsOnlyLast && { max_msgs_per_subject: 1 }),
+      ...(tags && { placement: { tags } as Placement }),
       // Entries are removed only by purging.
       deny_delete: true,
       allow_direct: true,

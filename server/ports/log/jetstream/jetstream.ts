@@ -12,8 +12,10 @@ import { JetStream, type NatsOptions } from './connection.ts'
 import { NoticeSchedule } from './notices.ts'
 import { type ClaimStore, OldBypasses } from './old-bypass.ts'
 import { JetStreamLog, type LogDeps } from './partition.ts'
-import { Directory, type DirectoryOptions, OWN, type StreamId, zoneOf } from './places/directory.ts'
+import { Directory, type DirectoryOptions, inSet, OWN, type StreamId, zoneOf } from './places/directory.ts'
 import { LogPlace } from './places/place.ts'
+import { setFor } from './sets/layout.ts'
+import { Spreader } from './sets/spreader.ts'
 import { type NatsStreams, untilAnswered } from './streams.ts'
 
 export type StoreOptions = DirectoryOptions & {
@@ -25,6 +27,8 @@ export type StoreOptions = DirectoryOptions & {
   expected?: () => Promise<string[]>
   /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
   mayShare?: (partition: string) => Promise<boolean>
+  /** Reports whether a log may move from one shared stream to another. By default it may. */
+  mayMove?: (partition: string) => Promise<boolean>
   /** Returns the zone that should lead the stream of a new log. */
   zoneFor?: (partition: string) => Promise<string | undefined>
   /** The zone of this process, which keeps the leaders of that zone's streams there. */
@@ -33,7 +37,13 @@ export type StoreOptions = DirectoryOptions & {
   claims?: ClaimStore
 }
 
-export type JetStreamLogOptions = NatsOptions & StoreOptions
+export type JetStreamLogOptions = NatsOptions &
+  StoreOptions & {
+    /** The `max_file_store` of the servers. */
+    limitBytes?: number
+    /** The interval at which loads are compared. Only tests set it. */
+    roundMs?: number
+  }
 
 /** A log that should exist is considered lost after this time. */
 const GONE_MS = 5000
@@ -58,6 +68,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   readonly #directory: Directory
   readonly #options: StoreOptions
   readonly #tasks: Periodic[]
+  #spreader: Spreader | undefined
   /** These logs were not found in time, so later attempts look only once. */
   readonly #gone = new Set<string>()
   /** Until this monotonic time other lookups do not wait either, because all logs may be lost. */
@@ -65,7 +76,12 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   /** Errors: LogUnavailable. */
   static async open(options: JetStreamLogOptions): Promise<JetStreamLogStore> {
-    return JetStreamLogStore.on(await JetStream.connect(options), options)
+    const nats = await JetStream.connect(options)
+    const store = await JetStreamLogStore.on(nats, options)
+    const moveToSet = (partition: string, set: number) => store.moveToSet(partition, set)
+    store.#spreader = new Spreader({ ...options, nats, directory: store.#directory, logs: store.logs, moveToSet })
+    store.#spreader.start()
+    return store
   }
 
   /** The store closes the connection when it ends. Errors: LogUnavailable. */
@@ -145,7 +161,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     const { logger } = this.#options
     for (const [partition, log] of this.logs) {
       try {
-        const streamId = log.isMovable && !log.isSilent ? await this.#chooseStream(partition) : OWN
+        const streamId = log.isMovable && log.streamId === OWN ? await this.#chooseStream(partition) : OWN
         if (streamId !== OWN && (await log.move(streamId)))
           logger?.info({ partition, stream: log.group }, 'a log was moved to a shared stream')
       } catch (err) {
@@ -153,6 +169,20 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
           logger?.warn({ err, partition }, 'a log was not moved to a shared stream; it will be tried again')
       }
     }
+  }
+
+  /** Moves a log that this process leads to its stream's sibling in a set of servers, and returns whether it has. */
+  async moveToSet(partition: string, set: number): Promise<boolean> {
+    const log = this.logs.get(partition)
+    if (!log?.isMovable || log.streamId === OWN || (await this.#options.mayMove?.(partition)) === false) return false
+    const streamId = inSet(log.streamId, set)
+    // The stream must exist before a fence names it.
+    await this.#directory.ensure(streamId)
+    return log.move(streamId)
+  }
+
+  bottleneck(): string | undefined {
+    return this.#spreader?.bottleneck
   }
 
   /** Keeps the leaders of this zone's streams in it, which spreads the leaders over the servers. */
@@ -171,6 +201,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
 
   async close(): Promise<void> {
     for (const task of this.#tasks) task.stop()
+    this.#spreader?.stop()
     await this.closeLogs()
     await this.#deps.streams.close()
   }
@@ -243,7 +274,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     const { mayShare, zoneFor } = this.#options
     if (mayShare && !(await mayShare(partition))) return OWN
     const zone = await zoneFor?.(partition)
-    return this.#ask(() => this.#directory.withRoom(zone))
+    return this.#ask(() => this.#directory.withRoom(zone, setFor(partition, this.#directory.layout.open)))
   }
 
   #ask<T>(ask: () => Promise<T>): Promise<T> {

@@ -8,8 +8,11 @@ import type { Position } from '../log.ts'
 
 /** `bytes` is undefined if the entry must be read from the stream. Only entries of a shared stream have a sequence. */
 export type NoticedEntry = { position: Position; sequence?: number; bytes: Uint8Array | undefined }
-/** `first` is the first position of a log in a shared stream. A log in its own stream announces only single entries. */
-export type Notice = { first?: Position; entries: NoticedEntry[] }
+/**
+ * `first` is the first position of a log in a shared stream, and `stream` is that stream's ID, which earlier versions do
+ * not send. A log in its own stream announces only single entries.
+ */
+export type Notice = { first?: Position; stream?: string; entries: NoticedEntry[] }
 
 /** Followers read larger entries at their own pace, because NATS disconnects slow consumers. */
 const INLINE_BYTES = 64 * 1024
@@ -24,7 +27,9 @@ export function noticeOf(position: Position, sequence: number | undefined, bytes
 }
 
 /** A notice starts with the position of its one entry, as earlier versions expect, or with `-first`. */
-export function encodeNotice({ first, entries }: Notice): Uint8Array {
+export function encodeNotice({ first, stream, entries: noticed }: Notice): Uint8Array {
+  // The stream is sent as an entry at position 0, which earlier versions ignore.
+  const entries = stream === undefined ? noticed : [noticeOf(0, 0, Buffer.from(stream)), ...noticed]
   const headBytes = first === undefined ? 0 : HEAD_BYTES
   const size = entries.reduce((sum, { bytes }) => sum + headBytes + (bytes?.length ?? 0), NUMBER_BYTES)
   const message = Buffer.allocUnsafe(size)
@@ -58,7 +63,8 @@ export function decodeNotice(data: Uint8Array): Notice {
     entries.push({ position, sequence, bytes: length < 0 ? undefined : message.subarray(at, at + length) })
     at += Math.max(0, length)
   }
-  return { first: -start, entries }
+  if (entries[0]?.position !== 0) return { first: -start, entries }
+  return { first: -start, stream: String(entries[0].bytes), entries: entries.slice(1) }
 }
 
 /**

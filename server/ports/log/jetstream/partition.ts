@@ -18,6 +18,7 @@ import { decodeNotice, encodeNotice, type NoticedEntry, type NoticeSchedule, not
 import type { StreamId } from './places/directory.ts'
 import type { LogPlace } from './places/place.ts'
 import { ReceivedEntries } from './received-entries.ts'
+import { LogLoad } from './sets/log-load.ts'
 import { untilAnswered } from './streams.ts'
 
 const RETRY_MS = 50
@@ -41,6 +42,7 @@ export type LogDeps = GuardDeps & { notices: NoticeSchedule; clock: Clock }
 type Role = 'reader' | 'appender'
 
 export class JetStreamLog extends RemoteLog implements PartitionLog {
+  readonly load = new LogLoad()
   readonly #place: LogPlace
   readonly #noticeSubject: string
   readonly #deps: LogDeps
@@ -78,9 +80,12 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     return this.#role === 'appender' || super.isInUse
   }
 
-  /** Whether this process leads a log that is still in a stream of its own. */
+  get isLed(): boolean {
+    return this.#role === 'appender' && !this.over
+  }
+
   get isMovable(): boolean {
-    return this.#role === 'appender' && !this.#place.isShared && !this.over
+    return this.isLed && !this.isSilent && !this.#place.hasEarlierPart
   }
 
   async append(bytes: Uint8Array, expected: Position, previous?: string): Promise<void> {
@@ -91,8 +96,10 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     }
     const position = ++this.tail
     this.#deps.notices.appendStarted()
+    const begunAt = this.#deps.clock.monotonic()
     try {
       await this.#appender.append(position, bytes, previous)
+      this.load.record(bytes.length, this.#deps.clock.monotonic() - begunAt)
       this.#role = 'appender'
       this.appended(position, bytes.length)
       this.#queueNotice(position, bytes)
@@ -112,7 +119,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
       this.#deps.streams.notify(this.#noticeSubject, encodeNotice({ entries: [noticeOf(position, undefined, bytes)] }))
       return
     }
-    const count = this.#unannounced.push(noticeOf(position, this.#place.sequenceOf(position), bytes))
+    const count = this.#unannounced.push(noticeOf(position, undefined, bytes))
     if (count >= MAX_UNANNOUNCED) this.#announce()
   }
 
@@ -121,7 +128,9 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   }
 
   #announce(): void {
-    const notice = { first: this.#purgedBefore, entries: this.#unannounced }
+    // The sequences must be those of the stream that is named, and the log may have moved since the appends.
+    for (const entry of this.#unannounced) entry.sequence = this.#place.sequenceOf(entry.position)
+    const notice = { first: this.#purgedBefore, stream: this.streamId, entries: this.#unannounced }
     this.#unannounced = []
     this.#deps.streams.notify(this.#noticeSubject, encodeNotice(notice))
   }
@@ -130,15 +139,14 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   remind(): void {
     const position = this.end()
     if (this.#role !== 'appender' || !this.#place.isShared || this.start() > position || this.#appender.isBusy) return
-    if (this.#unannounced.length === 0)
-      this.#unannounced.push({ position, sequence: this.#place.sequenceOf(position), bytes: undefined })
+    if (this.#unannounced.length === 0) this.#unannounced.push({ position, bytes: undefined })
     this.#announce()
   }
 
   /** Moves the log to a shared stream. Returns false if another attempt is needed. */
   async move(streamId: StreamId): Promise<boolean> {
     await this.#place.move(streamId)
-    if (!this.#place.isShared) return false
+    if (this.streamId !== streamId) return false
     this.#announce()
     // No trim follows if the log is idle.
     if (this.start() > this.end()) await this.purge(this.end())
@@ -153,10 +161,11 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   }
 
   #onNotice(data: Uint8Array): void {
-    const { first, entries } = decodeNotice(data)
-    if (first !== undefined) this.#place.lookForMove()
+    const { first, stream, entries } = decodeNotice(data)
+    const isElsewhere = stream === undefined ? !this.#place.isShared : stream !== this.streamId
+    if (first !== undefined && isElsewhere) this.#place.lookForMove()
     for (const entry of entries) {
-      this.#place.noticed(entry.position, entry.sequence)
+      this.#place.noticed(entry.position, entry.sequence, stream)
       this.#received.add(entry)
       this.reaches(entry.position)
     }

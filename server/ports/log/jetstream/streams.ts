@@ -9,7 +9,7 @@ import { LogLost, LogUnavailable } from '../log.ts'
 /** A subject and the stream that stores it. */
 export type Address = { stream: string; subject: string }
 
-/** A message with `movedTo` fences a log's own stream, and names the shared stream that continues it. */
+/** A message with `movedTo` fences a log in its stream, and names the shared stream that continues it. */
 export type Message = { sequence: number; data: Uint8Array; movedTo?: string }
 
 export type Publication = Omit<Message, 'sequence'> & {
@@ -23,7 +23,8 @@ export type Unknown = { kind: 'unknown'; reason: string; final?: boolean }
 export type Receipt = { kind: 'stored'; sequence: number } | { kind: 'refused'; last: number } | Unknown
 
 export type StreamState = { first: number; last: number; messages: number; subjects: number }
-export type StreamShape = Address & { replicas: number; first?: number; keepsOnlyLast?: boolean }
+/** NATS places a stream on servers that have all its `tags`, and none of those that begin with `!`. */
+export type StreamShape = Address & { replicas: number; first?: number; keepsOnlyLast?: boolean; tags?: string[] }
 
 export interface NatsStreams {
   readonly isClosed: boolean

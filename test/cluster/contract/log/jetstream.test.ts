@@ -2,11 +2,13 @@ import { randomBytes, randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../../scripts/cluster/nats.ts'
 import { until, waitFor } from '../../../../scripts/harness/wait.ts'
-import { systemClock } from '../../../../server/base/clock.ts'
+import { sleep, systemClock } from '../../../../server/base/clock.ts'
 import { chainHash } from '../../../../server/ports/log/chain.ts'
 import { JetStream } from '../../../../server/ports/log/jetstream/connection.ts'
 import { type JetStreamLogOptions, JetStreamLogStore } from '../../../../server/ports/log/jetstream/jetstream.ts'
+import { removeServers } from '../../../../server/ports/log/jetstream/sets/removal.ts'
 import { LogDiverged, LogLost, LogUnavailable, PositionConflict } from '../../../../server/ports/log/log.ts'
+import { NatsSpace } from '../../../../server/ports/log/nats-space.ts'
 import { logContract } from '../../../contract/log/contract.ts'
 import { startNats, type TestCluster } from '../../../helpers/cluster.ts'
 
@@ -14,7 +16,7 @@ let cluster: TestCluster<NatsCluster>
 
 type Options = Pick<
   JetStreamLogOptions,
-  'prefix' | 'expected' | 'made' | 'roundTripMs' | 'mayShare' | 'logsPerStream'
+  'prefix' | 'expected' | 'made' | 'roundTripMs' | 'mayShare' | 'logsPerStream' | 'roundMs'
 > & {
   servers?: string[]
 }
@@ -154,6 +156,58 @@ test('a log moves to a shared stream while it is written and followed', async t 
   t.true(await until(() => follower.start() === 31))
   t.is(await observer.state(`${prefix}-${partition}`), undefined)
   t.is((await openLog(t, prefix, partition)).start(), 31)
+})
+
+test('busy logs follow added servers, and return when those are removed', async t => {
+  const own = await startNats()
+  t.teardown(() => own.remove())
+  const settings = { prefix: 'sets', servers: [...own.urls], roundMs: 150 }
+  const [store, other] = [await open(t, settings), await open(t, settings)]
+  const names = ['a', 'b', 'c', 'd']
+  const logs = await Promise.all(names.map(name => store.open(name, 0)))
+  const entryAt = (position: number) => Buffer.from(`${position}`.padEnd(2000))
+  let isWriting = true
+  t.teardown(() => void (isWriting = false))
+  const writing = logs.map(async log => {
+    for (; isWriting; await sleep(systemClock, 20)) await log.append(entryAt(log.end() + 1), log.end())
+  })
+  const deposed = await other.open('a', 0)
+
+  const added = (await own.addSet()).map(({ name }) => name)
+  const countMoved = () => logs.filter(({ group }) => group === 'sets-log-r3s2-0').length
+  await waitFor('half of the logs have moved', countMoved, count => count === 2)
+  const observer = await JetStream.connect(settings)
+  t.teardown(() => observer.close())
+  const serversOf = async (name: string) =>
+    (await observer.list()).streams.find(({ stream }) => stream === name)!.servers
+  t.deepEqual(await serversOf('sets-log-r3s2-0'), added)
+
+  const space = new NatsSpace({ ...settings, replicas: 3, limitBytes: 1e9 }, systemClock)
+  t.teardown(() => space.close())
+  t.is((await waitFor('the space is measured', () => space.read()))!.servers?.length, 3)
+
+  const removal = { ...settings, servers: own.urls, clock: systemClock, say: t.log }
+  await t.throwsAsync(removeServers(added, { ...removal, limitBytes: 1000 }), { message: /no room/ })
+  const guest = await open(t, { ...settings, servers: own.urls.slice(-1) })
+  t.deepEqual(await removeServers([...added, 'typo'], removal), added)
+  // The clients of a removed server are still served until it stops.
+  await (await guest.open('guest', 0)).append(entryAt(1), 0)
+  await guest.drop('guest')
+  await own.dropSet()
+  t.deepEqual(await serversOf('sets-log-r3s2-0'), ['nats-1', 'nats-2', 'nats-3'])
+  // Creating a stream needs a majority of the members.
+  await (await open(t, { ...settings, prefix: 'later' })).open('a', 0)
+
+  isWriting = false
+  await Promise.all(writing)
+  await t.throwsAsync(deposed.append(Buffer.from('late'), deposed.end()), { instanceOf: PositionConflict })
+  for (const [i, name] of names.entries()) {
+    const entries = await (await other.open(name, 0)).read(0, 1e9)
+    t.is(entries.length, logs[i]!.end())
+    t.true(entries.every(({ bytes }, index) => entryAt(index + 1).equals(bytes)))
+    await store.drop(name)
+  }
+  t.deepEqual((await open(t, settings)).partitions(), [])
 })
 
 test('a log is found although the directory is lost', async t => {

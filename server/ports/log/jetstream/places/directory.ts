@@ -3,6 +3,7 @@
  * create a log at the same time agree on its stream, because only the first record is stored.
  */
 import { LogLost } from '../../log.ts'
+import { FIRST_SET, homeOf, type Layout, ONE_SET, tagsOfSet } from '../sets/layout.ts'
 import { type Address, anyMessage, type NatsStreams } from '../streams.ts'
 
 export type DirectoryOptions = {
@@ -23,7 +24,7 @@ const DIRECTORY = 'directory'
 /** Each stream keeps a message under this name, because an empty one may elect no leader after a power cut. */
 const KEEPER = '-'
 /** The stream of a zone has the zone in its name. */
-const ZONED = /^(r\d+-\d+)-([\w-]+)$/
+const ZONED = /^(r\d+(?:s\d+)?-\d+)-([\w-]+)$/
 
 /** Returns the zone that should lead a shared stream, if it has one. */
 export function zoneOf(streamId: StreamId): string | undefined {
@@ -36,11 +37,18 @@ function inZone(streamId: StreamId, zone: string): StreamId | undefined {
   return ZONED.test(other) ? other : undefined
 }
 
+/** Returns the sibling of a shared stream in a set of servers. A log moves only among siblings. */
+export function inSet(streamId: StreamId, set: number): StreamId {
+  return streamId.replace(/^(r\d+)(s\d+)?/, set === FIRST_SET ? '$1' : `$1s${set}`)
+}
+
 export class Directory {
+  /** The sets of servers on which new streams are placed. */
+  layout: Layout = ONE_SET
   readonly #streams: NatsStreams
   readonly #options: DirectoryOptions
-  /** The shared streams of each zone before this number were full when they were last asked. */
-  readonly #withRoom = new Map<string | undefined, number>()
+  /** The shared streams of each zone and set before this number were full when they were last asked. */
+  readonly #withRoom = new Map<string, number>()
   #isCreated = false
 
   constructor(streams: NatsStreams, options: DirectoryOptions) {
@@ -52,6 +60,12 @@ export class Directory {
     const { prefix } = this.#options
     if (streamId === OWN) return { stream: `${prefix}-${log}`, subject: `${prefix}.log.${log}` }
     return { stream: `${prefix}-log-${streamId}`, subject: `${prefix}.log.${streamId}.${log}` }
+  }
+
+  /** Returns the placement of a new stream. With one set of servers, it has none. */
+  tagsOf(address: Address): string[] | undefined {
+    const { sets } = this.layout
+    return sets.length > 1 ? tagsOfSet(homeOf(address, this.#options.prefix, sets)) : undefined
   }
 
   /** Returns where version 0.3 kept a log's entries during a bypass. */
@@ -91,8 +105,7 @@ export class Directory {
   async remove(log: string): Promise<void> {
     const streamId = await this.find(log)
     if (streamId === undefined) return
-    const zone = zoneOf(streamId)
-    if (zone !== undefined) await this.#purgeSpares(streamId, zone, log)
+    if (streamId !== OWN) await this.#purgeTraces(streamId, log)
     for (const each of streamId === OWN ? [DIRECTORY] : [streamId, DIRECTORY]) {
       const { stream, subject } = this.address(each, log)
       await this.#streams.purge(stream, { subject })
@@ -100,21 +113,26 @@ export class Directory {
     this.#withRoom.clear()
   }
 
-  /** A crash of version 0.3 can have left copies of entries there. */
-  async #purgeSpares(streamId: StreamId, zone: string, log: string): Promise<void> {
+  /** Moves leave fences and entries in the siblings of a stream. A crash of version 0.3 can have left copies in spares. */
+  async #purgeTraces(streamId: StreamId, log: string): Promise<void> {
+    const zone = zoneOf(streamId)
+    const first = inSet(streamId, FIRST_SET)
     for (const other of await this.#shared()) {
-      if (other === streamId || inZone(other, zone) !== streamId) continue
-      const address = this.spareAddress(other, log)
+      const isSibling = inSet(other, FIRST_SET) === first
+      const isSpare = zone !== undefined && inZone(other, zone) === first
+      if (other === streamId || !(isSibling || isSpare)) continue
+      const address = isSibling ? this.address(other, log) : this.spareAddress(other, log)
       if (await this.#streams.last(address).catch(unlessLost))
         await this.#streams.purge(address.stream, { subject: address.subject })
     }
   }
 
-  /** Returns a zone's first shared stream that is not full, and creates it if necessary. */
-  async withRoom(zone: string | undefined): Promise<StreamId> {
+  /** Returns the first shared stream of a zone and a set that is not full, and creates it if necessary. */
+  async withRoom(zone: string | undefined, set = FIRST_SET): Promise<StreamId> {
     const { replicas, logsPerStream = LOGS_PER_STREAM } = this.#options
-    for (let number = this.#withRoom.get(zone) ?? 0; ; this.#withRoom.set(zone, ++number)) {
-      const plain = `r${replicas}-${number}`
+    const key = `${set} ${zone ?? ''}`
+    for (let number = this.#withRoom.get(key) ?? 0; ; this.#withRoom.set(key, ++number)) {
+      const plain = inSet(`r${replicas}-${number}`, set)
       const streamId = (zone && inZone(plain, zone)) || plain
       const subjects = await this.ensure(streamId)
       if (subjects <= logsPerStream) return streamId
@@ -127,7 +145,8 @@ export class Directory {
     const state = await this.#streams.state(address.stream)
     if (state && state.subjects > 0) return state.subjects
     const { replicas } = this.#options
-    if (!state) await this.#streams.create({ ...address, replicas, keepsOnlyLast: streamId === DIRECTORY })
+    const shape = { ...address, replicas, keepsOnlyLast: streamId === DIRECTORY, tags: this.tagsOf(address) }
+    if (!state) await this.#streams.create(shape)
     const keeper = { data: new Uint8Array(), expects: { of: 'subject' as const, last: 0 } }
     const receipt = await this.#streams.publish(this.address(streamId, KEEPER), keeper)
     if (receipt.kind === 'unknown') throw new Error(receipt.reason)

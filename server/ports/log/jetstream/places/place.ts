@@ -1,13 +1,14 @@
 /**
- * Where a log's entries are: in its own stream, in a shared one, or in both after a move. The methods send their requests
- * once, and the caller repeats them.
+ * Where a log's entries are: in its own stream, in a shared one, or in two streams after a move. The methods send their
+ * requests once, and the caller repeats them.
  *
- * INV-L4  A log is appended to in a shared stream only after its own stream is fenced and the directory names the shared
- * one. The own stream is deleted only after that, when all its entries are trimmed.
+ * INV-L4  A log is appended to in another stream only after its previous one is fenced and the directory has named the
+ * new one. The entries in the previous stream are deleted only when they are trimmed.
  *
  * A move cannot split the log. The fence is appended with the same check as an entry, so it takes the position that any
- * append to the own stream would need, and no process counts it as the log's end. Whoever meets it learns the shared
- * stream and the last position from it, so all processes write the same marker and record. ../../README.md has an example.
+ * append to that stream would need, and no process counts it as the log's end. Whoever meets it learns the next stream
+ * and the last position from it, so all processes write the same marker and record. A slow process can put an outdated
+ * record back, but the fences lead from there to the present stream. ../../README.md has an example.
  */
 import { invariant } from '../../../../base/invariant.ts'
 import { type LoggedEntry, LogLost, type Position } from '../../log.ts'
@@ -18,24 +19,22 @@ import { type Directory, OWN, type StreamId } from './directory.ts'
 import { LogMoved, OwnStream } from './own-stream.ts'
 import { SharedSubject } from './shared-subject.ts'
 
-/** What this process knows of the log. It advances through these states in their order, and may skip some. */
-type Location =
-  /** The own stream takes the appends, unless another process has moved the log. */
-  | { state: 'own'; streamId: StreamId; subject?: undefined }
-  /** A shared stream takes the appends. It is not known yet whether an own stream has earlier entries. */
-  | { state: 'found'; streamId: StreamId; subject: SharedSubject }
-  /** The entries up to `ownEnd` are in the fenced own stream, and the later ones in the shared stream. */
-  | { state: 'moved'; streamId: StreamId; subject: SharedSubject; ownEnd: Position }
-  /** The own stream is deleted, or has never existed. */
-  | { state: 'shared'; streamId: StreamId; subject: SharedSubject }
+type Part = OwnStream | SharedSubject
+type Stay = { streamId: StreamId; subject: SharedSubject }
 
 export class LogPlace implements Transport {
   readonly #log: string
   readonly #streams: NatsStreams
   readonly #directory: Directory
   readonly #own: OwnStream
-  #location: Location = { state: 'own', streamId: OWN }
-  /** A move and an append to the own stream wait for each other. */
+  /** The shared stream that takes the appends, unless another process has moved the log. At first, the own one does. */
+  #stay: Stay | undefined
+  /** The fenced stream that still has the entries up to `end`, if one is known. */
+  #earlier: { part: Part; end: Position } | undefined
+  /** Answers can arrive out of order. These two positions only grow, and show which answers are outdated. */
+  #movedAfter: Position = -1
+  #goneUpTo: Position = -1
+  /** A move and an append wait for each other. */
   #sending: Promise<unknown> | undefined
   #moving: Promise<unknown> | undefined
   #isLooking = false
@@ -48,7 +47,7 @@ export class LogPlace implements Transport {
   }
 
   get #shared(): SharedSubject | undefined {
-    return this.#location.subject
+    return this.#stay?.subject
   }
 
   /** The stream that takes the appends. */
@@ -57,11 +56,16 @@ export class LogPlace implements Transport {
   }
 
   get streamId(): StreamId {
-    return this.#location.streamId
+    return this.#stay?.streamId ?? OWN
   }
 
   get isShared(): boolean {
     return this.#shared !== undefined
+  }
+
+  /** Whether the entries from before the last move are still kept. The log does not move again meanwhile. */
+  get hasEarlierPart(): boolean {
+    return this.#earlier !== undefined
   }
 
   /** Finds the log and returns its extent. Errors: LogLost. */
@@ -75,16 +79,19 @@ export class LogPlace implements Transport {
   /** Creates the log unless it exists. Another process may have chosen another kind of stream. */
   async create(base: Position, wanted: StreamId, replicas: number): Promise<void> {
     const streamId = await this.#directory.claim(this.#log, wanted)
-    if (streamId === OWN) return this.#streams.create({ ...this.#own.address, replicas, first: base + 1 })
+    if (streamId === OWN) {
+      const { address } = this.#own
+      return this.#streams.create({ ...address, replicas, first: base + 1, tags: this.#directory.tagsOf(address) })
+    }
     if (streamId !== wanted) await this.#directory.ensure(streamId)
     await this.#subjectIn(streamId).begin('start', base)
   }
 
-  /** Fences the own stream between two appends, and continues in a shared one. `isShared` shows whether it has. */
+  /** Fences the present stream between two appends, and continues in an existing one. `streamId` shows whether it has. */
   async move(streamId: StreamId): Promise<void> {
     const move = async () => {
       await this.#sending
-      await this.#own.fence(streamId)
+      if (streamId !== this.streamId) await (this.#shared ?? this.#own).fence(streamId)
       await this.extent()
     }
     const moving = move()
@@ -93,10 +100,13 @@ export class LogPlace implements Transport {
     await moving
   }
 
-  /** Records what a notice says about an entry. Only those of a shared stream have a sequence. */
-  noticed(position: Position, sequence: number | undefined): void {
+  /**
+   * Records what a notice says about an entry. Only those of a shared stream have a sequence. It counts only if the notice
+   * names this stream, because in another it could be the sequence of a fence (INV-L4).
+   */
+  noticed(position: Position, sequence: number | undefined, streamId: StreamId | undefined): void {
     if (sequence === undefined) this.#own.noticed(position)
-    else if (sequence > 0) this.#shared?.sequences.set(position, sequence)
+    else if (sequence > 0 && streamId === this.streamId) this.#shared?.sequences.set(position, sequence)
   }
 
   trimmed(first: Position): void {
@@ -109,22 +119,22 @@ export class LogPlace implements Transport {
   }
 
   send(position: Position, bytes: Uint8Array): Promise<AppendOutcome> {
-    return this.#shared?.send(position, bytes) ?? this.#sendToOwn(position, bytes)
+    if (this.#moving) return this.#moving.then(() => this.send(position, bytes))
+    const sending = this.#shared?.send(position, bytes) ?? this.#sendToOwn(position, bytes)
+    this.#sending = sending
+    return sending
   }
 
   async #sendToOwn(position: Position, bytes: Uint8Array): Promise<AppendOutcome> {
-    if (this.#moving) return this.#moving.then(() => this.send(position, bytes))
-    const sending = this.#own.send(position, bytes)
-    this.#sending = sending
-    const outcome = await sending
+    const outcome = await this.#own.send(position, bytes)
     // A stream that was deleted after a move is as silent as one without a leader.
-    if (outcome.kind === 'unknown') this.lookForMove()
+    if (outcome.kind === 'unknown' && !this.#shared) this.lookForMove()
     return outcome
   }
 
   /** Finds out in the background whether another process has moved the log. Each failed request calls it again. */
   lookForMove(): void {
-    if (this.#shared || this.#isLooking) return
+    if (this.#isLooking) return
     this.#isLooking = true
     void this.extent()
       .catch(() => {})
@@ -133,7 +143,7 @@ export class LogPlace implements Transport {
 
   /** Returns undefined if the log has no entry at the position. */
   entry(position: Position): Promise<Uint8Array | undefined> {
-    return this.#at(position, part => part.entry(position))
+    return this.#at(position, part => part.entry(position), Boolean)
   }
 
   /** Also returns undefined if NATS does not answer. Its callers try again, and report a lasting failure. */
@@ -143,31 +153,42 @@ export class LogPlace implements Transport {
 
   async page(first: Position, maxBytes: number): Promise<LoggedEntry[]> {
     let entries: LoggedEntry[] = []
+    const hasFirst = (page: LoggedEntry[]) => page[0]?.position === first
     try {
-      entries = await this.#at(first, part => part.page(first, maxBytes))
+      entries = await this.#at(first, part => part.page(first, maxBytes), hasFirst)
       return entries
     } finally {
       // A read after the fence finds nothing, and a deleted stream does not answer.
-      if (entries.length === 0) this.lookForMove()
+      if (entries.length === 0 && !this.#shared) this.lookForMove()
     }
   }
 
-  /** Errors: LogLost. */
+  /** Follows the log to its present stream. Errors: LogLost. */
   async extent(): Promise<Extent> {
-    let shared = this.#shared
-    if (!shared) {
+    while (true) {
+      const stay = this.#stay
       try {
-        return await this.#own.extent()
+        return await (stay ? this.#extentFrom(stay.subject) : this.#own.extent())
       } catch (error) {
-        shared = await this.#follow(error)
+        await (stay ? this.#followFence(error, stay) : this.#leaveOwn(error))
       }
     }
-    const { first, end, isContinuation } = await shared.extent()
-    const mayHaveOwn = isContinuation && this.#location.state !== 'shared'
-    const ownFirst = mayHaveOwn ? await this.#own.first() : undefined
-    if (ownFirst === undefined) this.#ownIsGone()
-    else this.#ownEndsAt(first - 1)
-    return { first: Math.min(first, ownFirst ?? first), end }
+  }
+
+  /** Errors: LogMoved; LogLost. */
+  async #extentFrom(subject: SharedSubject): Promise<Extent> {
+    const { first, end, continues } = await subject.extent()
+    const earlierEnd = first - 1
+    if (continues !== undefined && earlierEnd > this.#goneUpTo) {
+      const part = continues === '' ? this.#own : this.#subjectIn(continues)
+      const earlierFirst = await part.first(earlierEnd)
+      if (earlierFirst !== undefined) {
+        this.#keep(part, earlierEnd)
+        return { first: Math.min(first, earlierFirst), end }
+      }
+    }
+    this.#forget(earlierEnd)
+    return { first, end }
   }
 
   /**
@@ -176,37 +197,47 @@ export class LogPlace implements Transport {
    */
   async purge(upTo: Position, end: Position): Promise<Position> {
     const first = Math.min(upTo + 1, end)
-    // The marker must not be purged while it is the only sign of an own stream.
-    if (this.#location.state === 'found') await this.extent()
-    const location = this.#location
-    if (location.state === 'own' || (location.state === 'moved' && upTo < location.ownEnd)) {
-      await this.#own.purge(first)
+    // A marker must not be purged while it is the only sign of an earlier stream.
+    if (this.#shared) await this.extent()
+    const [present, earlier] = [this.#shared ?? this.#own, this.#earlier]
+    if (earlier && upTo < earlier.end) {
+      await earlier.part.purge(first)
       return first
     }
-    invariant(location.state !== 'found', 'INV-L4: the marker would be purged before the own stream is known')
-    if (location.state === 'moved') await this.#own.delete()
-    this.#ownIsGone()
-    await location.subject.purge(first)
-    return Math.max(first, location.state === 'moved' ? location.ownEnd + 1 : 1)
+    if (earlier) {
+      invariant(earlier.part !== present, 'INV-L4: the stream that takes the appends would be deleted')
+      await earlier.part.delete(earlier.end)
+      this.#forget(earlier.end)
+    }
+    await present.purge(first)
+    return Math.max(first, (earlier?.end ?? 0) + 1)
   }
 
-  /** Reads from the stream that has a position. */
-  async #at<T>(position: Position, read: (part: OwnStream | SharedSubject) => Promise<T>): Promise<T> {
-    const location = this.#location
-    const ownEnd = location.state === 'moved' ? location.ownEnd : 0
-    if (location.subject && position > ownEnd) return read(location.subject)
-    try {
-      return await read(this.#own)
-    } catch (error) {
-      return read(await this.#follow(error))
+  /** Reads from the stream that has a position. If the entry is not there, the log may have moved unnoticed. */
+  async #at<T>(position: Position, read: (part: Part) => Promise<T>, isFound: (result: T) => boolean): Promise<T> {
+    let part = this.#partAt(position)
+    if (part === this.#own) {
+      try {
+        return await read(part)
+      } catch (error) {
+        part = await this.#leaveOwn(error)
+      }
     }
+    const result = await read(part)
+    if (isFound(result)) return result
+    await this.extent()
+    return this.#partAt(position) === part ? result : read(this.#partAt(position))
+  }
+
+  #partAt(position: Position): Part {
+    return this.#earlier && position <= this.#earlier.end ? this.#earlier.part : (this.#shared ?? this.#own)
   }
 
   /**
    * Switches to the shared stream if `error` shows that the own one is fenced or deleted. Errors: `error` otherwise, and
    * if the own stream is gone without a move.
    */
-  async #follow(error: unknown): Promise<SharedSubject> {
+  async #leaveOwn(error: unknown): Promise<SharedSubject> {
     if (!(error instanceof LogMoved || error instanceof LogLost)) throw error
     let streamId = (await this.#directory.find(this.#log)) ?? OWN
     if (streamId === OWN) {
@@ -217,8 +248,24 @@ export class LogPlace implements Transport {
       await this.#directory.record(this.#log, streamId)
     }
     const shared = this.#shared ?? this.#use(streamId)
-    if (error instanceof LogMoved) this.#ownEndsAt(error.end)
+    if (error instanceof LogMoved) this.#keep(this.#own, error.end)
     return shared
+  }
+
+  /** Completes the move whose fence `error` reports, and switches to its stream. Errors: `error` if it is another. */
+  async #followFence(error: unknown, from: Stay): Promise<void> {
+    if (!(error instanceof LogMoved)) throw error
+    if (this.#stay !== from) return
+    const { to, end } = error
+    // A server that lags can answer with the fence of an earlier stay in this stream.
+    if (end <= this.#movedAfter) throw new Error(`the end of the log in ${this.stream} cannot be read`)
+    const isRecorded = (await this.#directory.find(this.#log)) === to
+    await this.#subjectIn(to).continueFrom(from.streamId, end, isRecorded)
+    if (!isRecorded) await this.#directory.record(this.#log, to)
+    if (this.#stay !== from) return
+    this.#movedAfter = end
+    this.#use(to)
+    this.#keep(from.subject, end)
   }
 
   /** Switches to the shared stream that the directory names, and returns whether there is one. */
@@ -230,27 +277,20 @@ export class LogPlace implements Transport {
   }
 
   #use(streamId: StreamId): SharedSubject {
-    const location = this.#location
-    const subject = this.#subjectIn(streamId)
-    this.#location =
-      location.state === 'own' ? { state: 'found', streamId, subject } : { ...location, streamId, subject }
-    return subject
+    this.#stay = { streamId, subject: this.#subjectIn(streamId) }
+    return this.#stay.subject
   }
 
-  /** An answer from before the deletion of the own stream can arrive after it, and is then ignored. */
-  #ownEndsAt(ownEnd: Position): void {
-    const { state, streamId, subject } = this.#location
-    invariant(state !== 'own', 'INV-L4: the own stream has ended, but the log has no shared stream')
-    if (state !== 'shared') this.#location = { state: 'moved', streamId, subject, ownEnd }
+  #keep(part: Part, end: Position): void {
+    if (end > this.#goneUpTo && end > (this.#earlier?.end ?? -1)) this.#earlier = { part, end }
   }
 
-  #ownIsGone(): void {
-    const { state, streamId, subject } = this.#location
-    invariant(state !== 'own', 'INV-L4: the own stream is gone, but the log has no shared stream')
-    this.#location = { state: 'shared', streamId, subject }
+  #forget(upTo: Position): void {
+    this.#goneUpTo = Math.max(this.#goneUpTo, upTo)
+    if (this.#earlier && this.#earlier.end <= upTo) this.#earlier = undefined
   }
 
   #subjectIn(streamId: StreamId): SharedSubject {
-    return new SharedSubject(this.#streams, this.#directory.address(streamId, this.#log))
+    return new SharedSubject(this.#streams, this.#directory.address(streamId, this.#log), () => this.lookForMove())
   }
 }
