@@ -14,6 +14,8 @@ export type Row = {
 const CONNECTIONS = 64
 export const MIXED_RATE = 2000
 const MIXED: Traffic = { mix: { GetItem: 80, PutItem: 20 }, connections: CONNECTIONS, rate: MIXED_RATE }
+/** These writes fill a write buffer every ten seconds, and leave the disk and the cores mostly idle in between. */
+const COMPACTING: Traffic = { mix: { GetItem: 10, 'new PutItem': 90 }, connections: CONNECTIONS, rate: 3000 }
 const UNCACHED: Traffic = { mix: { GetItem: 100 }, connections: CONNECTIONS }
 const HOT: Traffic = { mix: { 'hot GetItem': 100 }, connections: 16, rate: 500 }
 
@@ -26,6 +28,8 @@ export const ROWS: Row[] = [
   { name: 'put', traffic: [{ mix: { PutItem: 100 }, connections: CONNECTIONS }] },
   { name: 'insert', traffic: [{ mix: { 'new PutItem': 100 }, connections: CONNECTIONS }] },
   { name: 'lone', traffic: [{ mix: { GetItem: 100 }, connections: 1 }] },
+  { name: 'lone-put', traffic: [{ mix: { PutItem: 100 }, connections: 1 }] },
+  { name: 'compacting', traffic: [COMPACTING] },
   { name: 'mixed', traffic: [MIXED] },
   { name: 'hot', traffic: [HOT, UNCACHED] },
   // More connections would bring this smaller table into the cache within the warm-up.
