@@ -183,6 +183,7 @@ class RocksPartition implements Database, BufferOwner, Writable {
     files.attempted = undefined
     files.wrote(bytes)
     this.#ranges.committed(changes)
+    if (files.handle?.takesWrites) this.#threads.pacing.committed(files.handle, files.bytes)
     this.#unmeasuredBytes += bytes
     if (this.#unmeasuredBytes >= MEASURE_BYTES || this.#pauseMs >= 1) this.#measure()
   }

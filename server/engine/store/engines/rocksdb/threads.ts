@@ -17,6 +17,7 @@ import { newThread, RangeThreads } from './range-threads.ts'
 import { timedRange } from './timed-range.ts'
 import { WritableLimit } from './writable-limit.ts'
 import { WriteBuffers } from './write-buffers.ts'
+import { WritePacing } from './write-pacing.ts'
 
 /** Commits that wait for the disk leave the rest of Node's thread pool to reads and to the log. */
 const COMMITS_AT_ONCE = 16
@@ -41,6 +42,7 @@ export class Threads {
   readonly layers = new LayerBudget(2 * memoryShare())
   readonly writables: WritableLimit
   readonly incidents: Incidents
+  readonly pacing: WritePacing
   /** The handles that the request thread has open. */
   readonly handles = new Set<Handle>()
   readonly #binding = loadLibrary()
@@ -53,6 +55,7 @@ export class Threads {
   constructor(logger: Logger, maxWritable = writableDatabases()) {
     this.writables = new WritableLimit(maxWritable)
     this.incidents = new Incidents(logger)
+    this.pacing = new WritePacing(logger)
   }
 
   /** The bytes of all write buffers. Any handle can tell them. */
@@ -102,6 +105,7 @@ export class Threads {
   }
 
   async close(): Promise<void> {
+    this.pacing.close()
     clearTimeout(this.#compactionEnd)
     await Promise.all([...Object.values(this.ranges), this.compactions, this.files].map(threads => threads.close()))
   }
