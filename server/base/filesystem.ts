@@ -2,6 +2,7 @@
 import type { Stats } from 'node:fs'
 import { link, mkdir, open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { BoundedCache } from './bounded-cache.ts'
 
 export interface FileSystem {
   exists(path: string): Promise<boolean>
@@ -67,12 +68,36 @@ function orAbsent(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error
 }
 
+/**
+ * The sizes of finished table and blob files, which never change, by the identity of their folder. A terabyte has some
+ * 20,000 of them, and a storage node measures its stores every few seconds.
+ */
+const finishedFiles = new BoundedCache<Map<string, number>>(500_000)
+const IMMUTABLE = /\.(sst|blob)$/
+/** Such a file is finished if it has not been written for this long. */
+const FINISHED_MS = 60_000
+
 /** The engine deletes files while a folder is being measured. */
 async function size(path: string): Promise<number | undefined> {
   const stats = await statOf(path)
-  if (!stats?.isDirectory()) return stats?.size
+  return stats?.isDirectory() ? folderSize(path, stats) : stats?.size
+}
+
+async function folderSize(folder: string, { ino, birthtimeMs }: Stats): Promise<number> {
+  const identity = `${ino} ${birthtimeMs} ${folder}`
+  const [known, finished] = [finishedFiles.get(identity), new Map<string, number>()]
   let bytes = 0
-  for (const name of (await readdir(path).catch(orAbsent)) ?? []) bytes += (await size(join(path, name))) ?? 0
+  for (const name of (await readdir(folder).catch(orAbsent)) ?? []) {
+    const knownBytes = known?.get(name)
+    const stats = knownBytes === undefined ? await statOf(join(folder, name)) : undefined
+    const own = knownBytes ?? (stats?.isDirectory() ? await folderSize(join(folder, name), stats) : (stats?.size ?? 0))
+    const isFinished = stats
+      ? IMMUTABLE.test(name) && Date.now() - stats.mtimeMs > FINISHED_MS
+      : knownBytes !== undefined
+    if (isFinished) finished.set(name, own)
+    bytes += own
+  }
+  if (known || finished.size > 0) finishedFiles.put(identity, finished, 1 + finished.size)
   return bytes
 }
 
