@@ -229,13 +229,20 @@ export class FrameSplitter {
 
   /** Calls `each` with every complete frame, without its length. Errors: BrokenFrame; those of `each`. */
   push(chunk: Buffer, each: (frame: Buffer) => void): void {
-    let bytes = chunk
-    if (this.#have > 0) {
-      this.#chunks.push(chunk)
-      this.#have += chunk.length
+    let rest = chunk
+    // Only a frame that spans chunks is copied. Its length may have to be completed first.
+    while (this.#have > 0) {
+      const part = rest.subarray(0, this.#need - this.#have)
+      rest = rest.subarray(part.length)
+      if (part.length > 0) this.#chunks.push(part)
+      this.#have += part.length
       if (this.#have < this.#need) return
-      bytes = Buffer.concat(this.#chunks)
+      this.#split(Buffer.concat(this.#chunks), each)
     }
+    this.#split(rest, each)
+  }
+
+  #split(bytes: Buffer, each: (frame: Buffer) => void): void {
     let at = 0
     this.#need = LENGTH_SIZE
     while (bytes.length - at >= LENGTH_SIZE) {

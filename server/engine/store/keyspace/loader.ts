@@ -116,37 +116,47 @@ export class Loader {
     }, priority)
   }
 
-  /** Only requests give up. Other callers limit their own wait. */
-  async #after<V, T>(loading: Promise<V>, priority: Priority, work: (value: V) => Later<T>): Promise<T> {
-    const value = await (priority === 'requests' || priority === 'scans' ? this.#inTime(loading) : loading)
-    this.#timedOutAt = undefined
-    return work(value)
+  /** Only requests give up. Other callers limit their own wait. Every uncached read passes here, so it allocates little. */
+  #after<V, T>(loading: Promise<V>, priority: Priority, work: (value: V) => Later<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let hasGivenUp = false
+      const giveUp = () => {
+        hasGivenUp = true
+        reject(this.#timedOut(loading))
+      }
+      const cancel =
+        priority === 'requests' || priority === 'scans' ? this.access.clock.after(TIMEOUT_MS, giveUp) : undefined
+      const fail = (error: unknown) => {
+        cancel?.()
+        reject(error)
+      }
+      loading.then(value => {
+        if (hasGivenUp) return
+        cancel?.()
+        this.#timedOutAt = undefined
+        try {
+          resolve(work(value))
+        } catch (error) {
+          reject(error)
+        }
+      }, fail)
+    })
   }
 
-  async #inTime<V>(loading: Promise<V>): Promise<V> {
+  /** Notes a read that was given up, and returns its refusal. */
+  #timedOut(loading: Promise<unknown>): Error {
     const { clock } = this.access
-    const outcome = loading.then(
-      () => {},
+    if (this.#keyspace.database.holdup === 'queue')
+      return this.access.refusal(`${this.#path} cannot be opened yet: many other partitions are being opened or closed`)
+    this.#timedOutAt ??= clock.monotonic()
+    if (clock.monotonic() - this.#timedOutAt >= TIMEOUT_MS)
+      this.onStall(stalledError(`${this.#path} cannot be read: its disk is stalled`))
+    // After a pause of the process, the timer fires just before the answer arrives. That says nothing about the disk.
+    withTimeout(clock, LATE_ANSWER_MS, Promise.allSettled([loading])).then(
+      () => (this.#timedOutAt = undefined),
       () => {},
     )
-    try {
-      await withTimeout(clock, TIMEOUT_MS, outcome)
-    } catch (error) {
-      if (this.#keyspace.database.holdup === 'queue')
-        throw this.access.refusal(
-          `${this.#path} cannot be opened yet: many other partitions are being opened or closed`,
-        )
-      this.#timedOutAt ??= clock.monotonic()
-      if (clock.monotonic() - this.#timedOutAt >= TIMEOUT_MS)
-        this.onStall(stalledError(`${this.#path} cannot be read: its disk is stalled`))
-      // After a pause of the process, the timer fires just before the answer arrives. That says nothing about the disk.
-      withTimeout(clock, LATE_ANSWER_MS, outcome).then(
-        () => (this.#timedOutAt = undefined),
-        () => {},
-      )
-      throw this.#tooSlow((error as Error).message)
-    }
-    return loading
+    return this.#tooSlow(`no answer within ${TIMEOUT_MS} ms`)
   }
 
   #admit(priority: Priority): void {
