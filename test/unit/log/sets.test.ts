@@ -34,7 +34,7 @@ test('uneven loads are spread over the sets, and then come to rest', t => {
       for (const { name, to } of moves) logs[Number(name)]!.set = to
     const loads = sets.map(loadOf)
     t.true(moved < logs.length, `seed ${seed}`)
-    t.true(Math.max(...loads) <= (1.1 * loads.reduce((a, b) => a + b)) / sets.length, `seed ${seed}`)
+    t.true(Math.max(...loads) <= (1.05 * loads.reduce((a, b) => a + b)) / sets.length, `seed ${seed}`)
   }
 })
 

@@ -5,7 +5,7 @@ const OVERHEAD_BYTES = 256
 /** The weight of the latest round in a rate. */
 const SMOOTHING = 0.3
 /** A set is relieved if it has this many times the mean load, and this many bytes per second more than another. */
-const TOLERANCE = 1.1
+const TOLERANCE = 1.05
 const LEAST_GAP = 8 * 1024
 /** A log that makes up more of the gap would only turn it around. */
 const MOST_OF_GAP = 0.75
