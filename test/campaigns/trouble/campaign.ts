@@ -1,9 +1,9 @@
 /**
- * Installs version 0.3 with the chart's defaults, and takes it through one step after another under load. The steps that
+ * Installs version 0.4 with the chart's defaults, and takes it through one step after another under load. The steps that
  * restart pods come first. The others are repeated for the rest of the time, so that a leak can show in the same processes.
  */
 
-import { VERSION_0_3 } from '../../../scripts/harness/builds.ts'
+import { VERSION_0_4 } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL } from '../../chart/installation.ts'
 import { CHECKOUT } from '../../helpers/manual.ts'
 import { Application } from '../../kubelet/application.ts'
@@ -28,7 +28,7 @@ const STEPS = { ...DISRUPTIONS, ...ROUTINE }
 export async function runTrouble({ minutes, only, seed, report }: Trouble): Promise<string[]> {
   const unknown = only?.find(name => !STEPS[name])
   if (unknown) throw new Error(`There is no step ${unknown}, but ${Object.keys(STEPS).join(', ')}.`)
-  const released = { commit: VERSION_0_3, image: `${REPOSITORY}:0.3.0` }
+  const released = { commit: VERSION_0_4, image: `${REPOSITORY}:0.4.0` }
   const terminal = await Terminal.open({ nodes: 4, image: IMAGE, released })
   try {
     const scene = await setUp(terminal, seed)
@@ -69,6 +69,8 @@ async function setUp(terminal: Terminal, seed: number): Promise<Scene> {
     ...(await startBuckets(terminal, IMAGE, RESERVED_NODE)),
     // With the default, nodes with two cores have no room for the additional server of a rollout.
     'server.resources.requests.cpu=200m',
+    // Nor have they room for a second NATS server.
+    'nats.resources.requests.cpu=200m',
     // NATS keeps published changes for a day. They can level off within the hour only at their size limit.
     'changes.size=6Mi',
     // The block cache and the write buffers each get a sixteenth of this, so they cannot hide a leak for long.
@@ -78,7 +80,7 @@ async function setUp(terminal: Terminal, seed: number): Promise<Scene> {
   ]
   await terminal.run(`
     mkdir released
-    git -C '${CHECKOUT}' archive ${VERSION_0_3} helm crds | tar -x -C released
+    git -C '${CHECKOUT}' archive ${VERSION_0_4} helm crds | tar -x -C released
     helm install tavola released/helm/tavola --namespace tavola --set '${values.join()}' \\
       --set-string 'extraEnv[0].value=${SPLIT_BYTES}'`)
   const tavola = new Installation(terminal)

@@ -30,6 +30,7 @@ export const UPGRADE = planned(({ tavola }) => tavola.upgrade())
  * its partitions, and each partition needs memory and descriptors.
  */
 export const DISRUPTIONS: Record<string, Step> = {
+  'more-nats': planned(addNatsServers),
   'drain-1': planned(({ tavola }) => drain(tavola, 'node1')),
   'drain-2': planned(({ tavola }) => drain(tavola, 'node2')),
   'drain-3': planned(({ tavola }) => drain(tavola, 'node3')),
@@ -38,6 +39,7 @@ export const DISRUPTIONS: Record<string, Step> = {
   'nats-volume': accident(({ tavola }) => deleteVolumeOf(tavola, 'tavola-nats-2')),
   'split-1': planned(split),
   'split-2': planned(split),
+  'fewer-nats': planned(removeNatsServers),
 }
 
 /** These steps leave the existing pods running, and the tables as they were. */
@@ -46,6 +48,24 @@ export const ROUTINE: Record<string, Step> = {
   certificates: planned(renewCertificates),
   pool: planned(growAndShrink),
   'encryption-key': planned(rotateEncryptionKey),
+}
+
+/** The load is too light to move logs, so new tables are created until the added servers have the log of one. */
+async function addNatsServers({ tavola, teams }: Scene): Promise<void> {
+  await tavola.upgrade('nats.serversPerZone=2')
+  const hasLogs = async () => {
+    await Promise.all(teams.map(team => splitAndDelete(tavola, team)))
+    const url = 'http://127.0.0.1:8222/jsz?streams=true'
+    return (await tavola.kubectl(`exec tavola-nats-set2-0 -- wget -q -O - '${url}'`)).includes('-log-r3s2-')
+  }
+  await waitFor('the added servers store logs', hasLogs, Boolean, SLOWLY)
+}
+
+async function removeNatsServers({ tavola }: Scene): Promise<void> {
+  const refusal = await tavola.upgrade('nats.serversPerZone=1').then(() => 'no refusal', String)
+  if (!refusal.includes('still in use')) throw new Error(`Helm should refuse to stop members of NATS: ${refusal}`)
+  await tavola.terminal.run(commandsOf('docs/reference/nats.md', 'kubectl tavola remove-nats'))
+  await tavola.upgrade('nats.serversPerZone=1')
 }
 
 async function drain(tavola: Installation, node: string): Promise<void> {
