@@ -38,6 +38,7 @@ jobs:
           - campaign -- trouble
           - campaign -- kcl
           - campaign -- growth
+          - campaign -- scale-out
           - campaign -- soak
           - campaign -- backups --s3
           - campaign -- bulk --cluster

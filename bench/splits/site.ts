@@ -29,7 +29,7 @@ export async function withSite<T>(
   setup: { storageNodes: number; servers: number; partitions?: number; environment?: Record<string, string> },
   work: (site: Site) => Promise<T>,
 ): Promise<T> {
-  const [port, folder] = [await freePorts(60), await makeFolder()]
+  const [port, folder] = [await freePorts(100), await makeFolder()]
   const keyFile = join(folder, 'key')
   await writeFile(keyFile, randomBytes(32).toString('base64'))
   const urlOf = (name: string) => pathToFileURL(join(folder, name)).href

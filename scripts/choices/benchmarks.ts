@@ -12,6 +12,10 @@ export const BENCHMARKS: Choices = {
   space: ['node bench/space.ts', "The size of a table's files against its keys and JSON."],
   deletes: ['sh scripts/packages && node bench/deletes.ts', 'Queues, indexes, TTL and Scan after a million deletes.'],
   splits: ['node bench/splits.ts', 'The split of a partition of 10 GB, and the spread of a saturated table.'],
+  'scale-out': [
+    'node bench/scale-out.ts',
+    'The busiest storage node and NATS server under a fixed load, as more are added.',
+  ],
   backups: [
     'node bench/backups.ts',
     'The rates of backups, restores, exports and imports, and their cost to requests.',

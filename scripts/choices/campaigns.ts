@@ -35,5 +35,9 @@ export const CAMPAIGNS: Choices = {
   ],
   kcl: [run('kcl.ts'), 'The Kinesis Client Library gets every change once and in order.'],
   growth: [run('growth.ts'), 'A table grows and shrinks under load.'],
+  'scale-out': [
+    onCluster('scale-out.ts'),
+    'Storage nodes and NATS servers are added and removed without a failed request.',
+  ],
   soak: [run('soak.ts'), 'Memory, disk use and latency stay stable.'],
 }
