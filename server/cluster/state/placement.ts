@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts'
+import { Effort, type Pausing, withoutPauses, withPauses } from '../../base/pausing.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import { DRAINS, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
@@ -37,28 +38,30 @@ export type Sizes = { bytes: number[]; rooms: ReadonlyMap<string, number> }
 
 type Placed = Pick<PartitionRecord, 'replicas' | 'move'>
 
+/** More new partitions than this are placed with pauses. */
+const AT_ONCE = 100
 /** A partition that the cache does not show after this time was never created. */
 const PENDING_MS = 5000
 
 /** The replicas of all partitions according to a cache, and of those that this process has just placed. */
 export class KnownPlaces {
+  readonly clock: Clock
   readonly #cache: ReadonlyMap<string, string[]>
-  readonly #clock: Clock
   readonly #pending = new Map<string, { replicas: string[]; until: number }>()
 
   constructor(cache: ReadonlyMap<string, string[]>, clock: Clock) {
     this.#cache = cache
-    this.#clock = clock
+    this.clock = clock
   }
 
   all(): Placed[] {
-    const now = this.#clock.monotonic()
+    const now = this.clock.monotonic()
     for (const [id, { until }] of this.#pending) if (until < now || this.#cache.has(id)) this.#pending.delete(id)
     return [...Array.from(this.#cache.values(), replicas => ({ replicas })), ...this.#pending.values()]
   }
 
   add(id: string, replicas: string[]): void {
-    this.#pending.set(id, { replicas, until: this.#clock.monotonic() + PENDING_MS })
+    this.#pending.set(id, { replicas, until: this.clock.monotonic() + PENDING_MS })
   }
 }
 
@@ -93,7 +96,9 @@ export function overNodes(
       const [nodes, space] = await Promise.all([availableNodes(metadata, desired), sizes ?? fullDisks(metadata)])
       const existing = known?.all() ?? (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
       if (nodes.length === 0) throw internalServerError(noNodeFor(desired))
-      const places = spread(nodes, existing, count, desired.replicas, desired.home, space)
+      const spreading = spread(nodes, existing, count, desired.replicas, desired.home, space)
+      // Without a pause, the next call must already count these partitions.
+      const places = known && count > AT_ONCE ? await withPauses(known.clock, spreading) : withoutPauses(spreading)
       for (const [i, id] of ids.entries()) known?.add(id, places[i]!)
       return places
     },
@@ -142,14 +147,14 @@ type NodeLoad = { node: string; zone: string; leads: number; holds: number; room
  * it. Leaders first, and then replicas, are balanced over the nodes, counting the existing partitions. Leaders are in the
  * zone `home` if it has nodes.
  */
-export function spread(
+export function* spread(
   nodes: NodeRecord[],
   existing: Placed[],
   count: number,
   replicas: number,
   home?: string,
   sizes?: Sizes,
-): string[][] {
+): Pausing<string[][]> {
   const roomOf = (node: string) => sizes?.rooms.get(node) ?? Number.POSITIVE_INFINITY
   const loads = nodes.map(({ node, zone }): NodeLoad => ({ node, zone, leads: 0, holds: 0, room: roomOf(node) }))
   const byName = new Map(loads.map(load => [load.node, load]))
@@ -161,7 +166,8 @@ export function spread(
     }
   const atHome = loads.filter(({ zone }) => zone === home)
   const zones = [...Map.groupBy(loads, ({ zone }) => zone).values()]
-  return Array.from({ length: count }, (_, i) => {
+  const [places, effort] = [[] as string[][], new Effort()]
+  for (let i = 0; i < count; i++) {
     const bytes = sizes?.bytes[i] ?? 0
     const chosen: NodeLoad[] = []
     while (chosen.length < Math.min(replicas, loads.length)) {
@@ -175,8 +181,10 @@ export function spread(
       load.holds += 1
       load.room -= bytes
     }
-    return chosen.map(({ node }) => node)
-  })
+    places.push(chosen.map(({ node }) => node))
+    if (effort.spend(2 + loads.length / 16)) yield
+  }
+  return places
 }
 
 /**

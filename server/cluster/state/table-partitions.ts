@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isGlobal } from '../../data/model/replication-group.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
+import { slicesBetween } from '../../data/model/slices.ts'
 import type {
   GlobalIndexRecord,
   PartitionSlice,
@@ -59,7 +60,7 @@ export function overlaps(a: PartitionSlice, b: PartitionSlice): boolean {
 export function parentsOf(table: TableRecord, child: PartitionSlice): string[] {
   const { parents, index } = table.resharding!
   const { partitions } = table.globalIndexes.find(({ id }) => id === index) ?? table
-  return partitions.filter(slice => overlaps(slice, child) && parents.includes(slice.id)).map(({ id }) => id)
+  return slicesBetween(partitions, child.from, child.to - 1).flatMap(({ id }) => (parents.includes(id) ? id : []))
 }
 
 /** A partition record without its placement. */

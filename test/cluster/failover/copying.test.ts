@@ -16,10 +16,11 @@ const GRACE_MS = 200
 function holdCopies({ nodeClient }: Nodes) {
   const { snapshot } = nodeClient
   const { promise, resolve: release } = Promise.withResolvers<void>()
-  const copies = { begun: 0, release }
-  nodeClient.snapshot = async function* (node, partition) {
+  const copies = { begun: 0, held: 0, release }
+  nodeClient.snapshot = async function* (node, partition, request) {
     copies.begun += 1
-    yield* snapshot(node, partition)
+    copies.held += request?.held?.length ?? 0
+    yield* snapshot(node, partition, request)
     await promise
   }
   return copies
@@ -64,10 +65,10 @@ async function given(t: ExecutionContext) {
   return { nodes, table, lost, isThere, copies: holdCopies(nodes) }
 }
 
-test.serial('a node can start and stop before its copies finish', async t => {
+test.serial('a node can start and stop before its copies finish, and then continues them', async t => {
   const { nodes, lost, isThere, copies } = await given(t)
   const { host } = await nodes.run(lost)
-  await until(() => copies.begun === 1)
+  await until(() => host.report()[0]?.isCopyAdvancing)
   t.false(host.isReady)
   await nodes.stop(lost)
   copies.release()
@@ -75,6 +76,7 @@ test.serial('a node can start and stop before its copies finish', async t => {
   await until(() => again.host.isReady)
   await until(isThere)
   t.is(copies.begun, 2)
+  t.true(copies.held > 0)
 })
 
 test.serial('the log is kept for a running copy, however long it takes', async t => {

@@ -1,4 +1,5 @@
 import test from 'ava'
+import { withoutPauses } from '../../../server/base/pausing.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { onOneNode, overNodes, spread } from '../../../server/cluster/state/placement.ts'
@@ -28,13 +29,15 @@ function loadOf(places: string[][], name: string): number {
   return places.filter(nodes => nodes.includes(name)).length
 }
 
+const placed = (...given: Parameters<typeof spread>) => withoutPauses(spread(...given))
+
 test('replicas are on distinct nodes, in as many zones as there are, and leaders are even', t => {
   const property = fc.property(
     anyNodes,
     fc.integer({ min: 1, max: 20 }),
     fc.integer({ min: 1, max: 3 }),
     (nodes, count, replicas) => {
-      const places = spread(nodes, [], count, replicas)
+      const places = placed(nodes, [], count, replicas)
       t.is(places.length, count)
       const zones = new Set(nodes.map(({ zone }) => zone)).size
       for (const place of places) {
@@ -51,14 +54,14 @@ test('replicas are on distinct nodes, in as many zones as there are, and leaders
 
 test('replicas are balanced when zones have equal sizes', t => {
   const nodes = ['x', 'y', 'z'].flatMap(zone => [node(`${zone}1`, zone), node(`${zone}2`, zone)])
-  const places = spread(nodes, [], 30, 3)
+  const places = placed(nodes, [], 30, 3)
   for (const { node } of nodes) t.is(loadOf(places, node), 15)
 })
 
 test('new partitions avoid nodes without room, unless their zone has no other', t => {
   const nodes = [node('a', 'x'), node('b', 'x'), node('c', 'y')]
   const rooms = new Map(Object.entries({ a: 25, b: 1000, c: 0 }))
-  const places = spread(nodes, [], 10, 2, undefined, { bytes: Array(10).fill(10), rooms })
+  const places = placed(nodes, [], 10, 2, undefined, { bytes: Array(10).fill(10), rooms })
   t.deepEqual(
     nodes.map(({ node }) => loadOf(places, node)),
     [2, 8, 10],
@@ -69,7 +72,7 @@ test('existing partitions count towards the balance', t => {
   const nodes = [node('a', 'x'), node('b', 'y'), node('c', 'z')]
   const there = [1, 2, 3].map(i => ({ id: `p${i}`, tableId: 't', replicas: ['a', 'gone', 'b'] }))
   t.deepEqual(
-    spread(nodes, there, 6, 1).map(([first]) => first),
+    placed(nodes, there, 6, 1).map(([first]) => first),
     ['c', 'b', 'c', 'b', 'c', 'b'],
   )
 })

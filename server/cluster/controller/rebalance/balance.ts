@@ -47,7 +47,8 @@ const GOALS: Goal[] = [
   {
     level: ({ work, ceiling }) => work - ceiling,
     differ: (from, to) => from.work > from.ceiling && from.work - from.ceiling > to.work - to.ceiling,
-    isServed: ({ work }, _from, _to, overload) => isRelief(overload, work),
+    // Copies of quiet partitions would relieve little, and keep the busy ones waiting.
+    isServed: ({ work }, from, _to, overload) => work * from.replicas >= from.work && isRelief(overload, work),
   },
   {
     level: ({ small }) => small,
@@ -103,6 +104,8 @@ export class ReplicaBalance {
       this.#addZone(partition)
       if (this.#effort.spend(nodes.size / 4)) yield
     }
+    // A new zone takes replicas from all nodes, which would undo what is balanced meanwhile.
+    if (this.#places.loads.zoneCopies > 0) return
     for (const goal of GOALS) yield* this.#pursue(goal)
   }
 

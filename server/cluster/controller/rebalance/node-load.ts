@@ -8,7 +8,8 @@ import { ceilingOf, overloadChange } from './overload.ts'
 const WORK_TOLERANCE = 1.25
 
 export type NodeLoad = {
-  /** The number of its replicas of small partitions. */
+  /** The number of its replicas, and of those of small partitions. */
+  replicas: number
   small: number
   bytes: number
   /** The size of its volume, or the usual one if that is unknown. */
@@ -32,8 +33,9 @@ function futureOf({ replicas, move }: PartitionRecord): string[] {
 }
 
 export class Loads {
-  /** The number of copies in the whole cluster. */
+  /** The number of copies in the whole cluster, and of those that add a zone to their partition. */
   copies = 0
+  zoneCopies = 0
   readonly #loads = new Map<string, NodeLoad>()
   readonly #volumeBytes: number
   /** The replica counts by table and node. */
@@ -50,7 +52,7 @@ export class Loads {
     let load = this.#loads.get(node)
     if (!load) {
       const moves = { joining: 0, sending: 0, leaving: 0, incoming: 0 }
-      load = { small: 0, bytes: 0, volumeBytes: this.#volumeBytes, work: 0, ceiling: 0, ...moves }
+      load = { replicas: 0, small: 0, bytes: 0, volumeBytes: this.#volumeBytes, work: 0, ceiling: 0, ...moves }
       this.#loads.set(node, load)
     }
     return load
@@ -77,17 +79,19 @@ export class Loads {
     if (!ofTable) this.#ofTable.set(record.tableId, (ofTable = new Map()))
     for (const node of futureOf(record)) {
       const load = this.of(node)
+      load.replicas += by
       if (!isLarge) load.small += by
       load.bytes += by * weight
       load.work += by * work
       ofTable.set(node, (ofTable.get(node) ?? 0) + by)
     }
-    const { joining, leaving, source } = record.move ?? {}
+    const { joining, leaving, source, why } = record.move ?? {}
     if (joining === undefined) {
       if (leaving !== undefined) this.of(leaving).leaving += by
       return
     }
     this.copies += by
+    if (why === 'zones') this.zoneCopies += by
     this.of(joining).joining += by
     this.of(joining).incoming += by * uncopied
     if (source !== undefined) this.of(source).sending += by

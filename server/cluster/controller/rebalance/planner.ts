@@ -104,6 +104,7 @@ class Planner {
     }
     return new PreferredLeaders(this.#view.nodes, this.#effort, {
       limit: Math.max(PREFERENCE_CHANGES, this.#maxTransfers),
+      areMoving: this.#places.loads.copies > 0,
       isFree: ({ record }) => !this.#steps.has(record.id),
       prefer: (partition, first) => {
         const replicas = [first, ...partition.record.replicas.filter(node => node !== first)]

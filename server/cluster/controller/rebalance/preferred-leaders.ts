@@ -19,6 +19,8 @@ import { least } from './places.ts'
 
 /** A node may lead this multiple of its share of the work. */
 const WORK_TOLERANCE = 1.1
+/** Counts may differ by this share, or by one. Otherwise nearly every split of a large table would cause transfers. */
+const COUNT_TOLERANCE = 0.05
 
 type Node = { name: string; work: number; ceiling: number }
 /** Some partitions by their preferred leader. `counts` follows the changes, and `seats` is as it was before them. */
@@ -34,6 +36,8 @@ type Goal = {
   /** Tells whether a chain from this node could serve the goal. */
   isHigh(node: Node): boolean
   allows(seat: Seat, to: Node): boolean
+  /** Whether a chain must have a single link. */
+  isDirect?: boolean
   /** `overload` is the change that the whole chain would cause. */
   isServed(from: Node, last: Link, overload: number): boolean
 }
@@ -41,6 +45,8 @@ type Goal = {
 export type LeaderChanges = {
   /** The number of changes after which no further chain begins. */
   limit: number
+  /** Replicas are being copied. Counts then wait for a direct change, which the next copy may allow. */
+  areMoving: boolean
   isFree(partition: PartitionState): boolean
   prefer(partition: PartitionState, node: string): void
 }
@@ -123,8 +129,9 @@ export class PreferredLeaders {
   #evenCounts(tally: Tally, allows: Goal['allows']): Goal {
     const level = (node: Node) => countOf(tally, node)
     const fewest = tally.counts.size < this.#nodes.size ? 0 : Math.min(...tally.counts.values())
-    const isServed = (from: Node, { to }: Link, overload: number) => level(from) - level(to) >= 2 && overload <= 0
-    return { tally, level, isHigh: node => level(node) - fewest >= 2, allows, isServed }
+    const exceeds = (node: Node, count: number) => level(node) - count > Math.max(1, COUNT_TOLERANCE * level(node))
+    const isServed = (from: Node, { to }: Link, overload: number) => exceeds(from, level(to)) && overload <= 0
+    return { tally, level, isHigh: node => exceeds(node, fewest), allows, isServed, isDirect: this.#changes.areMoving }
   }
 
   *#pursue(goal: Goal): Pausing {
@@ -161,7 +168,7 @@ export class PreferredLeaders {
           const link = { seat, to, before, overload, moved: Math.max(work, before?.moved ?? 0) }
           const isServed = goal.isServed(from, link, overload + overloadChange(to, work))
           if (isServed && (!best || goal.level(to) < goal.level(best.to))) best = link
-          if (!reached.has(to) && !explored.has(to)) reached.set(to, link)
+          if (!goal.isDirect && !reached.has(to) && !explored.has(to)) reached.set(to, link)
         }
         if (best) return best
       }
