@@ -35,6 +35,7 @@ export const BENCHMARKS: Choices = {
   encryption: ['node bench/encryption.ts', 'Throughput with and without a key.'],
   capacity: ['node bench/capacity.ts', 'The cost and accuracy of capacity enforcement, and overload.'],
   scaling: ['node bench/scaling.ts', 'A simulated day of auto scaling for each load pattern.'],
+  'large-cluster': ['node bench/large-cluster.ts', 'The controller in simulated clusters of 30 and 100 nodes.'],
   streams: ['node bench/streams.ts', 'Writes with and without a stream.'],
   publish: ['node bench/publish.ts', 'The rate, delay and cost of publishing to NATS, and the delay of triggers.'],
   regions: ['node bench/regions.ts', 'The lag of a global table, and what it costs the region that writes.'],
