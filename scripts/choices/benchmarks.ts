@@ -28,6 +28,7 @@ export const BENCHMARKS: Choices = {
     'A cluster against another version, PostgreSQL with two standbys, and a MongoDB replica set.',
   ],
   tables: ['node bench/tables.ts', 'The time to create many tables in a cluster, and what they cost while idle.'],
+  metadata: ['node bench/metadata.ts', 'The commits that a table of 4,000 partitions with two indexes sends to etcd.'],
   crowded: ['node bench/crowded.ts', 'The memory of one process with 1,000 written tables, and its restart with 500.'],
   'vector-scan': ['node bench/vector-scan.ts', 'Recall and CPU time of searches on clustered or real vectors.'],
   vectors: ['node bench/vectors.ts', 'Recall, speed and memory of vector search, against pgvector.'],

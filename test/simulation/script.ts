@@ -32,6 +32,8 @@ export type Setup = {
   slowDisks?: boolean
   /** The file of a replica is closed when it has been idle for this long, instead of a minute. */
   idleMs?: number
+  /** Tables share their schemas as large ones do, from their creation or from their first split or merge. */
+  sharesSchemas?: 'created' | 'resharded'
   encryption?: EncryptionSetup
   consumers?: ConsumerSetup
   vectors?: VectorSetup

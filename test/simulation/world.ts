@@ -50,6 +50,7 @@ export type WorldOptions = {
   uneven?: number
   slowDisks?: boolean
   idleMs?: number
+  sharesSchemas?: 'created' | 'resharded'
   encryption?: EncryptionSetup
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object

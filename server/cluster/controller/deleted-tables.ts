@@ -13,6 +13,7 @@ import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { partitionKey, type Realm, realmOf } from '../state/records.ts'
 import { readFullTables } from '../state/shortages.ts'
+import { RECORDS_PER_COMMIT } from '../state/table-changes.ts'
 import { ownPartitionIds } from '../state/table-partitions.ts'
 import { lastRetention } from '../state/table-streams.ts'
 
@@ -75,7 +76,10 @@ export class DeletedTables {
         this.#logger.warn({ table: record.name }, 'the stream of a deleted table is removed early: its disks are full')
       const { key, version } = entry
       const partitions = ownPartitionIds(record).map(partitionKey)
-      await this.#metadata.commit({ guards: [{ key, version }], deletes: [key, ...partitions] })
+      // The record goes last, so that the next round finishes an interrupted removal.
+      const deletes = [...partitions, key]
+      while (deletes.length > 0)
+        await this.#metadata.commit({ guards: [{ key, version }], deletes: deletes.splice(0, RECORDS_PER_COMMIT) })
     }
   }
 }

@@ -6,14 +6,15 @@ import { Periodic } from '../../base/periodic.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { LEADERS, SYSTEM_TABLES, TABLES } from '../../ports/metadata/keys.ts'
-import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
+import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
 import type { Placement } from '../state/placement.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
+import { hasBacklog, wantsSharing } from '../state/shared-schemas.ts'
 import { tableChanges } from '../state/table-changes.ts'
-import { advance } from '../state/table-partitions.ts'
+import { advance, countTold } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
 import { advanceResharding } from './resharding/resharding.ts'
 
@@ -76,30 +77,41 @@ export class TableLifecycle {
     const leaders = (id: string) => this.#leaders.get(id)
     const isUpgrading =
       Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
+    // Storing the record again writes the next partition records, or begins to share the schemas. Other steps must not
+    // come first, because they would take a partition without a record for a lost one.
+    const needsUpkeep =
+      hasBacklog(record) ||
+      (lacksSharing(entry.key, record) && (await isKnownEverywhere(this.#metadata, 'shared schemas')))
     // The task may have been stopped meanwhile; see `#round`.
     if (this.#hasNoTables) return
     const now = this.#clock.now()
     const watchedMs = this.#clock.monotonic() - this.#startedAt
     const step =
+      (needsUpkeep ? { record, drop: [] } : undefined) ??
       advance(record, leaders) ??
       advanceResharding(record, leaders, now, isUpgrading) ??
       (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs))
     if (!step) return
     const at = { key: entry.key, version: entry.version }
-    const { guards, puts } =
+    const commit: Required<Commit> =
       step.record === 'gone'
-        ? { guards: [at], puts: [] }
-        : await tableChanges(this.#metadata, this.#placement, at, step.record, record)
-    if (step.remains) puts.push({ key: deletedTableKey(entry.key, record.id), value: JSON.stringify(step.remains) })
-    const deletes = [...(step.record === 'gone' ? [entry.key] : []), ...step.drop.map(partitionKey)]
-    await this.#metadata.commit({ guards, puts, deletes })
+        ? { guards: [at], puts: [], deletes: [entry.key, ...step.drop.map(partitionKey)] }
+        : await tableChanges(this.#metadata, this.#placement, at, step.record, record, step)
+    if (step.remains)
+      commit.puts.push({ key: deletedTableKey(entry.key, record.id), value: JSON.stringify(step.remains) })
+    await this.#metadata.commit(commit)
   }
 }
 
 function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
   if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
   const record = JSON.parse(entry.value) as TableRecord
-  return isSettled(record) ? undefined : { entry, record }
+  const hasUpkeep = lacksSharing(entry.key, record) || hasBacklog(record) || (record.shared && countTold(record) > 0)
+  return isSettled(record) && !hasUpkeep ? undefined : { entry, record }
+}
+
+function lacksSharing(key: string, table: TableRecord): boolean {
+  return !table.shared && wantsSharing(key, table)
 }
 
 function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {

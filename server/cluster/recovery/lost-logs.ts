@@ -10,11 +10,15 @@ import type { Versioned } from '../state/cluster-state.ts'
 import { madeLogs } from '../state/made-logs.ts'
 import { listNodes, logOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
+import { DerivedSchemas, mayChangeSchemas } from '../state/shared-schemas.ts'
 import { partitionIds } from '../state/table-partitions.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivors, survey } from './survey.ts'
 
+/** `schema` is the current one, which the record lacks if its table shares them. */
+export type KnownPartition = Versioned<PartitionRecord> & Pick<PartitionRecord, 'schema'>
+
 /** A partition before its replicas are asked; `PartitionSurvey` adds their answers. `isLost` is said of its log. */
-export type RecordedPartition = Versioned<PartitionRecord> & { isLost: boolean }
+export type RecordedPartition = KnownPartition & { isLost: boolean }
 
 /** A table with a lost log, and all its partitions. */
 export type DamagedTable<P = RecordedPartition> = { entry: MetadataEntry; table: TableRecord; partitions: P[] }
@@ -25,7 +29,7 @@ export type Damage<P = RecordedPartition> = {
   silent: string[]
   tables: DamagedTable<P>[]
   /** The partitions of all tables, by ID. */
-  partitions: Map<string, Versioned<PartitionRecord>>
+  partitions: Map<string, KnownPartition>
 }
 
 /** Replicas get this long to restore or refuse a shortened log. */
@@ -66,8 +70,15 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
   // A log is dropped after its record is deleted, so this rules out the partitions that were deleted in the meantime.
   const remaining = new Set((await metadata.list(keys.PARTITIONS)).map(({ key }) => key))
   const lost = suspects.filter(({ id }) => remaining.has(partitionKey(id)))
-  const partitions = new Map(records.map(each => [each.record.id, each]))
-  const tables = await findTables(partitions, new Set(lost.map(({ id }) => id)), deps)
+  const prefixes = [keys.TABLES, keys.SYSTEM_TABLES, keys.DELETED_TABLES]
+  const tableEntries = (await Promise.all(prefixes.map(prefix => metadata.list(prefix)))).flat()
+  const schemas = new DerivedSchemas()
+  for (const change of tableEntries.map(entry => ({ key: entry.key, entry })).filter(mayChangeSchemas))
+    schemas.take(change)
+  const partitions = new Map(
+    records.map(each => [each.record.id, { ...each, schema: schemas.complete(each.record).schema }]),
+  )
+  const tables = findTables(tableEntries, partitions, new Set(lost.map(({ id }) => id)))
   return tables.length === 0 ? undefined : { survivors, silent: silentNodes(lost, survivors), tables, partitions }
 }
 
@@ -88,13 +99,7 @@ function silentNodes(lost: PartitionRecord[], survivors: Survivors): string[] {
 }
 
 /** Returns the tables that have one of the `lost` partitions. */
-async function findTables(
-  records: Damage['partitions'],
-  lost: Set<string>,
-  { metadata }: RecoveryDeps,
-): Promise<DamagedTable[]> {
-  const prefixes = [keys.TABLES, keys.SYSTEM_TABLES, keys.DELETED_TABLES]
-  const entries = (await Promise.all(prefixes.map(prefix => metadata.list(prefix)))).flat()
+function findTables(entries: MetadataEntry[], records: Damage['partitions'], lost: Set<string>): DamagedTable[] {
   return entries.flatMap(entry => {
     const table = JSON.parse(entry.value) as TableRecord
     const partitions = partitionIds(table)

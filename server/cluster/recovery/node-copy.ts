@@ -19,6 +19,7 @@ import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } 
 import { type Installation, suspension } from '../state/installation.ts'
 import { holdersOf, nodeKey } from '../state/records.ts'
 import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
+import { mayChangeSchemas } from '../state/shared-schemas.ts'
 import {
   CopyKey,
   type Encryption,
@@ -134,11 +135,13 @@ export class NodeCopy {
     if (this.#suspending) throw new MetadataLost()
   }
 
-  /** Works like a watch of the partition records (INV-D1). */
+  /** Works like a watch of the partition records, and of the tables that hold their schemas (INV-D1). */
   async watchPartitions(listener: Listener): Promise<() => void> {
-    const records = Object.entries(this.#current.records).filter(([key]) => key.startsWith(PARTITIONS))
+    const changes = Object.entries(this.#current.records).flatMap(([key, { value, version }]) =>
+      value === undefined ? [] : { key, entry: { key, value, version } },
+    )
     this.#listener = listener
-    await this.#deliver(records.map(([key, { value, version }]) => ({ key, entry: { key, value: value!, version } })))
+    await this.#deliver(changes.filter(concernsPartitions))
     return () => (this.#listener = undefined)
   }
 
@@ -181,7 +184,7 @@ export class NodeCopy {
       void this.#encrypting.run()
     if (changed.every(({ key }) => isProgress(key))) return
     copy.time = this.#deps.clock.now()
-    const partitions = changed.filter(({ key }) => key.startsWith(PARTITIONS))
+    const partitions = changed.filter(concernsPartitions)
     if (this.#listener && partitions.length > 0) void this.#deliver(partitions)
     else void this.#saving.run()
     this.#requestMark()
@@ -323,6 +326,10 @@ export class NodeCopy {
       suspend,
     )
   }
+}
+
+function concernsPartitions(change: MetadataChange): boolean {
+  return change.key.startsWith(PARTITIONS) || mayChangeSchemas(change)
 }
 
 /** Whether the changes come from a state of the metadata before the copy (INV-D2). */

@@ -72,12 +72,12 @@ async function askReplicas(
 }
 
 async function conclude(
-  { record, version, isLost }: RecordedPartition,
+  { record, version, schema, isLost }: RecordedPartition,
   replicas: Map<string, ReplicaFacts>,
   survivors: Survivors,
   deps: RecoveryDeps,
 ): Promise<PartitionSurvey> {
-  const known = { record, version, isLost, replicas }
+  const known = { record, version, schema, isLost, replicas }
   const open = record.replicas.flatMap(node => {
     const facts = replicas.get(node)
     const survivor = survivors.get(node)

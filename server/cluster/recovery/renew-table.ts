@@ -57,7 +57,7 @@ export async function renewTable(
   const archived = await archivedPositions(table, deps)
   for (const survey of lost.filter(({ record }) => kept.has(record.id))) {
     const { record, best } = survey
-    const base = baseOf(survey, partitions, archived[record.id])
+    const base = baseOf(survey, surveyed, archived[record.id])
     invariant(!best || keepsStore(best.node, survey, base), 'INV-D3: the new log does not continue its source')
     const part = repairs.parts.get(record.id)
     const repair = part && { ...part, sequenceBase: next?.partitions.find(({ id }) => id === record.id)?.base }
@@ -82,14 +82,14 @@ async function draftFor(
 ): Promise<Draft> {
   const at = { key: entry.key, version: entry.version }
   if (!next) return { guards: [at], puts: new Map(), deletes: [] }
-  const { guards, puts } = await tableChanges(
+  const { guards, puts, deletes } = await tableChanges(
     deps.metadata,
     await placementOf(deps),
     at,
     withVersionForAll(next),
     table,
   )
-  return { guards, puts: new Map(puts.map(({ key, value }) => [key, value])), deletes: [] }
+  return { guards, puts: new Map(puts.map(({ key, value }) => [key, value])), deletes }
 }
 
 /** Removes a partition that the table's new record no longer has. */
@@ -120,11 +120,11 @@ async function archivedPositions(table: TableRecord, { metadata }: RecoveryDeps)
  * Returns the position after which the new log begins. It is early enough for the other replicas, the indexes and the
  * archive, so that nothing has to be copied, if the source still keeps those entries.
  */
-function baseOf(survey: PartitionSurvey, partitions: PartitionSurvey[], archived = Number.POSITIVE_INFINITY): Position {
+function baseOf(survey: PartitionSurvey, surveyed: SurveyedTable, archived = Number.POSITIVE_INFINITY): Position {
   const { best, replicas } = survey
   if (!best) return 0
   const applied = [...replicas.values()].flatMap(facts => (facts.state === 'open' ? facts.position : []))
-  const needed = Math.min(...applied, receivedFrom(survey, partitions), archived, best.position - 1)
+  const needed = Math.min(...applied, receivedFrom(survey, surveyed), archived, best.position - 1)
   return Math.max(best.keptAfter, needed)
 }
 

@@ -44,7 +44,7 @@ export function fateOf(damaged: SurveyedTable): Fate {
 
   // An index may be ahead of a partition that has lost entries, or lack rows that no log has any more.
   const lacksRows = lost.some(
-    survey => survey.best?.isTailFull && receivedFrom(survey, partitions) < survey.best.keptAfter,
+    survey => survey.best?.isTailFull && receivedFrom(survey, damaged) < survey.best.keptAfter,
   )
   return hasAllEntries(damaged) && !lacksRows ? { kind: 'continued' } : { kind: 'rebuilt' }
 }
@@ -54,9 +54,10 @@ export function hasAllEntries({ partitions }: SurveyedTable): boolean {
 }
 
 /** Returns the position up to which every index partition and child has received the partition's entries. */
-export function receivedFrom({ record }: PartitionSurvey, partitions: PartitionSurvey[]): Position {
-  const { routes = {}, fork } = record.schema ?? {}
-  const receivers = new Set([...Object.values(routes).flat(), ...(fork?.children ?? [])].map(({ id }) => id))
+export function receivedFrom({ record, schema }: PartitionSurvey, { partitions }: SurveyedTable): Position {
+  const { routes = {}, sharedRoutes, fork } = schema ?? {}
+  const routed = Object.entries(routes).flatMap(([index, slices]) => sharedRoutes?.[index] ?? slices)
+  const receivers = new Set([...routed, ...(fork?.children ?? [])].map(({ id }) => id))
   const others = partitions.filter(other => receivers.has(other.record.id))
   return Math.min(...others.map(({ best }) => best?.consumed[record.id] ?? 0))
 }

@@ -10,7 +10,7 @@ import { committed, recentWrites } from '../rpc/methods/recovery.ts'
 import { logOf } from '../state/records.ts'
 import type { OpenReplica } from './histories.ts'
 import { judge, type Verdict, type View } from './judge.ts'
-import type { Damage } from './lost-logs.ts'
+import type { Damage, KnownPartition } from './lost-logs.ts'
 import { CALLS_AT_ONCE, type PartitionSurvey } from './partition-survey.ts'
 import { timeText } from './plan.ts'
 import type { RecoveryDeps } from './survey.ts'
@@ -71,7 +71,9 @@ export async function planRepairs(
     if (groups.length > 0) changed.push(id)
     for (const group of groups) items += group.items
   }
-  const unseen = [...damage.partitions.values()].filter(({ record }) => hasItems(record) && !views.has(record.id))
+  const unseen = [...damage.partitions.values()].filter(
+    ({ record, schema }) => hasItems(schema) && !views.has(record.id),
+  )
   return {
     parts,
     record: record.ids.length > 0 ? JSON.stringify(record) : undefined,
@@ -111,8 +113,8 @@ async function readViews(
   const surveys = new Map(tables.flatMap(table => table.partitions).map(survey => [survey.record.id, survey]))
   const frozenIds = new Set(frozen.map(({ record }) => record.id))
   const views = new Map<string, View>()
-  await forEachAtOnce(partitions.values(), CALLS_AT_ONCE, async ({ record }) => {
-    if (!hasItems(record)) return
+  await forEachAtOnce(partitions.values(), CALLS_AT_ONCE, async ({ record, schema }) => {
+    if (!hasItems(schema)) return
     const { best, hasAllEntries = true } = surveys.get(record.id) ?? {}
     const isFrozen = frozenIds.has(record.id)
     const replicas = best ? [best] : record.replicas.flatMap(node => survivors.get(node) ?? [])
@@ -157,7 +159,7 @@ function wouldBeKept({ time }: WriteGroup, decider: View): boolean {
 }
 
 /** The partitions of indexes take no part in transactions. */
-function hasItems({ schema }: PartitionSurvey['record']): boolean {
+function hasItems(schema: KnownPartition['schema']): boolean {
   return schema !== undefined && !schema.index
 }
 

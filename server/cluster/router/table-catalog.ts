@@ -50,8 +50,10 @@ const BACKFILL_SETTLE_MS = 250
 const CREATE_SETTLE_MS = 4500
 /** A refresh waits this long for the metadata before a table is reported as missing. */
 const REFRESH_MS = 1000
-/** A new index has as many partitions as its table, up to this limit: every table partition stores all its routes. */
+/** A new index has as many partitions as its table, up to this limit: each table partition sends to all of them. */
 const MAX_INDEX_PARTITIONS = 64
+/** Beyond that, it has this share of them, so that its partitions still fit on the volumes. */
+const INDEX_SHARE = 1 / 8
 
 type Cached = { record: TableRecord; version: number }
 
@@ -209,8 +211,8 @@ export class TableCatalog implements Tables {
       const next = { ...change(current), changeId: this.#deps.random.uuid() }
       await this.#checkVersions(next, current)
       const at = { key, version: entry.version }
-      const commit: Commit = await tableChanges(this.#deps.metadata, this.#placement, at, next, current)
-      if (next.status === 'DELETING') commit.deletes = removedOnDeletion(current).map(partitionKey)
+      const drop = next.status === 'DELETING' ? removedOnDeletion(current) : []
+      const commit = await tableChanges(this.#deps.metadata, this.#placement, at, next, current, { drop })
       if (await this.#commit(next, commit)) return next
     }
   }
@@ -242,7 +244,7 @@ export class TableCatalog implements Tables {
   /** Detects tables of early versions, which did not send stream and TTL settings to partitions. */
   async #hasOutdatedPartitions(record: TableRecord): Promise<boolean> {
     const { stream, timeToLive } = schemaOf(record)
-    if (record.status === 'DELETING' || (!stream && timeToLive === undefined)) return false
+    if (record.status === 'DELETING' || record.shared || (!stream && timeToLive === undefined)) return false
     const entry = await this.#deps.metadata.get(partitionKey(record.partitions[0]!.id))
     const known = entry && (JSON.parse(entry.value) as PartitionRecord).schema?.table
     return known !== undefined && (known.stream?.label !== stream?.label || known.timeToLive !== timeToLive)
@@ -255,7 +257,9 @@ export class TableCatalog implements Tables {
   #place(record: TableRecord, { partitions }: PlacementRecord, nodes = 1): TableRecord {
     const cut = (count: number, part: TableRecord | GlobalIndexRecord) =>
       slices(Math.max(count, Math.min(nodes, partitionsFor(part))), () => this.#deps.random.uuid())
-    const most = Math.min(record.partitions.length, MAX_INDEX_PARTITIONS, roomForIndexes(record))
+    const { length } = record.partitions
+    const room = record.shared ? length : roomForIndexes(record)
+    const most = Math.min(length, room, Math.max(MAX_INDEX_PARTITIONS, Math.floor(length * INDEX_SHARE)))
     const ofIndex = Math.max(partitions, most)
     return {
       ...record,

@@ -31,6 +31,8 @@ const REVISIONS = {
   batches: 11,
   /** Large backups, restores, imports and exports are shared among the API servers, and use detached stores. */
   'shared jobs': 11,
+  /** Storage nodes derive the schemas of a large table's partitions from its record. */
+  'shared schemas': 11,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

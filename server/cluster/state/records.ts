@@ -104,7 +104,10 @@ export type PartitionRecord = {
   move?: Move
   /** Requests a leadership transfer to this replica. `since` is in epoch milliseconds. */
   lead?: { node: string; since: number }
-  /** The schema of a table partition. Those of secondary indexes have one only during and after a split or merge. */
+  /**
+   * The schema of a table partition. Those of secondary indexes have one only during and after a split or merge. In a
+   * table that shares its schemas, it is absent or outdated (shared-schemas.ts).
+   */
   schema?: PartitionSchema
 }
 

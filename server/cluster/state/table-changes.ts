@@ -2,26 +2,98 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { qualifiedName } from '../../data/model/account.ts'
-import type { TableRecord } from '../../data/model/table.ts'
+import type { SharedSchemas, TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
-import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
+import type { Commit, Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import type { Placement } from './placement.ts'
+import { isKnownEverywhere } from './protocol.ts'
 import { type PartitionRecord, parsePartition, partitionKey } from './records.ts'
-import { commonVersion } from './schema-versions.ts'
-import { isFork, parentsOf, partitionRecords } from './table-partitions.ts'
+import { commonVersion, withVersionForAll } from './schema-versions.ts'
+import { wantsSharing } from './shared-schemas.ts'
+import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
 
-/** Returns the guarded puts that store a table record at `at`, in place of `before`, with its partition records. */
+/** A commit writes or deletes at most this many records of a table that shares its schemas. */
+export const RECORDS_PER_COMMIT = 2000
+
+/** `drop` has the partitions to delete, and `places` the new ones whose nodes are chosen already. */
+export type PartitionPlan = { drop?: string[]; places?: ReadonlyMap<string, Where> }
+
+/** Returns the commit that stores a table record at `at`, in place of `before`, with its partition records. */
 export async function tableChanges(
   metadata: Metadata,
   placement: Placement,
   at: VersionGuard,
   table: TableRecord,
   before?: TableRecord,
-) {
-  const put = { key: at.key, value: JSON.stringify(table) }
-  if (before && before.schemaVersion === table.schemaVersion) return { guards: [at], puts: [put] }
-  const { guards, puts } = await partitionChanges(metadata, placement, table, before)
-  return { guards: [at, ...guards], puts: [put, ...puts] }
+  { drop = [], places }: PartitionPlan = {},
+): Promise<Required<Commit>> {
+  const shares =
+    before?.shared || (wantsSharing(at.key, table) && (await isKnownEverywhere(metadata, 'shared schemas')))
+  if (shares) return sharedChanges(metadata, placement, at, table, before, { drop, places })
+  const own = { ...table, shared: undefined }
+  const put = { key: at.key, value: JSON.stringify(own) }
+  const deletes = drop.map(partitionKey)
+  if (before && before.schemaVersion === own.schemaVersion) return { guards: [at], puts: [put], deletes }
+  const { guards, puts } = await partitionChanges(metadata, placement, own, before, places)
+  return { guards: [at, ...guards], puts: [put, ...puts], deletes }
+}
+
+/**
+ * Only new and deleted partitions need their records changed, and those that do not fit are noted in the table's. The
+ * guard of that record therefore ensures that each is written once.
+ */
+async function sharedChanges(
+  metadata: Metadata,
+  placement: Placement,
+  at: VersionGuard,
+  given: TableRecord,
+  before: TableRecord | undefined,
+  { drop = [], places: chosen }: PartitionPlan,
+): Promise<Required<Commit>> {
+  // All partitions must adopt a schema without routes before those can change without them.
+  const table = { ...(before && !before.shared ? withVersionForAll(given) : given), shared: { versions: {} } }
+  const makers = schemaMakers(table)
+  const known: SchemaMakers = before ? schemaMakers(before) : new Map()
+  const added = [...makers.keys()].filter(id => !known.has(id))
+  const places = await placeAll(metadata, placement, table, added, chosen)
+  const { unwritten: earlier = [], undeleted: dropped = [] } = before?.shared ?? {}
+  const unwritten = [...added.map(id => ({ id, ...places.get(id)! })), ...earlier.filter(({ id }) => makers.has(id))]
+  const undeleted = [...new Set([...drop, ...dropped])]
+
+  const children = new Set(table.resharding?.children.map(({ id }) => id))
+  const puts = unwritten.splice(0, RECORDS_PER_COMMIT).map(({ id, ...where }) => {
+    // A node cannot open a child without its schema, and may see this record before the table's.
+    const schema = children.has(id) ? makers.get(id)!() : undefined
+    return { key: partitionKey(id), value: JSON.stringify({ id, tableId: table.id, schema, ...where }) }
+  })
+  const deletes = undeleted.splice(0, RECORDS_PER_COMMIT - puts.length).map(partitionKey)
+  const shared: SharedSchemas = {
+    versions: versionsAfter(table, makers, before, known),
+    ...(unwritten.length > 0 && { unwritten }),
+    ...(undeleted.length > 0 && { undeleted }),
+  }
+  return { guards: [at], puts: [{ key: at.key, value: JSON.stringify({ ...table, shared }) }, ...puts], deletes }
+}
+
+/** Gives a new version to the same partitions whose records `partitionChanges` would rewrite. */
+function versionsAfter(
+  table: TableRecord,
+  makers: SchemaMakers,
+  before: TableRecord | undefined,
+  known: SchemaMakers,
+): SharedSchemas['versions'] {
+  if (!before?.shared || commonVersion(table) !== commonVersion(before)) return {}
+  const versions = Object.fromEntries(Object.entries(before.shared.versions).filter(([id]) => makers.has(id)))
+  if (table.schemaVersion === before.schemaVersion) return versions
+  // Such a version is a step of a split or merge, which changes no schemas but those of its parents and children.
+  const involved = [before, table].flatMap(({ resharding }) =>
+    resharding ? [...resharding.parents, ...resharding.children.map(({ id }) => id)] : [],
+  )
+  for (const id of new Set(involved)) {
+    const [make, old] = [makers.get(id), known.get(id)]
+    if (make && !isKnown(make(), old && { schema: old() })) versions[id] = table.schemaVersion!
+  }
+  return versions
 }
 
 /**
@@ -33,16 +105,14 @@ export async function partitionChanges(
   placement: Placement,
   table: TableRecord,
   before?: TableRecord,
+  chosen?: PartitionPlan['places'],
 ): Promise<{ guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
   const isForAll = !before || commonVersion(table) !== commonVersion(before)
   const known = new Map(isForAll ? [] : partitionRecords(before).map(({ id, schema }) => [id, { schema }]))
   const records = partitionRecords(table).filter(({ id, schema }) => !isKnown(schema, known.get(id)))
   const entries = await Promise.all(records.map(({ id }) => metadata.get(partitionKey(id))))
   const missing = records.filter((_, i) => !entries[i]).map(({ id }) => id)
-  const places = await placeForks(metadata, placement, table, missing)
-  const others = missing.filter(id => !places.has(id))
-  const placed = others.length === 0 ? [] : await placeNew(metadata, placement, table, others)
-  for (const [i, id] of others.entries()) places.set(id, { replicas: placed[i]! })
+  const places = await placeAll(metadata, placement, table, missing, chosen)
   const guards = records.map(({ id }, i) => ({ key: partitionKey(id), version: entries[i]?.version ?? 0 }))
   const puts = records.map((record, i) => {
     const entry = entries[i]
@@ -50,6 +120,20 @@ export async function partitionChanges(
     return { key: partitionKey(record.id), value: JSON.stringify({ ...record, ...where }) }
   })
   return { guards, puts }
+}
+
+async function placeAll(
+  metadata: Metadata,
+  placement: Placement,
+  table: TableRecord,
+  ids: string[],
+  chosen: PartitionPlan['places'],
+): Promise<Map<string, Where>> {
+  const places = new Map([...(await placeForks(metadata, placement, table, ids)), ...(chosen ?? [])])
+  const others = ids.filter(id => !places.has(id))
+  const placed = others.length === 0 ? [] : await placeNew(metadata, placement, table, others)
+  for (const [i, id] of others.entries()) places.set(id, { replicas: placed[i]! })
+  return places
 }
 
 /** The children of a fork begin on their parent's nodes. Each prefers another one as its leader, except in a home zone. */

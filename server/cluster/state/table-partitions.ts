@@ -68,35 +68,37 @@ type Unplaced = Pick<PartitionRecord, 'id' | 'tableId' | 'schema'>
 
 /** Returns the records of all partitions that the table should have now. */
 export function partitionRecords(table: TableRecord): Unplaced[] {
-  const { id: tableId, partitions, retired = [] } = table
-  const own = [
-    ...partitions.map(slice => ({ id: slice.id, tableId, schema: currentSchema(table, slice) })),
-    ...retired.map(slice => ({ id: slice.id, tableId, schema: retiredSchema(table, slice) })),
-    ...childrenOf(table, undefined).map(slice => ({ id: slice.id, tableId, schema: fillingSchema(table, slice) })),
-  ]
-  if (table.status === 'DELETING') return own
-  // Nothing would delete the partitions of a dropped index a second time.
-  const indexes = table.globalIndexes.filter(({ dropped }) => !dropped)
-  return [...own, ...indexes.flatMap(index => indexPartitionRecords(table, index))]
+  return Array.from(schemaMakers(table), ([id, make]) => {
+    const schema = make()
+    return { id, tableId: table.id, ...(schema && { schema }) }
+  })
 }
 
-/** Returns the records of an index's partitions. They have a schema only for vectors, and for a split or merge. */
-function indexPartitionRecords(table: TableRecord, index: GlobalIndexRecord): Unplaced[] {
-  const recordOf = (id: string, schema: PartitionSchema | undefined) => ({
-    id,
-    tableId: table.id,
-    ...(schema && { schema }),
-  })
-  const children = index.status === 'DELETING' ? [] : childrenOf(table, index.id)
+/** The partitions that a table should have now, each with a function that returns its schema. */
+export type SchemaMakers = Map<string, () => PartitionSchema | undefined>
+
+/** The partitions of an index have a schema only for vectors, and for a split or merge. */
+export function schemaMakers(table: TableRecord): SchemaMakers {
+  const makers: SchemaMakers = new Map()
+  function add<S extends PartitionSlice>(slices: S[], schemaOf: (slice: S) => PartitionSchema | undefined): void {
+    for (const slice of slices) makers.set(slice.id, () => schemaOf(slice))
+  }
+  add(table.partitions, slice => currentSchema(table, slice))
+  add(table.retired ?? [], slice => retiredSchema(table, slice))
+  add(childrenOf(table, undefined), slice => fillingSchema(table, slice))
+  if (table.status === 'DELETING') return makers
+  // Nothing would delete the partitions of a dropped index a second time.
+  for (const index of table.globalIndexes.filter(({ dropped }) => !dropped)) {
+    add(index.partitions, slice => indexSchema(table, index, slice))
+    if (index.status !== 'DELETING') add(childrenOf(table, index.id), child => indexChildSchema(table, index, child))
+  }
+  return makers
+}
+
+function indexChildSchema(table: TableRecord, index: GlobalIndexRecord, child: PartitionSlice): PartitionSchema {
   // A controller of version 0.4 makes each parent ask every child.
-  const sourcesOf = (child: PartitionSlice) =>
-    isFork(table.resharding) ? parentsOf(table, child) : table.resharding!.parents
-  return [
-    ...index.partitions.map(slice => recordOf(slice.id, indexSchema(table, index, slice))),
-    ...children.map(child =>
-      recordOf(child.id, { ...indexPartitionSchema(table, index), filling: true, sources: sourcesOf(child) }),
-    ),
-  ]
+  const sources = isFork(table.resharding) ? parentsOf(table, child) : table.resharding!.parents
+  return { ...indexPartitionSchema(table, index), filling: true, sources }
 }
 
 /** Looks up the leader record of a partition by its ID. */
@@ -172,7 +174,7 @@ function partitionSchema(table: TableRecord, { base }: Pick<PartitionSlice, 'bas
   return {
     version: table.schemaVersion ?? 0,
     table: isClosing ? withoutStreamAndTtl(schemaOf(table)) : schemaOf(table),
-    routes: Object.fromEntries(live.map(index => [index.id, routeOf(index)])),
+    routes: Object.fromEntries(live.map(index => [index.id, table.shared ? [] : routeOf(index)])),
     backfill: live.filter(index => index.backfilling !== undefined).map(index => index.id),
     ...(table.pointInTimeRecovery && !table.filling && !isClosing && { archived: true }),
     ...(isClosing && { closing: true }),
@@ -261,15 +263,31 @@ function withoutStreamAndTtl({ stream: _, timeToLive: __, ...schema }: TableSche
 }
 
 /**
- * Limits the pairs of table and index partitions. When an index is split, one commit updates the routes of all table
- * partitions. It takes about 95 bytes per pair, and etcd is configured to accept 16 MB.
+ * Limits the pairs of table and index partitions until an upgrade lets the table share its schemas. One commit updates
+ * the routes of all table partitions. It takes about 95 bytes per pair, and etcd is configured to accept 16 MB.
  */
 const MAX_PAIRS = 160_000
+/** Each child of an index partition has a position for each table partition in the record, until it has adopted them. */
+const MAX_POSITIONS = 32_000
+/** One partition can always split into eight. */
+const LEAST_CUTS = 7
 
-/** Returns how many more partitions the table's indexes may have. */
-export function roomForIndexes({ partitions, globalIndexes }: TableRecord): number {
-  const indexPartitions = globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
-  return Math.floor(MAX_PAIRS / partitions.length) - indexPartitions
+/** Returns how many partitions the table's indexes may gain with their next change. */
+export function roomForIndexes(table: TableRecord): number {
+  const { length } = table.partitions
+  if (!table.shared) return Math.floor(MAX_PAIRS / length) - countIndexPartitions(table)
+  // A cut makes at most two children.
+  return Math.max(LEAST_CUTS, Math.floor(MAX_POSITIONS / length / 2)) - countTold(table)
+}
+
+export function countIndexPartitions({ globalIndexes }: TableRecord): number {
+  return globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
+}
+
+/** Counts the partitions of live indexes for which the record still has the positions of their sources. */
+export function countTold({ globalIndexes }: TableRecord): number {
+  const live = globalIndexes.filter(({ status }) => status !== 'DELETING')
+  return live.reduce((sum, index) => sum + index.partitions.filter(({ told }) => told !== undefined).length, 0)
 }
 
 /** A partition must be able to split and move while the others fill its volume. Smaller ones would only be too many. */

@@ -3,8 +3,9 @@
 import { retryUntilAborted } from '../../base/retry.ts'
 import { abortedWhen } from '../../base/signal.ts'
 import { PARTITIONS } from '../../ports/metadata/keys.ts'
-import type { MetadataChange } from '../../ports/metadata/metadata.ts'
+import type { Metadata, MetadataChange } from '../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
+import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../state/shared-schemas.ts'
 import type { HostedDeps } from './deps.ts'
 import { RETRY_MS } from './election.ts'
 import { HostedPartition } from './hosted-partition.ts'
@@ -13,9 +14,28 @@ import { removePartition } from './orphan-cleanup.ts'
 /** The number of record changes that are handled in one turn of the event loop. */
 const PER_TURN = 8
 
+/** Watches what `Assignments.changed` needs. The tables come first, so that a partition begins with its schema. */
+export async function watchAssignments(
+  metadata: Pick<Metadata, 'watch'>,
+  listener: (changes: MetadataChange[]) => void,
+): Promise<() => void> {
+  const ends: (() => void)[] = []
+  const unwatch = () => {
+    for (const end of ends) end()
+  }
+  try {
+    for (const prefix of [...SCHEMA_SOURCES, PARTITIONS]) ends.push(await metadata.watch(prefix, listener))
+  } catch (error) {
+    unwatch()
+    throw error
+  }
+  return unwatch
+}
+
 export class Assignments implements Iterable<HostedPartition> {
   readonly #deps: HostedDeps
   readonly #hosted = new Map<string, HostedPartition>()
+  readonly #schemas = new DerivedSchemas()
   readonly #isChild: boolean
   /** The partitions that a child has adopted, or that the main process has released. */
   readonly #moved = new Set<string>()
@@ -45,7 +65,7 @@ export class Assignments implements Iterable<HostedPartition> {
     return this.#hosted.get(id)
   }
 
-  /** Queues changes of partition records, which are handled in order. */
+  /** Queues changes of partition records and of the tables that share their schemas. They are handled in order. */
   changed(changes: MetadataChange[]): void {
     this.#taken = this.#taken.then(() => this.#take(changes))
   }
@@ -98,7 +118,8 @@ export class Assignments implements Iterable<HostedPartition> {
 
   /** Yields to requests after each new partition and after every few other changes. */
   async #take(changes: MetadataChange[]): Promise<void> {
-    for (const [i, { key, entry }] of changes.entries()) {
+    for (const change of changes.filter(mayChangeSchemas)) this.#deriveSchemas(this.#schemas.take(change))
+    for (const [i, { key, entry }] of changes.filter(({ key }) => key.startsWith(PARTITIONS)).entries()) {
       if (this.#closing) return
       const id = key.slice(PARTITIONS.length)
       if (this.#moved.has(id) !== this.#isChild || (entry && entry.version < (this.#adoptedAt.get(id) ?? 0))) continue
@@ -110,6 +131,15 @@ export class Assignments implements Iterable<HostedPartition> {
       else if (this.#hosted.has(id)) void this.#drop(id, record === undefined)
       if (this.#hosted.size === before && i % PER_TURN > 0) continue
       await new Promise<void>(resolve => this.#deps.clock.soon(resolve))
+    }
+  }
+
+  #deriveSchemas(tableId: string | undefined): void {
+    if (tableId === undefined || this.#closing) return
+    for (const [id, hosted] of this.#hosted) {
+      if (hosted.tableId !== tableId || this.#busy.has(id) || this.#moved.has(id) !== this.#isChild) continue
+      const record = this.#schemas.complete(hosted.record)
+      if (record !== hosted.record) hosted.assign(record)
     }
   }
 
@@ -136,7 +166,8 @@ export class Assignments implements Iterable<HostedPartition> {
     return retryUntilAborted(this.#deps.clock, { pauseMs: RETRY_MS, signal: abortedWhen(() => this.#closing) }, work)
   }
 
-  #assign(record: PartitionRecord): void {
+  #assign(stored: PartitionRecord): void {
+    const record = this.#schemas.complete(stored)
     let hosted = this.#hosted.get(record.id)
     if (!hosted) this.#hosted.set(record.id, (hosted = new HostedPartition(record, this.#deps)))
     hosted.assign(record)

@@ -18,13 +18,13 @@ import { FIRST_FORMAT, FORMAT, ROCKSDB_FORMAT } from '../../engine/store/format.
 import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import { LogLost, type Position } from '../../ports/log/log.ts'
 import type { LogSpaceReader } from '../../ports/log/log-space.ts'
-import { LEADERS, PARTITIONS } from '../../ports/metadata/keys.ts'
+import { LEADERS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { EndsAnswer } from '../state/leaders.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
-import { Assignments } from './assignments.ts'
+import { Assignments, watchAssignments } from './assignments.ts'
 import { Conversion, NotConverted } from './conversion.ts'
 import { CopyQueue } from './copy-queue.ts'
 import type { FailedPartition, HostedDeps } from './deps.ts'
@@ -92,7 +92,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   formats?: () => ReadonlyMap<string, number>
   /** Returns the age of the partition's oldest unpublished change, if changes are published. */
   publishLag?(partition: string): number | undefined
-  /** Replaces the watch of the partition records in the metadata. */
+  /** Replaces `watchAssignments`. */
   watchPartitions?(listener: (changes: MetadataChange[]) => void): Promise<() => void>
 }
 
@@ -132,7 +132,7 @@ export class PartitionHost {
     maxFormat = FORMAT,
     formats,
     publishLag,
-    watchPartitions = listener => this.#deps.metadata.watch(PARTITIONS, listener),
+    watchPartitions = listener => watchAssignments(this.#deps.metadata, listener),
     ...deps
   }: HostDeps) {
     this.#publishLag = publishLag

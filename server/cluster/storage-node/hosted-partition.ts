@@ -188,6 +188,10 @@ export class HostedPartition {
     return this.#tasks.settled
   }
 
+  get record(): PartitionRecord {
+    return this.#record
+  }
+
   assign(record: PartitionRecord): void {
     this.#record = record
     this.#leadership.assign(record)

@@ -109,6 +109,15 @@ export type RetiredPartition = PartitionSlice & {
   emptied?: boolean
 }
 
+/** The state of a table whose partitions take their schemas from its record. See cluster/state/shared-schemas.ts. */
+export type SharedSchemas = {
+  /** The versions of the schemas that have changed since the table's common version, by partition. */
+  versions: Record<string, number>
+  /** One commit cannot write or delete the records of all partitions. The controller does what is left. */
+  unwritten?: { id: string; replicas: string[]; builtBy?: string }[]
+  undeleted?: string[]
+}
+
 export type LocalIndexRecord = {
   id: string
   name: string
@@ -234,6 +243,8 @@ export type TableRecord = {
    * The version that every partition must adopt, if it differs from `schemaVersion`. See cluster/state/schema-versions.ts.
    */
   commonVersion?: number
+  /** A table gets this when it becomes large, and keeps it. */
+  shared?: SharedSchemas
   /** The id of the last requested change. It shows whether a commit succeeded when its response was lost. */
   changeId?: string
   /** The time at which the status became DELETING. */

@@ -20,13 +20,14 @@ import {
   FORK_FORMAT,
   FORMAT,
   JOINT_FEED_FORMAT,
+  SHARED_ROUTES_FORMAT,
   STAMP_FORMAT,
   VECTOR_FORMAT,
 } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
-import { hasVectors, type PartitionSchema } from './schema.ts'
+import { hasSharedRoutes, hasVectors, type PartitionSchema } from './schema.ts'
 import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
 /** Removes, adds or replaces an index row. */
@@ -179,6 +180,7 @@ function versionOf(body: EntryBody): number {
       return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
     case 'schema':
       if (body.schema.fork || body.schema.emptied) return FORK_FORMAT
+      if (hasSharedRoutes(body.schema)) return SHARED_ROUTES_FORMAT
       if (body.schema.table.replica) return STAMP_FORMAT
       return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
     case 'feed':

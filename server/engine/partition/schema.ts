@@ -6,8 +6,13 @@ export type PartitionSchema = {
   /** The version increases with every change. */
   version: number
   table: TableSchema
-  /** The partitions that receive this partition's changes, by global index id. */
+  /** The partitions that receive this partition's changes, by global index id. An empty list is in `sharedRoutes`. */
   routes: Record<string, PartitionSlice[]>
+  /**
+   * The routes of a large table. The leader gets them with each schema, and does not log them. They change without a new
+   * version, so the split of an index costs the table's partitions no entry. Applying never needs them.
+   */
+  sharedRoutes?: Record<string, PartitionSlice[]>
   /** The ids of global indexes that need a backfill from existing items. */
   backfill: string[]
   /** Log entries must be kept until they are archived. */
@@ -44,6 +49,10 @@ export type Fork = { id: string; children: PartitionSlice[] }
 /** Returns the fork that begins when `schema` replaces `before`. */
 export function newFork(schema: PartitionSchema, before: PartitionSchema | undefined): Fork | undefined {
   return schema.fork?.id === before?.fork?.id ? undefined : schema.fork
+}
+
+export function hasSharedRoutes({ routes }: PartitionSchema): boolean {
+  return Object.values(routes).some(slices => slices.length === 0)
 }
 
 /** Converts a log position to the position used in sequence numbers. */

@@ -354,7 +354,8 @@ export class Leader {
   }
 
   /** Adopts a newer schema and resolves when it is applied. Errors: NotLeading, also if sealing fails. */
-  async adopt(schema: PartitionSchema): Promise<void> {
+  async adopt({ sharedRoutes, ...schema }: PartitionSchema): Promise<void> {
+    if (sharedRoutes) this.#senders.reroute(sharedRoutes)
     if (schema.version <= this.schemaVersion) return
     const isSealed = this.#deps.applier.schema?.sealed
     await (schema.sealed && !isSealed ? seal(schema, this.#sealDeps) : this.#batches.adopt(schema))

@@ -6,12 +6,15 @@ import { NewerFormatError } from '../../base/fatal-error.ts'
 
 /**
  * The newest format that this version reads. Format 5 added vector indexes and global tables, 6 RocksDB and cells, and 7
- * forks and joint feeds.
+ * forks, joint feeds and shared routes.
  */
 export const FORMAT = 7
 
 /** A split needs this format to clone its parent. Earlier versions would serve the foreign rows (tables/own-range.ts). */
 export const FORK_FORMAT = 7
+
+/** A schema without its routes needs this format. Earlier versions would send no rows to the indexes. */
+export const SHARED_ROUTES_FORMAT = 7
 
 /** From this format on, one entry can carry the index rows of several sources. */
 export const JOINT_FEED_FORMAT = 7

@@ -106,6 +106,11 @@ export function startServer(process: Process, world: World): ServerRole {
     }
     api = await assembleApi(own, options, deps, new Shutdown())
     keepCauses(api.telemetry, causes)
+    if (world.options.sharesSchemas === 'created') {
+      const catalog = api.tables.of(REALM.account)
+      const create = catalog.create.bind(catalog)
+      catalog.create = table => create(withSharing(table))
+    }
     const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals: PACES }
     const problems = new ProblemMonitor({ ...base, reporters })
     const tasks = await controllerTasks(base, options, { routing, reporters, controller, api, problems })
@@ -132,7 +137,8 @@ export function startServer(process: Process, world: World): ServerRole {
       // The previous version also merges tables with a stream.
       const seen = world.metadata.entries.has(EARLIER_SERVER) ? { ...current, stream: undefined } : current
       const begun = cuts && beginResharding(seen, cuts, () => process.identities.uuid(), now)
-      return begun ? { ...begun, stream: current.stream } : current
+      const next = begun ? { ...begun, stream: current.stream } : current
+      return world.options.sharesSchemas ? withSharing(next) : next
     })
   }
   let isUp = false
@@ -154,4 +160,9 @@ function keepCauses(telemetry: Telemetry, causes: Map<string, unknown>): void {
     }
     return meter
   }
+}
+
+/** The commit of this record lets a small table share its schemas, once all processes can. */
+function withSharing(table: TableRecord): TableRecord {
+  return { shared: { versions: {} }, ...table }
 }

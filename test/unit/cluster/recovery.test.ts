@@ -215,7 +215,7 @@ for (const [who, key] of [
   })
 
 test('the plan counts the partitions whose transactions cannot be examined', async t => {
-  const partitions = new Map([['silent', { record: { id: 'silent', replicas: ['node'], schema: {} } }]])
+  const partitions = new Map([['silent', { record: { id: 'silent', replicas: ['node'] }, schema: {} }]])
   const damage = { partitions, survivors: new Map([['node', {}]]), tables: [] }
   const deps = { metadata: { get: async () => undefined }, client: { ask: () => Promise.reject(new Error('down')) } }
   const { notes } = await planRepairs(damage as never, [{ record: { id: 'lost' } } as never], deps as never)

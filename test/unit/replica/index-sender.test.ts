@@ -255,3 +255,31 @@ test('a deleted index receives nothing and delays nothing', async t => {
   t.true(leader.acknowledged() >= log.end())
   t.is(leader.indexCaughtUp(BY_OWNER.id), undefined)
 })
+
+test('shared routes change without an entry, and a new leader holds the log until it has them', async t => {
+  const logged = partitionSchema(INDEXED, { [BY_OWNER.id]: [] })
+  const first = await lead({ schema: { ...logged, sharedRoutes: whole.routes } })
+  const { log, store, indexes } = first
+  await first.leader.write(put(owned(1)))
+  await first.leader.indexCaughtUp(BY_OWNER.id)
+  t.deepEqual([indexes.rows('all').size, first.applier.schema], [1, logged])
+  const halvesHave = () => indexes.rows('low').size + indexes.rows('high').size
+
+  indexes.away = true
+  await first.leader.write(put(owned(2)))
+  const end = log.end()
+  await first.leader.adopt({ ...logged, sharedRoutes: halves.routes })
+  indexes.away = false
+  await first.leader.indexCaughtUp(BY_OWNER.id)
+  t.deepEqual([log.end(), indexes.rows('all').size, halvesHave()], [end, 1, 1])
+  first.leader.stop('another one leads')
+
+  const { leader } = await lead({ schema: logged, log, store, indexes })
+  await leader.write(put(owned(3)))
+  const fed = watch(leader.indexCaughtUp(BY_OWNER.id)!)
+  await settled()
+  t.deepEqual([leader.acknowledged(), leader.statistics().indexesLag, fed.outcome], [0, true, 'pending'])
+  await leader.adopt({ ...logged, sharedRoutes: halves.routes })
+  await until(() => fed.outcome === 'done')
+  t.deepEqual([leader.acknowledged(), halvesHave() >= 2], [log.end(), true])
+})

@@ -20,7 +20,7 @@ const OBSTACLES = {
   },
   noSpareNode: { why: 'its leader is saturated, and no other node has room', doing: 'add storage nodes to its pool' },
   indexBuild: { why: 'an index of the table is being built', doing: 'the split begins when the index is active' },
-  routes: { why: 'the table and its indexes have too many partitions', doing: 'delete an index, or divide the table' },
+  routes: { why: 'the table and its indexes have too many partitions', doing: 'upgrade all servers and nodes' },
 } satisfies Record<string, Obstacle>
 
 /** `index` is the ID of the global index to which the splits belong, if they do. */
@@ -49,6 +49,8 @@ export function chooseSplits(
   for (const split of splits) {
     const [first] = chosen
     if (first && !(canFork(first.slice) && canFork(split.slice) && chosen.length < MAX_PARENTS)) continue
+    // This split only has to wait for its turn.
+    if (table.shared && split.cuts.length > routes) continue
     const found = obstacleTo(split)
     obstacle ??= found
     if (found) continue

@@ -15,7 +15,7 @@ import type {
 import type { HandedOver } from '../../../engine/replica/seal.ts'
 import { nextVersion, withVersionForAffected } from '../../state/schema-versions.ts'
 import type { LeaderRecords, LifecycleStep } from '../../state/table-partitions.ts'
-import { isFork, overlaps, parentsOf, roomForIndexes } from '../../state/table-partitions.ts'
+import { countTold, isFork, overlaps, parentsOf, roomForIndexes } from '../../state/table-partitions.ts'
 import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
 
 /**
@@ -99,7 +99,7 @@ export function advanceResharding(
 ): LifecycleStep | undefined {
   if (table.status === 'CREATING' || table.status === 'DELETING') return undefined
   const { resharding } = table
-  if (!resharding) return advanceRetired(table, leaders, now)
+  if (!resharding) return advanceRetired(table, leaders, now) ?? forgetPositions(table, leaders)
   const { id, phase, parents, children } = resharding
   // If the stream is enabled during a merge and the parents are sealed already, it begins with the child instead.
   const isForbidden = !isUpgrading && mergesShards(table, resharding)
@@ -240,6 +240,13 @@ function withoutAdoptedPositions({ globalIndexes, ...table }: TableRecord, leade
     isTold(index) ? { ...index, partitions: index.partitions.map(rested) } : index,
   )
   return { ...table, globalIndexes: indexes }
+}
+
+/** The positions are most of a large table's record, and keep its indexes from splitting, so they do not wait for a step. */
+function forgetPositions(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
+  if (!table.shared) return undefined
+  const record = withoutAdoptedPositions(table, leaders)
+  return countTold(record) < countTold(table) ? { record, drop: [] } : undefined
 }
 
 function hasStream({ stream, pastStreams = [] }: TableRecord): boolean {

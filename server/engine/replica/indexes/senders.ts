@@ -25,6 +25,9 @@ export class IndexSenders {
   readonly #source: string
   /** The routes by index ID. */
   readonly #routes = new Map<string, Route>()
+  /** The indexes whose routes are shared. Each promise resolves when a new leader has got them, or needs them no longer. */
+  readonly #shared = new Map<string, PromiseWithResolvers<void>>()
+  #sharedRoutes: PartitionSchema['routes'] = {}
   #pushed: Position = 0
   #handing: string | undefined
   /** A write looks at all queues only after one has reached its limit. */
@@ -44,12 +47,34 @@ export class IndexSenders {
   follow(schema: PartitionSchema, position: Position, isNew: boolean): void {
     this.#handing = schema.handing
     this.#pushed = position
-    for (const [index, slices] of Object.entries(schema.routes)) {
+    for (const [index, logged] of Object.entries(schema.routes)) {
+      const isUnrouted = this.#isUnrouted(index)
+      if (logged.length === 0 && !this.#shared.has(index)) this.#shared.set(index, Promise.withResolvers())
+      const slices = logged.length > 0 ? logged : this.#sharedRoutes[index]
+      if (!slices || isUnrouted) continue
       // The children of a fork know the entry at which they were cloned.
       const isFork = index === schema.fork?.id
       this.#route(index, slices, { since: isNew && !isFork ? position : 0, start: position, isHeld: isFork && isNew })
     }
-    for (const index of this.#routes.keys()) if (!Object.hasOwn(schema.routes, index)) this.#remove(index)
+    for (const index of this.#indexes()) if (!Object.hasOwn(schema.routes, index)) this.#remove(index)
+  }
+
+  /**
+   * Takes the routes that the log does not have. Outdated ones only delay rows, because a replaced partition refuses
+   * them. Until an index has a route, none of its entries counts as delivered, so the log keeps them (INV-R6).
+   */
+  reroute(routes: PartitionSchema['routes']): void {
+    this.#sharedRoutes = routes
+    for (const index of this.#shared.keys())
+      if (routes[index]) this.#route(index, routes[index], { since: 0, start: this.#pushed })
+  }
+
+  #isUnrouted(index: string): boolean {
+    return this.#shared.has(index) && !this.#routes.has(index)
+  }
+
+  #indexes(): string[] {
+    return [...new Set([...this.#routes.keys(), ...this.#shared.keys()])]
   }
 
   /** Keeps the senders of the partitions that stay. `past` is for those that replace no other. */
@@ -65,6 +90,7 @@ export class IndexSenders {
     }
     const senders = slices.map(slice => known.get(slice.id) ?? begin(slice))
     this.#routes.set(index, { slices, senders })
+    this.#shared.get(index)?.resolve()
     for (const { id } of slices) known.delete(id)
     // These partitions were replaced by a split or merge.
     for (const sender of known.values()) sender.stop()
@@ -73,6 +99,8 @@ export class IndexSenders {
   #remove(index: string): void {
     for (const sender of this.#sendersOf(index)) sender.stop()
     this.#routes.delete(index)
+    this.#shared.get(index)?.resolve()
+    this.#shared.delete(index)
   }
 
   /** Call this for every applied entry, in order. */
@@ -108,13 +136,14 @@ export class IndexSenders {
 
   /** Returns the position up to which all rows are durable in their index partitions (INV-R6). */
   acknowledged(index?: string): Position {
+    if ((index === undefined ? this.#indexes() : [index]).some(each => this.#isUnrouted(each))) return 0
     const senders = index === undefined ? this.#all() : this.#sendersOf(index)
     return Math.min(Number.MAX_SAFE_INTEGER, ...senders.map(sender => sender.acknowledged))
   }
 
   /** Whether any receiver lacks entries. */
   get lags(): boolean {
-    return this.#all().some(sender => sender.lag > 0)
+    return this.#indexes().some(index => this.#isUnrouted(index)) || this.#all().some(sender => sender.lag > 0)
   }
 
   /** Returns the number of entries by which the index's slowest partition lags. */
@@ -124,17 +153,19 @@ export class IndexSenders {
 
   /** Resolves when the index has received all entries up to `position`. Returns undefined if it already has. */
   reached(index: string, position: Position): Promise<unknown> | undefined {
+    if (this.#isUnrouted(index)) return this.#shared.get(index)!.promise.then(() => this.reached(index, position))
     const waits = this.#sendersOf(index).flatMap(sender => sender.reached(position) ?? [])
     return waits.length > 0 ? Promise.all(waits) : undefined
   }
 
   /** Resolves when all receivers have the entries up to `position`, or the senders stop. */
   async reachedAll(position: Position): Promise<void> {
-    await Promise.all([...this.#routes.keys()].map(index => this.reached(index, position)))
+    // New routes replace senders, which ends a wait early.
+    for (const index of this.#indexes()) while (this.acknowledged(index) < position) await this.reached(index, position)
   }
 
   stop(): void {
-    for (const index of this.#routes.keys()) this.#remove(index)
+    for (const index of this.#indexes()) this.#remove(index)
   }
 
   #isOpen(): boolean {

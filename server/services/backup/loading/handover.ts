@@ -6,16 +6,11 @@
 import { doubling, poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { SharedJob } from '../../../cluster/jobs/shared/shared-job.ts'
-import {
-  listNodes,
-  type PartitionRecord,
-  parsePartition,
-  partitionKey,
-  tableKey,
-} from '../../../cluster/state/records.ts'
+import { listNodes, parsePartition, tableKey } from '../../../cluster/state/records.ts'
 import { askForReports, isHealthy, type ReplicaReport } from '../../../cluster/state/replica-reports.ts'
 import { withVersionForAll } from '../../../cluster/state/schema-versions.ts'
-import { partitionIds, partitionRecords } from '../../../cluster/state/table-partitions.ts'
+import { tableChanges } from '../../../cluster/state/table-changes.ts'
+import { partitionIds } from '../../../cluster/state/table-partitions.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
@@ -41,17 +36,16 @@ export async function replacement(plan: LoadPlan, attempt: string, deps: Handove
   const planned = new Map(table.globalIndexes.map(({ id, partitions }) => [id, partitions]))
   const globalIndexes = current.globalIndexes.map(index => ({ ...index, partitions: planned.get(index.id)! }))
   const next = withVersionForAll({ ...current, partitions: table.partitions, globalIndexes })
-  const records = partitionRecords(next).map(
-    (record): PartitionRecord => ({ ...record, replicas: replicas[record.id]!, builtBy: attempt }),
-  )
-  return {
-    guards: [{ key, version: entry!.version }],
-    puts: [
-      { key, value: JSON.stringify(next) },
-      ...records.map(record => ({ key: partitionKey(record.id), value: JSON.stringify(record) })),
-    ],
-    deletes: partitionIds(current).map(partitionKey),
-  }
+  const places = new Map(partitionIds(next).map(id => [id, { replicas: replicas[id]!, builtBy: attempt }]))
+  const at = { key, version: entry!.version }
+  return tableChanges(deps.metadata, deps.sharing.placement, at, next, current, { drop: partitionIds(current), places })
+}
+
+/** Whether the table has these partitions. The controller may still be writing the records of a large one. */
+async function isHandedOver(table: TableRecord, ids: Set<string>, { metadata, realm }: HandoverDeps): Promise<boolean> {
+  const entry = await metadata.get(tableKey({ ...realm, account: accountOf(table) }, table.name))
+  const current = entry && (JSON.parse(entry.value) as TableRecord)
+  return current?.status === 'CREATING' && partitionIds(current).every(id => ids.has(id))
 }
 
 /** Resolves when the other replicas have copied the stores. Errors: WorkLost; Aborted; MetadataUnavailable. */
@@ -63,7 +57,10 @@ export async function untilReplicated(job: SharedJob, table: TableRecord, deps: 
   )
   let seenAt = clock.monotonic()
   async function isReplicated(): Promise<boolean> {
-    if (records.size < ids.size) throw new WorkLost('a recovery has replaced the partitions of the table')
+    if (records.size < ids.size) {
+      if (await isHandedOver(table, ids, deps)) return false
+      throw new WorkLost('a recovery has replaced the partitions of the table')
+    }
     const nodes = await listNodes(metadata)
     const reports = await askForReports(sharing.reporters, nodes, clock)
     const running = new Set(nodes.map(({ node }) => node))

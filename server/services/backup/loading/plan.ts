@@ -4,7 +4,7 @@ import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
 import { isAllowedNode } from '../../../cluster/state/placement.ts'
 import { listNodes } from '../../../cluster/state/records.ts'
 import { listSharedJobs } from '../../../cluster/state/shared-jobs.ts'
-import { partitionIds, roomForIndexes, splitBytesOn } from '../../../cluster/state/table-partitions.ts'
+import { partitionIds, splitBytesOn } from '../../../cluster/state/table-partitions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
@@ -30,7 +30,7 @@ export type Layout = Omit<LoadPlan, 'input'> & { needs: Record<string, number>; 
 
 /** A table is spread over the nodes once each of them gets this much. */
 const SPREAD_BYTES = 256 * 1024 ** 2
-/** One commit creates all partitions. A larger table begins with larger ones, which then split. */
+/** All stores are built at once. A larger table begins with larger ones, which then split. */
 const MAX_PARTITIONS = 2048
 /** A node must have this much more room than the estimate, which comes from a sample. */
 const MARGIN = 1.1
@@ -71,9 +71,7 @@ export async function layOut(
     return slices
   }
   const partitions = divided(current, MAX_PARTITIONS)
-  // The indexes get at most half of the routes that the table has room for, so that both can still split.
-  const routes = roomForIndexes({ ...current, partitions, globalIndexes: [] }) / 2
-  const perIndex = Math.floor(Math.min(routes, MAX_PARTITIONS) / current.globalIndexes.length)
+  const perIndex = Math.floor(MAX_PARTITIONS / current.globalIndexes.length)
   const globalIndexes = current.globalIndexes.map(index => ({ ...index, partitions: divided(index, perIndex) }))
   const table = { ...current, partitions, globalIndexes }
 

@@ -3,6 +3,7 @@ import type { Database } from '../../../cluster/state/database.ts'
 import { hashOfRow, rowKey } from '../../../data/codec/key.ts'
 import { tableSchema } from '../../../data/expression/table-schema.ts'
 import { getOwn, type Item } from '../../../data/model/item.ts'
+import { slicesBetween } from '../../../data/model/slices.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { decimal } from './consumed.ts'
 import { spliceList, spliceMap } from './splice.ts'
@@ -18,7 +19,7 @@ const GIGABYTE = 2 ** 30
 export async function collectionMetrics({ tables }: Database, table: TableRecord, item: Item): Promise<string> {
   const { key } = tableSchema(table)
   const row = hashOfRow(rowKey(key, item))
-  const partitions = table.partitions.filter(({ from, to }) => row >= from && row < to)
+  const partitions = slicesBetween(table.partitions, row, row)
   const statistics = await tables.statistics({ ...table, partitions, globalIndexes: [] })
   let { bytes } = statistics.table
   for (const index of table.localIndexes) bytes += getOwn(statistics.indexes, index.name)?.bytes ?? 0
