@@ -33,6 +33,8 @@ const REVISIONS = {
   'shared jobs': 11,
   /** Storage nodes derive the schemas of a large table's partitions from its record. */
   'shared schemas': 11,
+  /** Log ends and capacity reports have keys that the copies of the metadata do not watch. */
+  'frequent keys': 11,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

@@ -20,20 +20,24 @@ export function prefixEnd(prefix: string): Buffer {
   return end
 }
 
-/** Returns all keys with the prefix, in order and from one revision. Errors: EtcdUnavailable. */
-export async function listPrefix(read: ReadRange, prefix: string, keysOnly = false): Promise<Listing> {
+/** Returns the keys with the prefix before `end`, in order and from one revision. Errors: EtcdUnavailable. */
+export async function listPrefix(
+  read: ReadRange,
+  prefix: string,
+  keysOnly = false,
+  end = prefixEnd(prefix),
+): Promise<Listing> {
   // Each retry uses larger pages. A listing that fits in one page cannot be overtaken by a compaction.
   for (let limit = PAGE; ; limit *= 2) {
     try {
-      return await readPages(read, prefix, keysOnly, limit)
+      return await readPages(read, prefix, { range_end: end, limit, keys_only: keysOnly })
     } catch (error) {
       if (!(error as Error).message.includes('required revision has been compacted')) throw error
     }
   }
 }
 
-async function readPages(read: ReadRange, prefix: string, keysOnly: boolean, limit: number): Promise<Listing> {
-  const range = { range_end: prefixEnd(prefix), limit, keys_only: keysOnly }
+async function readPages(read: ReadRange, prefix: string, range: IRangeRequest): Promise<Listing> {
   const found: IKeyValue[] = []
   let key = Buffer.from(prefix)
   let revision = 0

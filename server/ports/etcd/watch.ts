@@ -27,6 +27,7 @@ type Stream = Awaited<ReturnType<Etcd3['watchClient']['watch']>>
 export class PrefixWatch {
   readonly #client: EtcdClient
   readonly #prefix: string
+  readonly #end: Buffer
   readonly #listener: Listener
   readonly #fence: WatchFence | undefined
   /** The last reported revision of each key. */
@@ -37,19 +38,26 @@ export class PrefixWatch {
 
   /**
    * Calls `listener` with the current keys, then with every change, in order per key. Resolves after the first call.
-   * Errors: EtcdUnavailable.
+   * The keys from `end` on are left out. Errors: EtcdUnavailable.
    */
-  static async begin(client: EtcdClient, prefix: string, listener: Listener, fence?: WatchFence): Promise<PrefixWatch> {
-    const watch = new PrefixWatch(client, prefix, listener, fence)
+  static async begin(
+    client: EtcdClient,
+    prefix: string,
+    listener: Listener,
+    fence?: WatchFence,
+    end = prefixEnd(prefix),
+  ): Promise<PrefixWatch> {
+    const watch = new PrefixWatch(client, prefix, end, listener, fence)
     await watch.#list(true)
     void watch.#follow()
     return watch
   }
 
-  private constructor(client: EtcdClient, prefix: string, listener: Listener, fence?: WatchFence) {
+  private constructor(client: EtcdClient, prefix: string, end: Buffer, listener: Listener, fence?: WatchFence) {
     this.#fence = fence
     this.#client = client
     this.#prefix = prefix
+    this.#end = end
     this.#listener = listener
   }
 
@@ -70,7 +78,8 @@ export class PrefixWatch {
   }
 
   async #list(isFirst: boolean): Promise<void> {
-    const { found, revision } = await listPrefix(this.#fence?.read ?? rangeReader(this.#client), this.#prefix)
+    const read = this.#fence?.read ?? rangeReader(this.#client)
+    const { found, revision } = await listPrefix(read, this.#prefix, false, this.#end)
     const changes = found
       .map(entry => ({ key: entry.key.toString(), entry }))
       .filter(({ key, entry }) => this.#revisions.get(key) !== entry.mod_revision)
@@ -127,7 +136,7 @@ export class PrefixWatch {
             if (!hasEnded) this.#onResponse(response)
           })
         })
-        const range = { key: Buffer.from(this.#prefix), range_end: prefixEnd(this.#prefix) }
+        const range = { key: Buffer.from(this.#prefix), range_end: this.#end }
         stream.write({ create_request: { ...range, start_revision: this.#seen + 1 } })
         if (this.#stop.signal.aborted) stopped()
       })

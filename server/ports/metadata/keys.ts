@@ -23,6 +23,12 @@ export type KeyTraits = {
   secret: 'none' | 'value' | 'items' | 'trigger'
 }
 
+/**
+ * Keys that processes rewrite every few seconds begin with this character, which sorts after all others. A watch of the
+ * whole metadata ends before them, or each storage node would receive the reports of all processes. They are not copied.
+ */
+export const FREQUENT = '~'
+
 export const METADATA_KEYS: (KeyTraits & { pattern: string; prefix: string; meaning: string })[] = []
 
 const DEFAULTS: KeyTraits = { leased: false, copied: 'yes', secret: 'none' }
@@ -86,7 +92,10 @@ export const NEXT_LEADERS = key('next/<partition>', 'The node that should lead n
 export const LOG_CLAIMS = key('log-claims/<log>', 'The bypass of a log in version 0.3. The next leader deletes it.', {
   copied: 'no',
 })
-export const LOG_ENDS = key('log-ends/<partition>', 'A recent position of the log, which reveals an older copy.', {
+export const LOG_ENDS = key('~log-ends/<partition>', 'A recent position of the log, which reveals an older copy.', {
+  copied: 'no',
+})
+export const OLD_LOG_ENDS = key('log-ends/<partition>', 'The same, until an upgrade from version 0.4 is complete.', {
   copied: 'no',
 })
 export const CREATED_STORES = key('made/<partition>/<node>', 'The node has created its store. A missing one is lost.')
@@ -130,7 +139,12 @@ export const QUOTAS = key('quotas/<account>', 'The quotas of an account.')
 export const QUOTA_CLAIMS = key('quota-claims/<account>', 'The table changes in progress that count against quotas.', {
   copied: 'no',
 })
-export const CAPACITY_REPORTS = key('capacity-reports/<member>', 'The capacity that a process has used.', LEASED)
+export const CAPACITY_REPORTS = key('~capacity-reports/<member>', 'The capacity that a process has used.', LEASED)
+export const OLD_CAPACITY_REPORTS = key(
+  'capacity-reports/<member>',
+  'The same, until an upgrade from version 0.4 is complete.',
+  LEASED,
+)
 
 // Backups and jobs
 export const BACKUPS = key('backups/<account>/<region>/<table>/<id>', 'A backup.')

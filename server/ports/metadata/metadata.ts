@@ -55,7 +55,7 @@ export interface Metadata {
   /**
    * Calls `listener` with what is there now, then with every change. The promise resolves after the first call.
    * Returns a function that ends the watch. An adapter that can have a fence also passes `revision`, the version of the
-   * latest commit that the listener knows about after the call.
+   * latest commit that the listener knows about after the call. The empty prefix may leave out the keys under `FREQUENT`.
    */
   watch(prefix: string, listener: (changes: MetadataChange[], revision?: number) => void): Promise<() => void>
   /** Grants a lease and renews it until it is revoked or lost. */

@@ -2,6 +2,7 @@ import test from 'ava'
 import { isCopied, isProgress, withoutSecrets } from '../../../server/cluster/recovery/copies.ts'
 import {
   CHECKPOINTS,
+  FREQUENT,
   LEADERS,
   METADATA_KEYS,
   SECRETS,
@@ -14,6 +15,7 @@ test('every key has the traits of its own declaration, and no leased key is copi
   for (const kind of METADATA_KEYS) {
     t.is(traitsOf(kind.pattern), kind)
     t.false(kind.leased && isCopied(kind.pattern), kind.pattern)
+    t.false(kind.pattern >= FREQUENT && isCopied(kind.pattern), 'A copy does not watch these keys.')
     t.notRegex(kind.meaning, /^Leased/, 'A lease is declared with LEASED, not in the description.')
   }
   t.false(isCopied(`${LEADERS}partition`))

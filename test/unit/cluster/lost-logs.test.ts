@@ -4,6 +4,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { findDamage } from '../../../server/cluster/recovery/lost-logs.ts'
 import type { RecoveryDeps } from '../../../server/cluster/recovery/survey.ts'
 import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
+import { type LogEnd, recordedEnd } from '../../../server/cluster/state/log-ends.ts'
 import { madeKey, partitionKey, STORE_MADE } from '../../../server/cluster/state/records.ts'
 import { NODES, TABLES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -36,4 +37,15 @@ test('a log that no node lists is lost', async t => {
 
 test('the log of a partition that is deleted during the examination is not lost', async t => {
   t.is(await examine(metadata => metadata.commit({ guards: [], deletes: [partitionKey('index')] })), undefined)
+})
+
+test('the recorded end of a log is the later one of its two keys', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const endAfter = async (key: string, end: LogEnd) => {
+    await metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(end) }] })
+    return recordedEnd(metadata, { id: 'p', tableId: 't', replicas: [] })
+  }
+  t.is(await endAfter('log-ends/p', { log: 'p', position: 5 }), 5)
+  t.is(await endAfter('~log-ends/p', { log: 'p', position: 7 }), 7)
+  t.is(await endAfter('log-ends/p', { log: 'another', position: 9 }), 7)
 })

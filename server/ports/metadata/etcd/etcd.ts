@@ -16,6 +16,7 @@ import { EtcdClient, EtcdFull, type EtcdOptions, EtcdUnavailable } from '../../e
 import { listPrefix, type ReadRange, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'
 import { type KeyChange, PrefixWatch } from '../../etcd/watch.ts'
+import { FREQUENT } from '../keys.ts'
 import {
   type Commit,
   type Fence,
@@ -110,7 +111,8 @@ export class EtcdMetadata implements Metadata {
       )
     }
     const fence = this.#fence && { read: this.#read, verify: () => this.#fenceChecks.run() }
-    const watch = await available(PrefixWatch.begin(this.#client, this.#prefix + prefix, onChanges, fence))
+    const end = prefix === '' ? this.#keyOf(FREQUENT) : undefined
+    const watch = await available(PrefixWatch.begin(this.#client, this.#prefix + prefix, onChanges, fence, end))
     this.#watches.add(watch)
     return () => {
       watch.stop()

@@ -17,6 +17,7 @@ import { EtcdClient } from '../../../../server/ports/etcd/client.ts'
 import { listPrefix, rangeReader } from '../../../../server/ports/etcd/range.ts'
 import { EtcdLogStore } from '../../../../server/ports/log/etcd/etcd.ts'
 import { EtcdMetadata } from '../../../../server/ports/metadata/etcd/etcd.ts'
+import { LOG_ENDS } from '../../../../server/ports/metadata/keys.ts'
 import { etcdMetrics } from '../../../../server/telemetry/service-metrics.ts'
 import { connect as connectApi, makeTable, refusal } from '../../../api/api.ts'
 import { metadataContract } from '../../../contract/metadata/contract.ts'
@@ -153,6 +154,21 @@ test.serial('a listing starts again when etcd compacts between its pages', async
     return firstPage
   }
   t.is((await listPrefix(rangeReader(admin), '/k/')).found.length, 599)
+})
+
+test.serial('a watch of all keys leaves out the frequent ones, in its listing and in its stream', async t => {
+  const options = { endpoints: cluster.urls, prefix: `${randomUUID()}/`, leaseSeconds: 5, clock: systemClock }
+  const metadata = new EtcdMetadata(options)
+  t.teardown(() => metadata.close())
+  const put = (...keys: string[]) => metadata.commit({ guards: [], puts: keys.map(key => ({ key, value: '{}' })) })
+  const seen: Record<string, string[]> = { '': [], [LOG_ENDS]: [] }
+  await put(`${LOG_ENDS}a`, 'usage/a')
+  for (const [prefix, keys] of Object.entries(seen))
+    await metadata.watch(prefix, changes => keys.push(...changes.map(({ key }) => key)))
+  await put(`${LOG_ENDS}b`, 'usage/b')
+  const expected = { '': ['usage/a', 'usage/b'], [LOG_ENDS]: [`${LOG_ENDS}a`, `${LOG_ENDS}b`] }
+  t.deepEqual(await eventually(() => seen, expected), expected)
+  t.is((await metadata.list('')).length, 4)
 })
 
 test.before(async () => {
