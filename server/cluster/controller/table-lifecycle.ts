@@ -13,13 +13,14 @@ import type { Placement } from '../state/placement.ts'
 import { isKnownEverywhere } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
 import { hasBacklog, wantsSharing } from '../state/shared-schemas.ts'
-import { tableChanges } from '../state/table-changes.ts'
+import { mayShare, tableChanges } from '../state/table-changes.ts'
 import { advance, countTold } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
 import { advanceResharding } from './resharding/resharding.ts'
 
 /** Tables are also checked at this interval, because some steps depend on time or must be retried. */
 const RESYNC_MS = 1000
+const SHARING_CHECK_MS = 10_000
 
 type CachedTable = { entry: MetadataEntry; record: TableRecord }
 
@@ -32,6 +33,7 @@ export class TableLifecycle {
   readonly #tables = [TABLES, SYSTEM_TABLES].map(prefix => new WatchedMap(prefix, parseUnsettled))
   readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
   readonly #resync: Periodic
+  readonly #refusedUntil = new WeakMap<TableRecord, number>()
   #startedAt = 0
   readonly #rounds = new SingleFlight(() => this.#round())
 
@@ -72,6 +74,13 @@ export class TableLifecycle {
     }
   }
 
+  /** The answer can take a listing of all partitions, so a refusal holds for a while. */
+  async #mayShare(table: TableRecord): Promise<boolean> {
+    if (this.#clock.monotonic() < (this.#refusedUntil.get(table) ?? 0)) return false
+    this.#refusedUntil.set(table, this.#clock.monotonic() + SHARING_CHECK_MS)
+    return mayShare(this.#metadata, table)
+  }
+
   /** Commits a table's next step. If a guard fails, the newer record's watch event starts another attempt. */
   async #advance({ entry, record }: CachedTable): Promise<void> {
     const leaders = (id: string) => this.#leaders.get(id)
@@ -79,9 +88,7 @@ export class TableLifecycle {
       Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
     // Storing the record again writes the next partition records, or begins to share the schemas. Other steps must not
     // come first, because they would take a partition without a record for a lost one.
-    const needsUpkeep =
-      hasBacklog(record) ||
-      (lacksSharing(entry.key, record) && (await isKnownEverywhere(this.#metadata, 'shared schemas')))
+    const needsUpkeep = hasBacklog(record) || (lacksSharing(entry.key, record) && (await this.#mayShare(record)))
     // The task may have been stopped meanwhile; see `#round`.
     if (this.#hasNoTables) return
     const now = this.#clock.now()

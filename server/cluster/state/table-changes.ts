@@ -4,10 +4,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { SharedSchemas, TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
+import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Commit, Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import type { Placement } from './placement.ts'
 import { isKnownEverywhere } from './protocol.ts'
-import { type PartitionRecord, parsePartition, partitionKey } from './records.ts'
+import { holdersOf, listNodes, type PartitionRecord, parsePartition, partitionKey } from './records.ts'
 import { commonVersion, withVersionForAll } from './schema-versions.ts'
 import { wantsSharing } from './shared-schemas.ts'
 import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
@@ -27,8 +28,9 @@ export async function tableChanges(
   before?: TableRecord,
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
+  // A table whose partitions are replaced does not depend on the nodes of its present ones.
   const shares =
-    before?.shared || (wantsSharing(at.key, table) && (await isKnownEverywhere(metadata, 'shared schemas')))
+    before?.shared || (wantsSharing(at.key, table) && (await mayShare(metadata, places ? undefined : before)))
   if (shares) return sharedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
@@ -36,6 +38,18 @@ export async function tableChanges(
   if (before && before.schemaVersion === own.schemaVersion) return { guards: [at], puts: [put], deletes }
   const { guards, puts } = await partitionChanges(metadata, placement, own, before, places)
   return { guards: [at, ...guards], puts: [put, ...puts], deletes }
+}
+
+/**
+ * Whether a table may begin to share its schemas. No node that holds one of its partitions may be down, because it could
+ * return with an earlier version. Errors: MetadataUnavailable.
+ */
+export async function mayShare(metadata: Metadata, table: TableRecord | undefined): Promise<boolean> {
+  if (!(await isKnownEverywhere(metadata, 'shared schemas'))) return false
+  if (!table) return true
+  const running = new Set((await listNodes(metadata)).map(({ node }) => node))
+  const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+  return records.every(record => record.tableId !== table.id || holdersOf(record).every(node => running.has(node)))
 }
 
 /**

@@ -39,8 +39,8 @@ function world() {
     schemas.take({ key: KEY, entry: await metadata.get(KEY) })
     return schemas.complete(await recordOf(id)).schema
   }
-  const register = (protocol: number) =>
-    metadata.commit({ guards: [], puts: [{ key: nodeKey('n'), value: JSON.stringify({ node: 'n', protocol }) }] })
+  const register = (protocol: number, node = 'n') =>
+    metadata.commit({ guards: [], puts: [{ key: nodeKey(node), value: JSON.stringify({ node, protocol }) }] })
   const lifecycle = new TableLifecycle(metadata, placement, systemClock, silent)
   return { metadata, stored, store, recordOf, schemaOf, register, lifecycle }
 }
@@ -58,18 +58,20 @@ test('a large table lives in commits of a bounded size, and a split reaches only
 })
 
 test('a large table keeps its routes in the records of its partitions until the upgrade is complete', async t => {
-  const { stored, store, recordOf, schemaOf, register, lifecycle } = world()
+  const { metadata, stored, store, recordOf, schemaOf, register, lifecycle } = world()
   await register(9)
   const index = globalIndex('g', { partitions: cut(50) })
   const before = await store(table({ partitions: cut(50), globalIndexes: [index] }))
   const { id } = before.partitions[0]!
   t.is(before.shared, undefined)
   t.deepEqual((await recordOf(id)).schema!.routes, { [index.id]: index.partitions })
-  await lifecycle.start()
-  t.teardown(() => lifecycle.stop())
-  t.is((await store(withVersionForAll(before))).shared, undefined)
+  await register(PROTOCOL, 'other')
+  await metadata.commit({ guards: [], deletes: [nodeKey('n')] })
+  t.is((await store(withVersionForAll(before))).shared, undefined, 'the node that is down may return as it was')
 
   await register(PROTOCOL)
+  await lifecycle.start()
+  t.teardown(() => lifecycle.stop())
   await until(async () => (await stored()).shared)
   const schema = (await schemaOf(id))!
   t.deepEqual([schema.version, schema.routes], [3, { [index.id]: [] }])
