@@ -100,8 +100,9 @@ function logJob({ logs }: ReencryptionDeps): Job<Replica> {
       const state = replica.encryption.state!
       const wait = waits.get(state)
       if (!wait) waits.set(state, { kind: 'entered', newFiles })
-      else if (wait.kind === 'erasing') await replica.encryption.finish(state)
-      else {
+      else if (wait.kind === 'erasing') {
+        if (await replica.log.confirmsTrim(state.position!)) await replica.encryption.finish(state)
+      } else {
         // The lane keeps other steps out, so a higher count means a file that was begun after this replica entered.
         if (wait.newFiles === newFiles) {
           latest = await logs.startNewFile?.()

@@ -58,6 +58,17 @@ export class ReplicaLog {
     return this.#log.start() > position && !this.#log.isTrimming
   }
 
+  /** Works like `isTrimmed`, but asks the log. It may have lost such entries unnoticed, and they would be put back. */
+  async confirmsTrim(position: Position): Promise<boolean> {
+    try {
+      await this.#log.refresh()
+    } catch (error) {
+      if (error instanceof LogUnavailable) return false
+      throw error
+    }
+    return this.end >= position && this.isTrimmed(position)
+  }
+
   /** See `closeInLog`. */
   closePartition(closing: Closing): ReturnType<typeof closeInLog> {
     return closeInLog(this.#store, this.#log, this.#applier, closing)
