@@ -34,7 +34,7 @@ const OTHER_FLAGS = {
   etcd: [
     ...['--auto-compaction-mode', '--election-timeout', '--endpoints', '--experimental-initial-corrupt-check'],
     ...['--feature-gates', '--heartbeat-interval', '--initial-cluster-state', '--max-request-bytes'],
-    '--quota-backend-bytes',
+    ...['--max-txn-ops', '--quota-backend-bytes'],
   ],
   helm: [
     ...['--force-conflicts', '--kube-version', '--no-hooks', '--reset-then-reuse-values', '--reuse-values'],
