@@ -4,6 +4,7 @@ import type { RangeRequest, WriteOutcome } from '../../engine/partition/command.
 import type { Action } from '../../engine/partition/transaction.ts'
 import { cutShort, type Neighbour, type SearchRequest } from '../../engine/partition/vector-search.ts'
 import type { BatchImage, Image, Page, Stamp } from '../../engine/store/rows.ts'
+import { contentOf, Utf8Image } from '../../engine/store/utf8-image.ts'
 import { readError, writeError } from './errors.ts'
 import type { Codec } from './method.ts'
 
@@ -99,16 +100,30 @@ export const image: Codec<Image> = {
 
 const images = list(image)
 
+/** This is the same as `image` on the wire, but does not decode the JSON. */
+export const utf8Image: Codec<Image> = {
+  write(out, value) {
+    const json = contentOf(value)
+    out.u32(value.size)
+    if (typeof json === 'string') out.text(json)
+    else out.bytes(json)
+  },
+  read(fields) {
+    const size = fields.u32()
+    return new Utf8Image(fields.bytes(), size)
+  },
+}
+
 const [ABSENT, PRESENT, SKIPPED] = [0, 1, 2]
 
 export const batchImages = list<BatchImage>({
   write(out, value) {
     out.u8(value === undefined ? ABSENT : value === 'skipped' ? SKIPPED : PRESENT)
-    if (typeof value === 'object') image.write(out, value)
+    if (typeof value === 'object') utf8Image.write(out, value)
   },
   read(fields) {
     const kind = fields.u8()
-    return kind === PRESENT ? image.read(fields) : kind === SKIPPED ? 'skipped' : undefined
+    return kind === PRESENT ? utf8Image.read(fields) : kind === SKIPPED ? 'skipped' : undefined
   },
 })
 

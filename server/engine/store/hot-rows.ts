@@ -7,9 +7,10 @@
  * The mark is the number of writes at which the entry was last known to be current.
  */
 import { hashOf } from '../../base/byte-cache.ts'
-import type { Image, Page, RowRange, Spliced } from './rows.ts'
+import type { Page, RowRange, Spliced } from './rows.ts'
 import type { RowTable } from './tables/item-table.ts'
 import { newCacheOwner, RepeatedReads, textCache } from './text-cache.ts'
+import { Utf8Image } from './utf8-image.ts'
 import type { WrittenKeys } from './written-keys.ts'
 
 const SIZE_AT = 8
@@ -30,10 +31,10 @@ export class HotRows {
     this.#written = written
   }
 
-  item(key: Buffer): Image | undefined {
+  item(key: Buffer): Utf8Image | undefined {
     const kept = textCache.get(this.#items, key.toString('latin1'))
     if (!kept || !this.#isCurrent(kept, key, key)) return undefined
-    return { json: kept.toString('utf8', JSON_AT), size: kept.readUInt32LE(SIZE_AT) }
+    return new Utf8Image(Buffer.from(kept.subarray(JSON_AT)), kept.readUInt32LE(SIZE_AT))
   }
 
   /** Notes an item that has just been read. */

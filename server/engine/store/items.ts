@@ -18,7 +18,7 @@ import { transactionKeys } from './transactions.ts'
 type Later<T> = T | Promise<Awaited<T>>
 
 /** This bounds the answer to a batch, and the time for which it occupies the thread. */
-const BATCH_CHARACTERS = 1024 * 1024
+const BATCH_BYTES = 1024 * 1024
 
 export class Items {
   readonly #reader: StoreReader
@@ -46,9 +46,9 @@ export class Items {
     const read = () => {
       let length = 0
       const images = keys.map((key): BatchImage => {
-        if (length > BATCH_CHARACTERS) return 'skipped'
+        if (length > BATCH_BYTES) return 'skipped'
         const image = reader.hotItem(key) ?? reader.getRequested(key)
-        length += image?.json.length ?? 0
+        length += image?.utf8.length ?? 0
         return image
       })
       return use(images)

@@ -12,6 +12,7 @@ import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.
 import type { StoreParts } from './store-parts.ts'
 import type { RowTable } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
+import { Utf8Image } from './utf8-image.ts'
 
 /** The name of the setting that holds the format number (format.ts). */
 export const FORMAT_SETTING = 'format'
@@ -36,19 +37,19 @@ export class StoreReader {
   }
 
   /** Returns an item without reading the keyspace, if it is kept in memory. */
-  hotItem(key: Buffer): Image | undefined {
+  hotItem(key: Buffer): Utf8Image | undefined {
     this.#keyspace.check()
     return this.#hot.item(key)
   }
 
   /** Works like `get`, and keeps an item in memory if it is requested repeatedly. */
-  getRequested(key: Buffer): Image | undefined {
+  getRequested(key: Buffer): Utf8Image | undefined {
     const table = this.#tables.items()
     const item = table.get(key)
     if (!item) return undefined
     const json = this.#images.json(table, item)
     this.#hot.addItem(key, json, item.size)
-    return { json: json.toString(), size: item.size }
+    return new Utf8Image(json, item.size)
   }
 
   /** Returns an item's size without decoding the item, or undefined if it does not exist. */

@@ -6,7 +6,6 @@ import {
   batchImages,
   bytes,
   command,
-  image,
   json,
   jsonWith,
   list,
@@ -19,6 +18,7 @@ import {
   searchRequest,
   settled,
   struct,
+  utf8Image,
   writeOutcome,
 } from '../codecs.ts'
 import { isAnswer } from '../errors.ts'
@@ -28,7 +28,7 @@ const writeCommands = list(command<WriteCommand>())
 const bulkPuts = list(struct<BulkPut>({ number, command: command<PutCommand>() }))
 const bulkRequest = jsonWith<BulkRequest, 'puts'>('puts', bulkPuts)
 
-export const get = method('get', bytes, optional(image), (leader, key) => leader.get(key))
+export const get = method('get', bytes, optional(utf8Image), (leader, key) => leader.get(key))
 export const getMany = method('getMany', list(bytes), batchImages, (leader, keys) => leader.getMany(keys))
 export const range = method('range', rangeRequest, page, (leader, request) => leader.range(request))
 export const search = method('search', searchRequest, neighbours, (leader, request) => leader.search(request))

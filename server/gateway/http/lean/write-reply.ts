@@ -18,7 +18,7 @@ let dateSecond = 0
 export function writeReply(socket: Socket, reply: Reply, requestId: string, connection: string): void {
   const { body } = reply
   const length = Buffer.byteLength(body)
-  if (typeof body !== 'string' || length > SMALL_BODY_BYTES || reply.headers !== undefined) {
+  if (length > SMALL_BODY_BYTES || reply.headers !== undefined) {
     socket.cork()
     socket.write(headOf(reply, requestId, crc32(body), length, connection), 'latin1')
     socket.write(body, reply.onSent)
@@ -30,8 +30,10 @@ export function writeReply(socket: Socket, reply: Reply, requestId: string, conn
     slabUsed = 0
   }
   const start = slabUsed + HEAD_ROOM
+  const end = start + length
+  if (typeof body !== 'string') slab.set(body, start)
   // Text with one byte per character is ASCII, which is copied without encoding.
-  const end = start + slab.write(body, start, length, length === body.length ? 'latin1' : 'utf8')
+  else slab.write(body, start, length, length === body.length ? 'latin1' : 'utf8')
   const head = headOf(reply, requestId, crc32(slab.subarray(start, end)), length, connection)
   slab.write(head, start - head.length, head.length, 'latin1')
   socket.write(slab.subarray(start - head.length, end), reply.onSent)

@@ -33,8 +33,8 @@ import {
   type TableShare,
 } from './batch.ts'
 import { batchGet } from './permissions.ts'
-import { bindProjection, checkProjectionUse, projectedText } from './projection.ts'
-import { spliceList, spliceMap, spliceObject } from './splice.ts'
+import { bindProjection, checkProjectionUse, projected } from './projection.ts'
+import { type Piece, piecesOfLists, spliceMap, spliceObject } from './splice.ts'
 import { batchWork } from './work.ts'
 
 const MAX_KEYS = 100
@@ -69,7 +69,7 @@ type Part = TableShare & {
 }
 
 /** The response under construction, with item texts and unprocessed requests by the name or ARN that was sent. */
-type Answer = { bytes: number; full: boolean; items: Map<string, string[]>; unprocessed: Map<string, string> }
+type Answer = { bytes: number; full: boolean; items: Map<string, Piece[]>; unprocessed: Map<string, string> }
 
 export const batchGetItem = operation({
   name: 'BatchGetItem',
@@ -90,7 +90,7 @@ export const batchGetItem = operation({
       call.meter.consumedRead(part.table, part.units)
     }
     return spliceObject({
-      Responses: spliceMap([...answer.items].map(([name, texts]) => [name, spliceList(texts)])),
+      Responses: piecesOfLists(answer.items),
       UnprocessedKeys: spliceMap(answer.unprocessed),
       ConsumedCapacity: batchCapacity(ReturnConsumedCapacity, parts),
     })
@@ -161,7 +161,7 @@ async function readPart(call: Call, { table, request, keys }: Part): Promise<Out
 /** Adds items until the response is full. Unprocessed keys consume no capacity. */
 function addPart(answer: Answer, part: Part, outcomes: Outcome<Image | undefined>[]): void {
   const { given, request, units } = part
-  const texts: string[] = []
+  const texts: Piece[] = []
   answer.items.set(given, texts)
   const unprocessed: Item[] = []
   for (const [i, outcome] of outcomes.entries()) {
@@ -174,7 +174,7 @@ function addPart(answer: Answer, part: Part, outcomes: Outcome<Image | undefined
     units.table += itemReadUnits(part.table, image, request.ConsistentRead === true)
     if (image === undefined) continue
     answer.bytes += image.size
-    texts.push(projectedText(image.json, part.project))
+    texts.push(projected(image, part.project))
   }
   if (unprocessed.length > 0) answer.unprocessed.set(given, JSON.stringify({ ...request, Keys: unprocessed }))
 }

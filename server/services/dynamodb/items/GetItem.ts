@@ -20,7 +20,7 @@ import { boolean, required, string, structure } from '../../../gateway/shape/sha
 import { findForData } from '../tables/find.ts'
 import { consumedCapacity } from './consumed.ts'
 import { singleRequest } from './permissions.ts'
-import { bindProjection, checkProjectionUse, projectedText } from './projection.ts'
+import { bindProjection, checkProjectionUse, projected } from './projection.ts'
 import { spliceObject } from './splice.ts'
 import { singleWork } from './work.ts'
 
@@ -53,7 +53,7 @@ export const getItem = operation({
     const units = { table: itemReadUnits(table, image, consistent), indexes: {} }
     call.meter.consumedRead(table, units)
     return spliceObject({
-      Item: image && projectedText(image.json, projection && compileProjection(projection)),
+      Item: image && projected(image, projection && compileProjection(projection)),
       ConsumedCapacity: consumedCapacity(input.ReturnConsumedCapacity, input.TableName, table, units),
     })
   },

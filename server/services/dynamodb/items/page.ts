@@ -6,7 +6,7 @@ import { rowKey } from '../../../data/codec/key.ts'
 import { getOwn, type Item, setOwn } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { Image, Page } from '../../../engine/partition/command.ts'
-import { type Call, JsonText } from '../../../gateway/operation.ts'
+import type { Call, JsonText } from '../../../gateway/operation.ts'
 import { type CapacityReport, consumedCapacity, type Units } from './consumed.ts'
 import { keyNames, type Source } from './source.ts'
 import { spliceObject } from './splice.ts'
@@ -57,16 +57,14 @@ export async function answerPage({ database, meter }: Call, request: PageRequest
   const { json, count } = page.spliced ?? viewed(images, request)
   meter.consumedRead(source.table, units)
   meter.returned(source.table, count)
-  const end = spliceObject({
+  const members = {
+    Count: String(count),
+    Items: request.countOnly ? undefined : ['[', json, ']'],
     ScannedCount: String(page.spliced?.count ?? scanned),
     LastEvaluatedKey: last && !isFinal(request, last) ? keyText(source, last) : undefined,
     ConsumedCapacity: consumedCapacity(request.report, request.given, request.source.table, units),
-  }).text.slice(1)
-  if (request.countOnly) return new JsonText(`{"Count":${count},${end}`, bytes)
-  const [before, after] = [`{"Count":${count},"Items":[`, `],${end}`]
-  const content =
-    typeof json === 'string' ? before + json + after : Buffer.concat([Buffer.from(before), json, Buffer.from(after)])
-  return new JsonText(content, bytes)
+  }
+  return spliceObject(members, bytes)
 }
 
 function isFinal({ source, finalKey }: PageRequest, row: Image): boolean {

@@ -6,6 +6,9 @@ import { attributesToGet } from '../../../data/expression/legacy.ts'
 import { checkExpressionUse, type ExpressionUse } from '../../../data/expression/use.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
+import type { Image } from '../../../engine/partition/command.ts'
+import { contentOf } from '../../../engine/store/utf8-image.ts'
+import type { Piece } from './splice.ts'
 
 type ProjectionInput = {
   AttributesToGet?: string[]
@@ -24,9 +27,9 @@ export function bindProjection(input: ProjectionInput): ProjectionPaths | undefi
   return input.AttributesToGet ? attributesToGet(input.AttributesToGet) : bindExpressions(input).projection
 }
 
-/** Applies a compiled projection to an item's JSON text. */
-export function projectedText(json: string, project: ((item: Item) => Item) | undefined): string {
-  return project === undefined ? json : JSON.stringify(project(parseJson<Item>(json)))
+/** Applies a compiled projection to an item. Without one, the item is not decoded. */
+export function projected(image: Image, project: ((item: Item) => Item) | undefined): Piece {
+  return project === undefined ? contentOf(image) : JSON.stringify(project(parseJson<Item>(image.json)))
 }
 
 /** Returns true if the request has no projection parameters to validate or bind. */

@@ -7,12 +7,13 @@ import { checkPaths, tableSchema } from '../../../data/expression/table-schema.t
 import { refusals, reworded } from '../../../data/model/error-texts.ts'
 import { validateKeyItem } from '../../../data/model/key.ts'
 import { validateItem } from '../../../data/model/value.ts'
+import type { Image } from '../../../engine/partition/command.ts'
 import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { batchTableName, expressionNames, key, returnConsumedCapacity } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { transaction } from '../items/permissions.ts'
-import { bindProjection, projectedText } from '../items/projection.ts'
+import { bindProjection, projected } from '../items/projection.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { transactionWork } from '../items/work.ts'
 import { findForData } from '../tables/find.ts'
@@ -64,7 +65,7 @@ export const transactGetItems = operation({
       return { given: gets[i]!.TableName, table: tables[i]!, units }
     })
     return spliceObject({
-      Responses: spliceList(images.map((image, i) => responseText(image?.json, projections[i]))),
+      Responses: spliceList(images.map((image, i) => responseText(image, projections[i]))),
       ConsumedCapacity: transactCapacity(call, ReturnConsumedCapacity, shares, 'Read'),
     })
   },
@@ -77,8 +78,8 @@ function bindGet(input: Infer<typeof get>): ReturnType<typeof bindProjection> {
 }
 
 /** Omits `Item` if the item is missing or its projection is empty. */
-function responseText(json: string | undefined, projection: ReturnType<typeof bindProjection>): string {
-  if (json === undefined) return '{}'
-  const item = projectedText(json, projection && compileProjection(projection))
+function responseText(image: Image | undefined, projection: ReturnType<typeof bindProjection>): string {
+  if (image === undefined) return '{}'
+  const item = projected(image, projection && compileProjection(projection)).toString()
   return item === '{}' ? '{}' : `{"Item":${item}}`
 }
