@@ -11,6 +11,7 @@ import type { Terminal } from './terminal.ts'
 const PAGE = 'docs/use/access.md'
 const SOURCES = [
   'package.json',
+  'scripts/harness',
   ...['package.json', 'kubelet', 'campaigns', 'chart', 'helpers', 'linearizability'].map(name => `test/${name}`),
 ]
 const PACKAGES = ['@aws-sdk/client-dynamodb', '@aws-sdk/client-dynamodb-streams']
