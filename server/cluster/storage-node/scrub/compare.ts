@@ -13,7 +13,8 @@ const SKIP_MS = 5000
 const ATTEMPTS = 8
 /** The chosen position is at most this far ahead of the applied one. */
 const MAX_AHEAD = 10_000
-const PAGE_BYTES = 64 * 1024
+/** A quarter of this doubles the CPU per byte, and more would keep the request thread for several milliseconds. */
+const PAGE_BYTES = 256 * 1024
 
 export type Rows = Extract<DigestAnswer, { kind: 'rows' }>
 
