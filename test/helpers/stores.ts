@@ -4,7 +4,7 @@ import type { Applier } from '../../server/engine/replica/applier.ts'
 import { type Database, RESIDENT } from '../../server/engine/store/engines/engine.ts'
 import { MemoryDatabase } from '../../server/engine/store/engines/memory.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
-import type { Page, RowRange } from '../../server/engine/store/rows.ts'
+import type { Image, Page, RowRange } from '../../server/engine/store/rows.ts'
 import { Store, type StoreOptions } from '../../server/engine/store/store.ts'
 import type { RowTable } from '../../server/engine/store/tables/item-table.ts'
 import type { LoggedEntry } from '../../server/ports/log/log.ts'
@@ -51,6 +51,11 @@ export function readPage(store: Store, range: Partial<RowRange> = {}, table: Row
   const page = store.items.range(table, { ...ALL_ROWS, ...range }, page => page)
   if (page instanceof Promise) throw new Error('the rows are not in memory')
   return page
+}
+
+/** Returns an image as plain data, whichever form its JSON has. */
+export function plain(image: Image | undefined): Image | undefined {
+  return image && { json: image.json, size: image.size }
 }
 
 /** Applies entries to a store that has no reason to wait. */

@@ -321,7 +321,7 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     await leader.feed('source', 7, [{ key: row, image: { json: '{"x":{"S":"ä"}}', size: 3 } }])
     t.is(await leader.consumed('source'), 7)
     await leader.feed('source', 7, [{ key: row, image: undefined }])
-    t.deepEqual(await leader.get(row), { json: '{"x":{"S":"ä"}}', size: 3 })
+    t.like(await leader.get(row), { json: '{"x":{"S":"ä"}}', size: 3 })
     await leader.feed('source', 9, [{ key: row, image: undefined }])
     t.is(await leader.get(row), undefined)
   })

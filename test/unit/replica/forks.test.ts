@@ -18,7 +18,7 @@ import { RecentRequests } from '../../../server/engine/replica/recent-requests.t
 import { Cleanup } from '../../../server/engine/store/cleanup.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
-import { readPage, rocksEngine } from '../../helpers/stores.ts'
+import { ALL_ROWS, readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { BY_DATE, item, N, PLAIN, S } from '../partition/fixtures.ts'
 import { clock } from './fakes.ts'
@@ -112,12 +112,13 @@ async function site(t: ExecutionContext) {
 }
 
 async function servedBy(store: Store) {
-  const numbers = (table?: number) => readPage(store, {}, table).rows.map(({ json }) => Number(JSON.parse(json).s.N))
+  const numbers = (table?: number) =>
+    store.items.range(table, ALL_ROWS, ({ rows }) => rows.map(({ json }) => Number(JSON.parse(json).s.N)))
   const keys = new Map(ALL.map(n => [keyOf(n).toString('hex'), n]))
   const ofKeys = (rows: { key: Uint8Array }[]) => rows.map(({ key }) => keys.get(Buffer.from(key).toString('hex'))!)
   const { items: due } = await store.expiries.due({ expires: 0, key: Buffer.of() }, 1e9, 1000)
   const { keys: stamped } = await store.stamps.list(Buffer.of(0), Buffer.alloc(4, 0xff), 1000)
-  return [numbers(), numbers(0), ofKeys(due), ofKeys(stamped)].map(found => found.sort((a, b) => a - b))
+  return [await numbers(), await numbers(0), ofKeys(due), ofKeys(stamped)].map(found => found.sort((a, b) => a - b))
 }
 
 function digestOf(store: Store): string {

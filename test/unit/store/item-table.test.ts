@@ -7,7 +7,7 @@ import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-rea
 import { isDamage } from '../../../server/engine/store/failure.ts'
 import type { Image, Page, RowRange } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
-import { ALL_ROWS, memoryStore, readPage, rocksEngine } from '../../helpers/stores.ts'
+import { ALL_ROWS, memoryStore, plain, readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { index } from '../partition/fixtures.ts'
 
@@ -138,7 +138,7 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
     change(step + 1)
     await Promise.all([reading, random.chance(0.3) && store.commit()])
     const key = anyKey(random)
-    if (table === undefined) t.deepEqual(await store.items.get(key, image => image), model.get(key.toString('hex')))
+    if (table === undefined) t.deepEqual(await store.items.get(key, plain), model.get(key.toString('hex')))
   }
   t.true(threadReads > 150, `${threadReads}`)
   const pieces = model.values().reduce((sum, image) => sum + piecesOf(image), 0)

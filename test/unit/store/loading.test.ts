@@ -7,7 +7,7 @@ import { RangeThreads } from '../../../server/engine/store/engines/rocksdb/range
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
-import { ALL_ROWS, readPage, rocksEngine, storeOn } from '../../helpers/stores.ts'
+import { ALL_ROWS, plain, readPage, rocksEngine, storeOn } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const keyOf = (hash: number, sort = 0) => Buffer.of(0, 0, hash >> 8, hash & 0xff, sort)
@@ -32,10 +32,10 @@ test('changed and repeatedly read items are returned at once, although every oth
   put(store, keyOf(2), 'changed')
   const answer = Promise.withResolvers<void>()
   database.afterRead = () => answer.promise
-  const waiting = store.items.get(keyOf(200), same)
+  const waiting = store.items.get(keyOf(200), plain)
   t.true(waiting instanceof Promise)
-  t.deepEqual(store.items.get(keyOf(1), same), imageOf('item 1'))
-  t.deepEqual(store.items.get(keyOf(2), same), imageOf('changed'))
+  t.deepEqual(store.items.get(keyOf(1), plain), imageOf('item 1'))
+  t.deepEqual(store.items.get(keyOf(2), plain), imageOf('changed'))
   answer.resolve()
   t.deepEqual(await waiting, imageOf('item 200'))
 })
