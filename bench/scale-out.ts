@@ -11,13 +11,15 @@ import { anyPlace, below, type Dataset, itemText, TABLE } from './disk/dataset.t
 import { fill } from './disk/tavola.ts'
 import { atLeast, choose } from './options.ts'
 import { cpuMicroseconds, processTree, readProc, unpin } from './process.ts'
+import { measureIndexLag } from './splits/index-lag.ts'
 import { type Site, withSite } from './splits/site.ts'
-import { mixed, type Request, Traffic } from './splits/traffic.ts'
+import { mixed, type Request, Traffic, type Window } from './splits/traffic.ts'
+import { percentile } from './statistics.ts'
 
 const { values } = parseArgs({
   options: {
     rows: { type: 'string' },
-    /** The requests per second of the row `storage`. The row `nats` sends half as many, which are all puts. */
+    /** The requests per second of the row `storage`. The row `nats` sends half as many puts, and `index` a fifth. */
     rate: { type: 'string', default: '1000' },
     seconds: { type: 'string', default: '15' },
   },
@@ -27,8 +29,9 @@ const measureMs = 1000 * atLeast('--seconds', values.seconds, 1)
 
 const DATASET: Dataset = { items: 5000, bytes: 1000, perKey: 1, order: 'random' }
 const PARTITIONS = 24
-/** The highest share of the figure with three processes. */
-const GOALS = { storage: new Map([[6, 0.6]]).set(12, 0.35), nats: 0.6 }
+const INDEX_SOURCES = 200
+/** The first two are the highest share of the figure with three processes. */
+const GOALS = { storage: new Map([[6, 0.6]]).set(12, 0.35), nats: 0.6, indexLagMs: 1000 }
 /** The warm-up lasts this long per node, so that each has served as many requests and compiled as much code. */
 const WARM_UP_MS = 5500
 const SPREAD_MS = 90_000
@@ -122,6 +125,19 @@ async function untilSpread({ cluster }: Site): Promise<number | undefined> {
     : undefined
 }
 
+/** All partitions of a table feed one partition of its index. */
+function indexRow(): Promise<string> {
+  return withSite({ storageNodes: 3, servers: 1, partitions: INDEX_SOURCES }, async ({ port }) => {
+    const { lagsMs, requests } = await measureIndexLag(port, rate / 5, measureMs)
+    const [p50, max] = [percentile(lagsMs, 0.5), lagsMs.at(-1)!].map(ms => ms.toFixed(0))
+    const verdict = lagsMs.at(-1)! < GOALS.indexLagMs ? 'met' : 'MISSED'
+    return [
+      `Lag of one index partition that ${INDEX_SOURCES} partitions feed, at ${rate / 5} puts per second:`,
+      `median ${p50} ms, longest of ${lagsMs.length} ${max} ms (goal ${GOALS.indexLagMs}: ${verdict}); ${describe(requests)}`,
+    ].join('\n')
+  })
+}
+
 async function underLoad<T>(
   { port }: Site,
   perSecond: number,
@@ -145,11 +161,12 @@ async function measure(traffic: Traffic, read: () => number[]): Promise<{ rates:
   const before = read()
   await sleep(measureMs)
   const after = read()
-  const { seconds, requests, failures, p99 } = traffic.takeWindow()
-  return {
-    rates: after.map((count, i) => (count - before[i]!) / seconds),
-    requests: `${(requests / seconds).toFixed(0)}/s, ${failures} failed, p99 ${p99.toFixed(0)} ms`,
-  }
+  const window = traffic.takeWindow()
+  return { rates: after.map((count, i) => (count - before[i]!) / window.seconds), requests: describe(window) }
+}
+
+function describe({ seconds, requests, failures, p99 }: Window): string {
+  return `${(requests / seconds).toFixed(0)}/s, ${failures} failed, p99 ${p99.toFixed(0)} ms`
 }
 
 function judge(share: number, goal: number | undefined): string {
@@ -163,6 +180,7 @@ function sumOf(numbers: number[]): number {
 const ROWS = new Map([
   ['storage', storageRow],
   ['nats', natsRow],
+  ['index', indexRow],
 ])
 
 unpin()
