@@ -94,6 +94,7 @@ test('the kubectl plugin runs commands in the server pod of the one installation
     await plugin('db/api ', 'drain', '--context', 'my cluster', 'n 1', '--wait'),
     `--context=my cluster|exec|${inPod}|drain|n 1|--wait|`,
   )
+  t.is(await plugin('db/api ', 'remove-nats', 'a', 'b'), `exec|${inPod}|remove-nats|a|b|`)
   t.is(await plugin('db/api ', 'sql', '-n', 'shop'), `exec|-i|${inPod}|sql|--namespace|shop|`)
   const removal = ['remove-replica', 'eu-west-1', '--all']
   t.is(await plugin('db/api ', ...removal), `exec|${inPod}|${removal.join('|')}|`)
