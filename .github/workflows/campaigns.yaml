@@ -49,6 +49,8 @@ jobs:
           - campaign -- upgrade --from b98f5b0
           - campaign -- upgrade --from 58eddbf
           - suite -- partitions
+          - suite -- oldest-kubernetes
+          - suite -- growing-processes
           - suite -- rehearsal
           - suite -- disasters
           - suite -- regions

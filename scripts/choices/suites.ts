@@ -27,11 +27,7 @@ const SHARED = apiTests(
   ...`access audit backups history insights metrics operations-view scaling table-life throttling traces transactions
   triggers vector-search wire`.split(/\s+/),
 )
-const PROCESSES = [
-  'export TAVOLA_PROCESSES=3',
-  ava(`${SHARED} test/campaigns/crash.test.ts`),
-  'npm run campaign -- growth --partitions 8 --quiet 5',
-].join(' && ')
+const PROCESSES = `TAVOLA_PROCESSES=3 ${ava(`${SHARED} test/campaigns/crash.test.ts`)}`
 
 /** CI runs these suites after `npm test`. */
 export const MAIN_SUITES: Choices = {
@@ -41,7 +37,7 @@ export const MAIN_SUITES: Choices = {
     "Other people's clients, the commands for moving data, and the package.",
   ],
   console: [fetching('browser', ava(folders('console'))), 'The web console in Chromium.'],
-  kubernetes: [fetching('kubernetes oldest-kubernetes', plan('kubernetes')), 'The operator and the chart.'],
+  kubernetes: [onKubernetes(folders('chart', 'operator', 'kubernetes', 'image')), 'The operator and the chart.'],
   kubelet: [onKubelets('', folders('kubelet')), 'The image and the chart on one real kubelet.'],
   campaigns: [fetching('cluster', ava("'test/campaigns/*.test.ts'")), 'Short runs of the campaigns.'],
   // Two clusters under load starve each other on two cores, which adds faults that no test has asked for.
@@ -67,22 +63,14 @@ const PARTS: Choices = {
     `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4 ${ava(ROUTED)}`,
     'Part of cluster: API tests with separate servers and nodes, and four partitions.',
   ],
-  processes: [PROCESSES, 'Part of cluster: API tests and two campaigns with three processes.'],
+  processes: [PROCESSES, 'Part of cluster: API tests and the crash campaign with three processes.'],
   tools: [fetching('clients', ava(folders('clients', 'transfer'))), 'Part of clients: all but the package.'],
   package: [
     fetching('clients', ava(`--timeout=10m ${folders('package')}`)),
     'Part of clients: the installed npm package.',
   ],
-  'operator+chart': [
-    onKubernetes(folders('chart', 'operator', 'kubernetes', 'image')),
-    'Part of kubernetes: the newest version.',
-  ],
   operator: [onKubernetes(folders('operator')), 'Part of kubernetes: only the operator.'],
   chart: [onKubernetes(folders('chart')), 'Part of kubernetes: only the chart.'],
-  'oldest-kubernetes': [
-    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
-    'Part of kubernetes: the resources and the chart on the oldest version.',
-  ],
 }
 
 /** These suites run on a schedule. */
@@ -90,6 +78,14 @@ export const LONG_SUITES: Choices = {
   partitions: [
     `TAVOLA_TEST_PARTITIONS=4 ${ava(`${ROUTED} ${apiTests('metrics', 'operations-view', 'restart', 'time-to-live')}`)}`,
     'API tests with four partitions on one node.',
+  ],
+  'oldest-kubernetes': [
+    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
+    'The resources and the chart on the oldest supported Kubernetes.',
+  ],
+  'growing-processes': [
+    'TAVOLA_PROCESSES=3 npm run campaign -- growth --partitions 8 --quiet 5',
+    'A table grows and shrinks under load, with three processes.',
   ],
   rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   disasters: [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],

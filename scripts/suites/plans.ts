@@ -8,7 +8,6 @@ export const PLANS: Record<string, Plan> = {
   cluster: [['nodes'], ['disks', 'roles'], ['processes']],
   // Packing writes into the checkout, so nothing else that starts from there runs beside it.
   clients: [['tools'], ['package']],
-  kubernetes: [['oldest-kubernetes'], ['operator+chart']],
   // CI runs this plan after `npm test`. The simulation uses the time in which the tests on Kubernetes wait.
   ci: [['cluster'], ['clients'], ['console'], ['campaigns'], ['faults'], ['kubelet'], ['kubernetes', 'simulation']],
 }
