@@ -89,12 +89,13 @@ spec:
           # The startup probe passes when the server has caught up, which makes it safe to restart the next one.
           startupProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 2, failureThreshold: 450, timeoutSeconds: 5 }
           {{- if gt $set 1 }}
-          # A server that has been removed runs without JetStream. A restart would make it join again.
-          livenessProbe: { httpGet: { path: /, port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          # A server that has been removed runs without JetStream. It becomes unready, but a restart would make it join again.
+          livenessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           {{- else }}
           livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
-          {{- end }}
           readinessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
+          {{- end }}
           resources:
             {{- toYaml .Values.nats.resources | nindent 12 }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
