@@ -65,6 +65,12 @@ test('each set of NATS servers is spread and protected on its own, and the first
     selectors,
   )
   t.is(new Set(variables(only(three, 'Deployment', 'operator')).TAVOLA_NATS!.split(',')).size, 9)
+  // Only js-enabled-only fails on a removed server, which must become unready and must not be restarted.
+  const { readinessProbe, livenessProbe } = podSpec(ofKind(three, 'StatefulSet')[1]!).containers[0]
+  t.deepEqual(
+    [readinessProbe.httpGet.path, livenessProbe.httpGet.path],
+    ['/healthz?js-enabled-only=true', '/healthz?js-server-only=true'],
+  )
 })
 
 test('only etcd and NATS are spread strictly, and only with unique zones', async t => {
