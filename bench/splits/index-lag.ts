@@ -1,6 +1,6 @@
 /** Times how long an acknowledged write takes to appear in a global index, whose rows all have one partition key. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { until } from '../../scripts/harness/wait.ts'
+import { until, waitFor } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { below, TABLE } from '../disk/dataset.ts'
 import { Traffic, type Window } from './traffic.ts'
@@ -48,8 +48,10 @@ export async function measureIndexLag(
     await sleep(WARM_UP_MS)
     traffic.takeWindow()
     const lagsMs: number[] = []
-    for (const end = performance.now() + durationMs; performance.now() < end; await sleep(PAUSE_MS))
-      lagsMs.push(await lagOf(port, connection, `probe-${lagsMs.length}`))
+    const start = performance.now()
+    const sample = async () => lagsMs.push(await lagOf(port, connection, `probe-${lagsMs.length}`))
+    const isOver = () => performance.now() - start >= durationMs
+    await waitFor('the samples are taken', sample, isOver, { limitMs: durationMs + PATIENCE_MS, pauseMs: PAUSE_MS })
     return { lagsMs: lagsMs.sort((a, b) => a - b), requests: traffic.takeWindow() }
   } finally {
     connection.close()
@@ -69,9 +71,7 @@ async function lagOf(port: number, connection: Connection, key: string): Promise
   })
   await connection.send(encodeRequest(port, 'PutItem', putOf(key)))
   const start = performance.now()
-  while (!(await connection.send(query)).includes(`"${key}"`)) {
-    if (performance.now() - start > PATIENCE_MS) throw new Error(`${key} has not reached the index`)
-    await sleep(POLL_MS)
-  }
+  const isFound = async () => (await connection.send(query)).includes(`"${key}"`)
+  await waitFor(`${key} is in the index`, isFound, Boolean, { limitMs: PATIENCE_MS, pauseMs: POLL_MS })
   return performance.now() - start
 }
