@@ -22,6 +22,20 @@ const VALUE = 'v'.repeat(30_000)
 /** The engine loads the binding with `require`, which yields other classes than an import. */
 const { RocksDatabase } = createRequire(import.meta.url)('@harperfast/rocksdb-js') as typeof Binding
 
+/** RocksDB's threads may delete a file meanwhile, and the copy then begins again. */
+function copyAtRest(from: string, to: string): void {
+  const names = readdirSync(from)
+  const hasChanged = () => readdirSync(from).join() !== names.join()
+  try {
+    cpSync(from, to, { recursive: true })
+    if (!hasChanged()) return
+  } catch (error) {
+    if (!hasChanged()) throw error
+  }
+  rmSync(to, { recursive: true, force: true })
+  copyAtRest(from, to)
+}
+
 /**
  * Makes the next sync fail, and lose the second half of its file. Closing the database then flushes its rows from memory.
  * The returned function undoes that, as if the flush had failed too.
@@ -35,7 +49,7 @@ function failNextSync(): () => void {
     rows = this.path
     const wal = join(rows, readdirSync(rows).findLast(name => name.endsWith('.log'))!)
     truncateSync(wal, Math.floor(statSync(wal).size / 2))
-    cpSync(rows, `${rows}.unflushed`, { recursive: true })
+    copyAtRest(rows, `${rows}.unflushed`)
     throw new Error(`IO error: While fdatasync: ${wal}: Input/output error`)
   }
   return () => {
