@@ -11,7 +11,7 @@ import { anyPlace, below, type Dataset, itemText, TABLE } from './disk/dataset.t
 import { fill } from './disk/tavola.ts'
 import { atLeast, choose } from './options.ts'
 import { cpuMicroseconds, processTree, readProc, unpin } from './process.ts'
-import { measureIndexLag } from './splits/index-lag.ts'
+import { measureIndexLag } from './scale-out/index-lag.ts'
 import { type Site, withSite } from './splits/site.ts'
 import { mixed, type Request, Traffic, type Window } from './splits/traffic.ts'
 import { percentile } from './statistics.ts'

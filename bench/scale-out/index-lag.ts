@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { until, waitFor } from '../../scripts/harness/wait.ts'
 import { ask, Connection, encodeRequest } from '../client.ts'
 import { below, TABLE } from '../disk/dataset.ts'
-import { Traffic, type Window } from './traffic.ts'
+import { Traffic, type Window } from '../splits/traffic.ts'
 
 const INDEX = 'by-group'
 const GROUP = { S: 'all' }
