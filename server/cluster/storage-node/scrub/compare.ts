@@ -13,7 +13,7 @@ const SKIP_MS = 5000
 const ATTEMPTS = 8
 /** The chosen position is at most this far ahead of the applied one. */
 const MAX_AHEAD = 10_000
-/** A quarter of this doubles the CPU per byte, and more would keep the request thread for several milliseconds. */
+/** A quarter of this doubles the CPU per byte. A page is hashed in one turn, so larger ones delay requests more. */
 const PAGE_BYTES = 256 * 1024
 
 export type Rows = Extract<DigestAnswer, { kind: 'rows' }>
