@@ -10,6 +10,8 @@ import type { Gap } from './timed-range.ts'
 
 /** The memory for the gaps of one database. The cheapest ones are forgotten first. */
 const MAX_BYTES = 128 * 1024
+/** An eviction leaves this much of it free. */
+const ADDED_BYTES = MAX_BYTES / 4
 const GAP_BYTES = 100
 /** A range skips at most this many gaps, because they are listed before it begins. */
 const MAX_SKIPPED = 32
@@ -19,7 +21,9 @@ export type Watch = { commits: Change[][] }
 
 export class Gaps {
   /** They are in the order of their keys, and do not touch. */
-  readonly #gaps: Gap[] = []
+  #gaps: Gap[] = []
+  /** The size of the gaps that were added since the last eviction. */
+  #addedBytes = 0
   readonly #watches = new Set<Watch>()
   readonly #onLost: (gap: Gap) => void
   #committing: Change[] = []
@@ -93,7 +97,8 @@ export class Gaps {
       gap.ms += ms
     }
     gaps.splice(first, end - first, gap)
-    this.#evict()
+    this.#addedBytes += bytesOf(gap)
+    if (this.#addedBytes > ADDED_BYTES) this.#evict()
   }
 
   /** Notes that a compaction has removed the deleted keys of a span. Its gaps stay, because they may have newer ones. */
@@ -113,13 +118,13 @@ export class Gaps {
     return gap.from < gap.to
   }
 
+  /** Forgets the cheapest gaps. A busy process takes many slow seeks for gaps, so this is not done for each one. */
   #evict(): void {
-    const gaps = this.#gaps
-    const bytesOf = ({ from, to }: Gap) => GAP_BYTES + from.length + to.length
-    for (let bytes = gaps.reduce((sum, gap) => sum + bytesOf(gap), 0); bytes > MAX_BYTES; ) {
-      const cheapest = gaps.reduce((best, { ms }, at) => (ms < gaps[best]!.ms ? at : best), 0)
-      bytes -= bytesOf(gaps.splice(cheapest, 1)[0]!)
-    }
+    let bytes = 0
+    const byCost = this.#gaps.toSorted((a, b) => b.ms - a.ms)
+    const kept = new Set(byCost.filter(gap => (bytes += bytesOf(gap)) <= MAX_BYTES - ADDED_BYTES))
+    this.#gaps = this.#gaps.filter(gap => kept.has(gap))
+    this.#addedBytes = 0
   }
 
   #firstEndingAfter(key: Key): number {
@@ -131,4 +136,8 @@ export class Gaps {
     }
     return low
   }
+}
+
+function bytesOf({ from, to }: Gap): number {
+  return GAP_BYTES + from.length + to.length
 }
