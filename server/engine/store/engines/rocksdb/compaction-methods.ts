@@ -44,21 +44,28 @@ export function compactionMethods(
   const flush = (database: RocksDatabase) => database.flush({ allowWriteStall: true })
   const count = (database: RocksDatabase, property: string) => database.getDBIntProperty(`rocksdb.${property}`) ?? 0
 
-  function sample(database: RocksDatabase, span: Span): number {
+  /** Yields the waste of each step of a range with the key of its row. The step at the end of the span has no key. */
+  function* sample(database: RocksDatabase, span: Span): Generator<[Key | undefined, number]> {
     const cost: Cost = { ms: 0, wastedMs: 0 }
-    let [rows, bytes] = [0, 0]
-    for (const [, value] of timed(range, database, [span], { fillCache: false }, cost)) {
+    let [rows, bytes, before] = [0, 0, 0]
+    for (const [key, value] of timed(range, database, [span], { fillCache: false }, cost)) {
+      yield [key, cost.wastedMs - before]
+      before = cost.wastedMs
       bytes += value.length
-      if (++rows >= SAMPLE.rows || bytes >= SAMPLE.bytes) break
+      if (++rows >= SAMPLE.rows || bytes >= SAMPLE.bytes) return
     }
-    return cost.wastedMs
+    yield [undefined, cost.wastedMs - before]
   }
 
-  /** Only deleted keys waste time in every pass. Single ones may also wait for the disk or a CPU. */
+  /**
+   * Only deleted keys waste time at the same step in every pass. On a busy machine, each pass also waits for the disk or
+   * a CPU, but at different steps.
+   */
   function wastedMs(database: RocksDatabase, span: Span): number {
-    let least = Number.POSITIVE_INFINITY
-    for (let pass = 0; pass < PASSES && least > 0; pass++) least = Math.min(least, sample(database, span))
-    return least
+    const least = new Map<Key | undefined, number>()
+    for (let pass = 0; pass < PASSES; pass++)
+      for (const [key, ms] of sample(database, span)) least.set(key, Math.min(ms, least.get(key) ?? ms))
+    return [...least.values()].reduce((sum, ms) => sum + ms, 0)
   }
 
   /** Moves the live values of the oldest blob files to a new one, which frees the rest of them. */
