@@ -46,7 +46,7 @@ export const MAIN_SUITES: Choices = {
     'A fault of each kind, the loss of etcd and of NATS, and a rolling upgrade.',
   ],
   // Simulated time does not depend on the machine, so this suite yields the cores to those that run beside it.
-  simulation: [`nice ${ava(`--timeout=30m --concurrency=1 ${SIMULATION}`)}`, '300 seeds, and all planted bugs.'],
+  simulation: [`nice ${ava(`--timeout=30m --concurrency=1 ${SIMULATION}`)}`, '200 seeds, and all planted bugs.'],
 }
 
 const PARTS: Choices = {
@@ -59,6 +59,7 @@ const PARTS: Choices = {
     fetching('disks', `unshare --map-root-user --mount ${ava(folders('disks'))}`),
     'Part of cluster: full and failing disks, in a private mount namespace.',
   ],
+  setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],
   roles: [
     `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4 ${ava(ROUTED)}`,
     'Part of cluster: API tests with separate servers and nodes, and four partitions.',
@@ -83,6 +84,7 @@ export const LONG_SUITES: Choices = {
     fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
+  platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
   'growing-processes': [
     'TAVOLA_PROCESSES=3 npm run campaign -- growth --partitions 8 --quiet 5',
     'A table grows and shrinks under load, with three processes.',

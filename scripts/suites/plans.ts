@@ -5,7 +5,8 @@ export type Plan = string[][]
 
 export const PLANS: Record<string, Plan> = {
   test: [['check'], ['local']],
-  cluster: [['nodes'], ['disks', 'roles'], ['processes']],
+  cluster: [['nodes'], ['disks', 'setups']],
+  setups: [['roles'], ['processes']],
   // Packing writes into the checkout, so nothing else that starts from there runs beside it.
   clients: [['tools'], ['package']],
   // CI runs this plan after `npm test`. The simulation uses the time in which the tests on Kubernetes wait.

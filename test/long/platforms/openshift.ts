@@ -1,8 +1,8 @@
 /** Tests constraints that OpenShift imposes. The cluster is plain Kubernetes, without its SCCs and SELinux. */
 import test from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'
-import { ALLOW_ALL, type Installation, NAMESPACE } from '../installation.ts'
-import { runInPod } from '../script-pod.ts'
+import { ALLOW_ALL, type Installation, NAMESPACE } from '../../chart/installation.ts'
+import { runInPod } from '../../chart/script-pod.ts'
 
 /** OpenShift assigns IDs of this size, which no image lists in /etc/passwd. */
 export const ASSIGNED_USER = 1_000_680_000

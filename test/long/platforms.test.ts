@@ -1,12 +1,12 @@
-/** Tests the chart on IPv6-only and dual-stack clusters. Run it with `npm run suite -- chart`. */
+/** Tests the chart on IPv6-only and dual-stack clusters. Run it with `npm run suite -- platforms`. */
 import test from 'ava'
+import { Installation, KEYS, NAMESPACE, RELEASE, SMALL } from '../chart/installation.ts'
+import { applicationImage } from '../chart/script-pod.ts'
 import { type KubernetesOptions, startKubernetes } from '../kubernetes/kubernetes.ts'
-import { Installation, KEYS, NAMESPACE, RELEASE, SMALL } from './installation.ts'
 import { testGitOps } from './platforms/gitops.ts'
 import { testFailover, testFamilies } from './platforms/ip-families.ts'
 import { testNetworkPolicies } from './platforms/network-policies.ts'
 import { ASSIGNED_USER, testOpenShiftConstraints } from './platforms/openshift.ts'
-import { applicationImage } from './script-pod.ts'
 
 let current: Installation
 const tavola = () => current

@@ -1,8 +1,8 @@
 /** Tests which ports of the installation a pod can connect to, depending on its namespace and labels. */
 import test from 'ava'
+import { type Installation, NAMESPACE } from '../../chart/installation.ts'
+import { runInPod } from '../../chart/script-pod.ts'
 import type { Pod } from '../../kubernetes/objects.ts'
-import { type Installation, NAMESPACE } from '../installation.ts'
-import { runInPod } from '../script-pod.ts'
 
 const COMPONENT = 'app.kubernetes.io/component'
 const COMPONENTS = ['etcd', 'nats', 'server', 'storage']

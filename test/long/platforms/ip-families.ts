@@ -1,10 +1,10 @@
 /** Tests that applications and Tavola's own pods communicate in each IP family of the cluster. */
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { ALLOW_ALL, type Installation, KEYS, NAMESPACE } from '../../chart/installation.ts'
+import { runInPod, withRole } from '../../chart/script-pod.ts'
+import { Writer } from '../../chart/writer.ts'
 import { type Family, familyOf } from '../../kubernetes/network/addresses.ts'
-import { ALLOW_ALL, type Installation, KEYS, NAMESPACE } from '../installation.ts'
-import { runInPod, withRole } from '../script-pod.ts'
-import { Writer } from '../writer.ts'
 
 export function testFamilies(platform: string, tavola: () => Installation, families: Family[]): void {
   test.serial(`${platform}: a pod assumes a role, writes and reads over ${families.join(' and ')}`, async t => {

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { ALLOW_ALL, type Installation, KEYS, NAMESPACE, RELEASE } from '../installation.ts'
+import { ALLOW_ALL, type Installation, KEYS, NAMESPACE, RELEASE } from '../../chart/installation.ts'
 
 export function testGitOps(tavola: () => Installation): void {
   /** Installs a chart with one resource of each given kind, and waits until Helm considers them healthy. */
