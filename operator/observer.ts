@@ -1,4 +1,9 @@
-/** Polls the cluster state with one request and reports which tables and pools have changed. */
+/**
+ * Polls the cluster state with one request and reports which tables and pools have changed.
+ *
+ * Every state that a caller gets is compared, and not only those of the polls. A reconciler can see an election that
+ * begins and ends between two polls, and must run again when it is over.
+ */
 
 import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
@@ -30,6 +35,7 @@ export class Observer {
   readonly #changed: (changed: Changed) => void
   #asked: { at: number; state: Promise<ClusterState> } | undefined
   #heardAt = Number.NEGATIVE_INFINITY
+  #compared = NOTHING
   #last = new Map<string, string>()
   readonly #polling: Periodic
 
@@ -51,7 +57,14 @@ export class Observer {
   }
 
   /** Returns the state, at most a second old. Concurrent callers share one request. Errors: ApiError. */
-  state(): Promise<ClusterState> {
+  async state(): Promise<ClusterState> {
+    const state = await this.#ask()
+    this.#heardAt = this.#clock.monotonic()
+    this.#compare(state)
+    return state
+  }
+
+  #ask(): Promise<ClusterState> {
     const now = this.#clock.monotonic()
     if (!this.#asked || now - this.#asked.at > FRESH_MS) {
       const state = this.#api.cluster()
@@ -71,9 +84,7 @@ export class Observer {
 
   async #poll(): Promise<void> {
     try {
-      const state = await this.state()
-      this.#heardAt = this.#clock.monotonic()
-      this.#compare(state)
+      await this.state()
     } catch (error) {
       this.#logger.debug({ err: error }, 'cannot read the cluster state')
       // This marks everything as changed, now and again when a server answers.
@@ -82,6 +93,8 @@ export class Observer {
   }
 
   #compare(state: ClusterState): void {
+    if (state === this.#compared) return
+    this.#compared = state
     const now = digest(state)
     const differing = [...new Set([...now.keys(), ...this.#last.keys()])].filter(
       key => now.get(key) !== this.#last.get(key),

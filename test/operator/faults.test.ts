@@ -70,7 +70,10 @@ const isReady = ({ status, metadata }: Table) =>
       type === 'Ready' && status === 'True' && observedGeneration === metadata.generation,
   ) ?? false
 const ready = (name: string) =>
-  waitForSuccess(`${name} ready`, async () => isReady(await kubernetes.client.get<Table>(`${TABLES}/${name}`)))
+  waitForSuccess(`${name} ready`, async () => {
+    const table = await kubernetes.client.get<Table>(`${TABLES}/${name}`)
+    if (!isReady(table)) throw new Error(`Its conditions are ${JSON.stringify(table.status?.conditions)}.`)
+  })
 const anyLeft = async (prefix: string) =>
   (await kubernetes.client.list<Table>(TABLES)).some(({ metadata }) => metadata.name.startsWith(`${prefix}-`))
 const remove = (name: string) => kubernetes.kubectl(['delete', 'table', name, '--wait=false'])
@@ -167,17 +170,22 @@ test.serial('the operator converges despite conflicts, throttling and lost respo
   await end(operator)
 })
 
-/** Fails every second write, except for Leases. A write whose response is lost is still applied. */
+/**
+ * Fails every second write to each path, except for Leases. A write whose response is lost is still applied. With one
+ * count for all paths, all failures could fall on one object, whose backoff would grow to minutes.
+ */
 class Storm {
   kind: '409' | '429' | 'lost' | undefined
   struck = 0
-  #count = 0
+  readonly #counts = new Map<string, number>()
 
   readonly through = (real: Transport): Transport => ({
     send: async (request: Request) => {
-      const strikes =
-        this.kind && request.method !== 'GET' && !request.path.includes('/leases') && this.#count++ % 2 === 0
-      if (!strikes) return real.send(request)
+      const { method, path } = request
+      if (!this.kind || method === 'GET' || path.includes('/leases')) return real.send(request)
+      const count = this.#counts.get(path) ?? 0
+      this.#counts.set(path, count + 1)
+      if (count % 2 === 1) return real.send(request)
       this.struck += 1
       if (this.kind === '409') throw new KubeError(409, 'Conflict', 'the object has been modified')
       if (this.kind === '429') throw new KubeError(429, 'TooManyRequests', 'too many requests', 300)

@@ -53,3 +53,37 @@ test('a table whose logs are lost is reported, although its replicas have not ch
   const problems = [{ level: 'down', what: '', doing: '', reason: 'LogLost', table: 't' }]
   t.deepEqual(await toldOf({ ...BASE, problems }), { tables: ['t'], pools: [], zones: [] })
 })
+
+const DEGRADED: ClusterState = { ...BASE, tables: [table('t', 2)] }
+
+/** Starts an observer that gets these answers, and `BASE` before and after them. */
+async function observing(...answers: (ClusterState | Promise<ClusterState>)[]) {
+  const clock = new ManualClock()
+  const told: string[] = []
+  const states = [BASE, ...answers]
+  const api = { call: async () => ({}), mapping: async () => ({}), cluster: async () => states.shift() ?? BASE }
+  const observer = new Observer(api, clock, silent, ({ tables }) => told.push(...tables))
+  observer.start()
+  await clock.advance(1500)
+  return { observer, clock, told }
+}
+
+test('the end of a state is reported although no poll has seen that state', async t => {
+  const { observer, clock, told } = await observing(DEGRADED)
+  t.is(await observer.state(), DEGRADED)
+  told.length = 0
+  await clock.advance(5000)
+  t.deepEqual(told, ['t'])
+})
+
+test('a late answer is corrected by the next poll', async t => {
+  const late = Promise.withResolvers<ClusterState>()
+  const { observer, clock, told } = await observing(late.promise)
+  const asked = observer.state()
+  await clock.advance(5000)
+  late.resolve(DEGRADED)
+  t.is(await asked, DEGRADED)
+  told.length = 0
+  await clock.advance(5000)
+  t.deepEqual(told, ['t'])
+})
