@@ -16,6 +16,8 @@ import { checkStart } from './log-recovery.ts'
 const STEP_BYTES = 256 * 1024
 /** The delay after a temporary failure. */
 const RETRY_MS = 500
+/** `catchUp` waits at most this long for the disk. */
+const CATCH_UP_MS = 50
 
 export type FollowerDeps = {
   partition: string
@@ -32,6 +34,7 @@ export class Follower {
   readonly #done: Promise<void>
   #leaveRead = () => {}
   #lacksKey = false
+  #catchingUp: Promise<void> | undefined
 
   /** `onFailure` is called once if an entry does not continue the state, or the store fails. */
   constructor(deps: FollowerDeps, onFailure: (error: Error) => void) {
@@ -42,6 +45,23 @@ export class Follower {
   /** Whether the next entry is encrypted with a key that this process does not have yet. */
   get lacksKey(): boolean {
     return this.#lacksKey
+  }
+
+  /** Applies the entries that the log has held back. Returns undefined if there are none. It never rejects. */
+  catchUp(): Promise<void> | undefined {
+    const { log, applier, clock } = this.#deps
+    if (!log.hurry?.() || log.end() <= applier.state.position) return this.#catchingUp
+    this.#catchingUp = new Promise(resolve => {
+      const end = () => {
+        forget()
+        cancel()
+        this.#catchingUp = undefined
+        resolve()
+      }
+      const forget = applier.observe(log.end(), end)
+      const cancel = clock.after(CATCH_UP_MS, end)
+    })
+    return this.#catchingUp
   }
 
   /** Resolves when the follower has stopped applying entries. */

@@ -232,7 +232,8 @@ export class Replica {
   ): Promise<void> {
     // The statistics of a leader need these.
     this.#store.ends.get()
-    await this.#follower?.stop()
+    // A transfer carries only a few entries.
+    await this.#whenCurrent(() => this.#follower?.stop())
     this.#follower = undefined
     const isTransferEnough = known && applyTransfer(known, transferred, this.#log, this.#applier)
     if (!isTransferEnough) {
@@ -300,21 +301,27 @@ export class Replica {
    * Reads an item with eventual consistency. Errors: NotLeading if the answer could be far behind the leader.
    */
   get(key: Buffer): Image | undefined | Promise<Image | undefined> {
-    return this.#store.items.get(key, this.#served)
+    return this.#whenCurrent(() => this.#store.items.get(key, this.#served))
   }
 
   getMany(keys: Buffer[]): BatchImage[] | Promise<BatchImage[]> {
-    return this.#store.items.getMany(keys, this.#served)
+    return this.#whenCurrent(() => this.#store.items.getMany(keys, this.#served))
   }
 
   /** Reads a page of rows with the same guarantees as `get`. */
   range({ index, ...range }: RangeRequest): Page | Promise<Page> {
-    return this.#store.items.range(rowTableOf(this.#applier.schema, index), range, this.#served)
+    const read = () => this.#store.items.range(rowTableOf(this.#applier.schema, index), range, this.#served)
+    return this.#whenCurrent(read)
   }
 
   /** Searches a partition of a vector index with the same guarantees as `get`. */
   search(request: SearchRequest): Promise<Neighbour[]> {
-    return this.#vectors.search(request)
+    return Promise.resolve(this.#whenCurrent(() => this.#vectors.search(request)))
+  }
+
+  /** Runs `work` when the follower has applied the entries that its log was holding back. */
+  #whenCurrent<T>(work: () => T | Promise<T>): T | Promise<T> {
+    return this.#follower?.catchUp()?.then(work) ?? work()
   }
 
   get isLoadingVectors(): boolean {

@@ -61,6 +61,11 @@ export interface PartitionLog {
    * Errors: the signal's reason; LogUnavailable when the log is closed or dropped.
    */
   wait(after: Position, signal?: AbortSignal): Promise<void>
+  /**
+   * The JetStream adapter may prolong a `wait`, so that its reader gets several entries together. This method suspends
+   * that for a while, and returns whether entries were being held back.
+   */
+  hurry?(): boolean
 }
 
 export interface LogStore {

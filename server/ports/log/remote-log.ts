@@ -116,11 +116,16 @@ export abstract class RemoteLog {
 
   /** Records that the log reaches at least to `end`. */
   reaches(end: Position): void {
+    if (this.extendTo(end)) this.waiters.wake(end)
+  }
+
+  /** Works like `reaches`, but wakes no reader. Returns whether the log has grown. */
+  protected extendTo(end: Position): boolean {
     this.isSilent = this.isMissing = false
     for (const observed of this.#queries) observed.end = Math.max(observed.end, end)
-    if (end <= this.#end) return
+    if (end <= this.#end) return false
     this.#end = end
-    this.waiters.wake(end)
+    return true
   }
 
   /** Hides the entries immediately and deletes them in the background. */

@@ -20,6 +20,7 @@ import type { LogPlace } from './places/place.ts'
 import { ReceivedEntries } from './received-entries.ts'
 import { LogLoad } from './sets/log-load.ts'
 import { untilAnswered } from './streams.ts'
+import { WakeSchedule } from './wake-schedule.ts'
 
 const RETRY_MS = 50
 /**
@@ -48,6 +49,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
   readonly #deps: LogDeps
   readonly #appender: Appender
   readonly #received = new ReceivedEntries()
+  readonly #wakes: WakeSchedule
   #unannounced: NoticedEntry[] = []
   /** The first position after the last purge of this process. */
   #purgedBefore: Position = 1
@@ -61,6 +63,7 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#noticeSubject = noticeSubject
     this.#deps = deps
     this.#appender = new Appender(new AppendGuard(log, place, deps), deps.clock)
+    this.#wakes = new WakeSchedule(deps.clock, () => this.waiters.wake(this.end()))
   }
 
   override get group(): string {
@@ -167,8 +170,9 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     for (const entry of entries) {
       this.#place.noticed(entry.position, entry.sequence, stream)
       this.#received.add(entry)
-      this.reaches(entry.position)
+      this.extendTo(entry.position)
     }
+    this.#wakes.noticed(entries)
     if (first !== undefined && first > this.start()) {
       this.found(first, Math.max(this.end(), first - 1))
       this.#place.trimmed(first)
@@ -229,6 +233,10 @@ export class JetStreamLog extends RemoteLog implements PartitionLog {
     this.#received.forget(after)
     this.#listen()
     await super.wait(after, signal)
+  }
+
+  hurry(): boolean {
+    return this.#wakes.hurry()
   }
 
   /** Updates the cached extent. Errors: LogLost; LogUnavailable. */
