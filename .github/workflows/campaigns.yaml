@@ -50,6 +50,7 @@ jobs:
           - campaign -- upgrade --from 58eddbf
           - suite -- partitions
           - suite -- oldest-kubernetes
+          - suite -- chart
           - suite -- platforms
           - suite -- growing-processes
           - suite -- rehearsal

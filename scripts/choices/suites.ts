@@ -71,7 +71,6 @@ const PARTS: Choices = {
     'Part of clients: the installed npm package.',
   ],
   operator: [onKubernetes(folders('operator')), 'Part of kubernetes: only the operator.'],
-  chart: [onKubernetes(folders('chart')), 'Part of kubernetes: only the chart.'],
 }
 
 /** These suites run on a schedule. */
@@ -84,6 +83,7 @@ export const LONG_SUITES: Choices = {
     fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
+  chart: [onKubernetes(folders('chart', 'long/chart')), 'The chart, also with upgrades and accidents.'],
   platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
   'growing-processes': [
     'TAVOLA_PROCESSES=3 npm run campaign -- growth --partitions 8 --quiet 5',

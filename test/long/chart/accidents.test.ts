@@ -3,9 +3,9 @@ import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../../scripts/harness/wait.ts'
-import { startKubernetes } from '../kubernetes/kubernetes.ts'
-import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
+import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'
+import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']
 const VALUES = [...SMALL, 'extraEnv[0].name=TAVOLA_BACKUP_STORE,extraEnv[0].value=file:///tmp/backups']

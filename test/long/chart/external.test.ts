@@ -3,10 +3,10 @@
 import { readFile } from 'node:fs/promises'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { issue } from '../helpers/certificates.ts'
-import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
-import { CHART } from './chart.ts'
-import { Installation } from './installation.ts'
+import { CHART } from '../../chart/chart.ts'
+import { Installation } from '../../chart/installation.ts'
+import { issue } from '../../helpers/certificates.ts'
+import { type Kubernetes, startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const [OUTSIDE, NAMESPACE, SHOP] = ['outside', 'data', 'shop']
 const SECRET = 'certificates'

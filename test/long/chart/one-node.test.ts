@@ -1,10 +1,10 @@
 /** Tests the chart's advice for a cluster with one node. Run it with `npm run suite -- chart`. */
 import { join } from 'node:path'
 import test from 'ava'
-import { waitFor } from '../../scripts/harness/wait.ts'
-import { startKubernetes } from '../kubernetes/kubernetes.ts'
-import { CHART } from './chart.ts'
-import { Installation, NAMESPACE } from './installation.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
+import { CHART } from '../../chart/chart.ts'
+import { Installation, NAMESPACE } from '../../chart/installation.ts'
+import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const ONE_NODE = ['--values', join(CHART, 'values-one-node.yaml')]
 
