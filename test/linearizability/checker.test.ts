@@ -206,3 +206,11 @@ test('many equal operations of unknown outcome do not blow up the search', t => 
   const [first, second] = [did(50, 61, add(3), saw(3)), did(51, 60, add(3), saw(6))]
   t.true(check([...unknown, first, second]).valid)
 })
+
+test('many reads that overlap a write after an outage do not blow up the search', t => {
+  const unknown = Array.from({ length: 100 }, (_, i) => lost(3, put(`lost ${i}`)))
+  const reads = Array.from({ length: 40 }, (_, i) => did(10 + i, 200 - i, get, saw('a')))
+  const history = [did(1, 2, put('a'), DONE), ...unknown, did(5, 100, put('b'), DONE), ...reads]
+  t.true(check(history).valid)
+  t.false(check([...history, did(101, 102, get, saw('a'))]).valid)
+})

@@ -91,7 +91,8 @@ function* explain(
   }
   const seen = new Failed()
   const kinds = new Map(pending.map(operation => [operation, kindOf(operations[operation]!)]))
-  for (let level = [from]; level.length > 0; ) {
+  const reads = pending.filter(operation => operation !== returning && isRead(operations[operation]!))
+  for (let level = [withReads(operations, reads, from)]; level.length > 0; ) {
     const next: Explanation[] = []
     for (const way of level) {
       const last = effect(operations, returning, way)
@@ -102,12 +103,27 @@ function* explain(
         const kind = kinds.get(operation)
         if (tried.has(kind)) continue
         tried.add(kind)
-        const after = effect(operations, operation, way)
+        const taken = effect(operations, operation, way)
+        const after = taken && withReads(operations, reads, taken)
         if (after && !seen.add(0, after)) next.push(after)
       }
     }
     level = next
   }
+}
+
+/** Whether an operation is known to have changed nothing. */
+function isRead({ op, result }: Operation): boolean {
+  return result !== undefined && (op.kind === 'get' || result.kind === 'refused')
+}
+
+/**
+ * Linearizes all reads that agree with the state. They change nothing, so delaying one cannot help any other operation.
+ * Without this, the search would try every subset of the reads that have waited for the end of an outage.
+ */
+function withReads(operations: Operation[], reads: number[], from: Explanation): Explanation {
+  const open = reads.filter(read => !from.early.includes(read))
+  return open.reduce((way, read) => effect(operations, read, way) ?? way, from)
 }
 
 /** Groups equal operations of unknown outcome. The earliest can stand in for any of them. */
