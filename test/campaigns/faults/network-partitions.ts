@@ -1,5 +1,9 @@
 /** Network partitions between zones. Clients still reach every zone; an isolated one must refuse their requests. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { scrape } from '../../../scripts/harness/metrics.ts'
+import { untilSuccess } from '../../../scripts/harness/wait.ts'
+import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
+import { reports } from './administrator.ts'
 import { type Fault, type Scene, ZONE_DOWN } from './fault.ts'
 import type { Network } from './network.ts'
 import { ARRANGED_MS } from './nodes.ts'
@@ -7,6 +11,13 @@ import type { Site } from './site.ts'
 
 const CUT_MS = 20_000
 const REFUSED = 'the others go on; what is asked in it is refused, never wrong'
+const WHILE_APART: ProblemReason[] = [
+  'NodeUnresponsive',
+  'NodeDown',
+  'NatsServerDown',
+  'NatsUnavailable',
+  'LogUnreachable',
+]
 
 export const WIRE_FAULTS: Record<string, Fault> = {
   'zone-cut': {
@@ -53,18 +64,44 @@ export const WIRE_FAULTS: Record<string, Fault> = {
   },
   'zones-apart': {
     expects: 'both see the third zone: all goes on, or is refused',
-    diagnosis: {
-      causes: ['EtcdMemberDown'],
-      possible: ['NodeUnresponsive', 'NodeDown', 'NatsServerDown', 'NatsUnavailable', 'LogUnreachable'],
-    },
+    diagnosis: { causes: ['EtcdMemberDown'], possible: WHILE_APART },
     boxed: true,
-    play: scene =>
-      cut(scene, 'and the next one', (network, zone) => {
-        const other = (zone + 1) % network.zones.length
-        network.cut(zone, other)
-        network.cut(other, zone)
-      }),
+    // These zones have the two servers, so one of them has the controller.
+    play: ({ site, diagnosed }) => separate(site, 0, 1, diagnosed),
   },
+  'zones-apart-unseen': {
+    expects: 'as with zones-apart, but the controller reaches both zones, so the other server must report the fault',
+    diagnosis: { causes: [], possible: ['EtcdMemberDown', ...WHILE_APART] },
+    boxed: true,
+    async play({ site, diagnosed }) {
+      const { endpoints } = site.cluster
+      const isController = async (url: string) => (await scrape(url)).names.has('tavola_controller')
+      const zone = (await isController(endpoints[0]!)) ? 1 : 0
+      const url = endpoints[zone]!
+      const before = await systemErrorsOf(url)
+      return separate(site, zone, 2, async () => {
+        await untilSuccess(() => reports(url, 'EtcdMemberDown'))
+        await untilSuccess(async () => (await systemErrorsOf(url)) > before)
+        await diagnosed()
+      })
+    },
+  },
+}
+
+/** Cuts the link between two zones in both directions, at least until the fault has been reported. */
+async function separate(site: Site, zone: number, other: number, reported: () => Promise<void>): Promise<string> {
+  await site.leadersReturned()
+  site.network!.cut(zone, other)
+  site.network!.cut(other, zone)
+  await Promise.all([sleep(CUT_MS), reported()])
+  site.network!.heal()
+  return `zone-${zone + 1} and zone-${other + 1}`
+}
+
+/** Returns the count whose increase raises the alert TavolaSystemErrors. */
+async function systemErrorsOf(url: string): Promise<number> {
+  const samples = (await scrape(url)).samples.filter(({ name }) => name === 'tavola_system_errors_total')
+  return samples.reduce((sum, { value }) => sum + value, 0)
 }
 
 /** Returns the zone that has a server and the most leaders. */
