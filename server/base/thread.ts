@@ -17,7 +17,7 @@ export class Thread<M extends Functions, H extends Functions[string][] = []> {
    * same way, and passed to `createMethods`.
    */
   constructor(createMethods: (...helpers: H) => M, ...helpers: H) {
-    this.#source = `(${serve})((${createMethods})(${helpers.join(', ')}))`
+    this.#source = `(${serve})((${createMethods})(${helpers.join(', ')}), (${bufferCollector})())`
   }
 
   /** The number of calls that have not returned yet. */
@@ -59,7 +59,7 @@ export class Thread<M extends Functions, H extends Functions[string][] = []> {
 }
 
 /** The thread's end of the channel. A call that returns a promise ends before the next one begins. */
-function serve(methods: Functions): void {
+function serve(methods: Functions, afterCall: () => void): void {
   const port = process.getBuiltinModule('node:worker_threads').parentPort!
   const answer = async (call: Request | 'close') => {
     if (call === 'close') return port.close()
@@ -72,6 +72,28 @@ function serve(methods: Functions): void {
   }
   let last = Promise.resolve()
   port.on('message', call => {
-    last = last.then(() => answer(call))
+    last = last.then(() => answer(call)).then(afterCall)
   })
+}
+
+/**
+ * Returns a function that runs a full collection when the thread's buffers have grown. Only that frees the buffers which
+ * have survived two minor collections. With the flags of main/cli/collector.ts, which also expose `gc`, V8 starts none
+ * while a heap is below 8 MiB, as that of these threads is. Hundreds of megabytes would then accumulate.
+ */
+function bufferCollector(): () => void {
+  // Minor collections keep short-lived buffers below 16 MiB.
+  const MAX_GROWTH = 24 * 1024 * 1024
+  const { gc } = globalThis
+  if (!gc) return () => {}
+  const { getHeapStatistics } = process.getBuiltinModule('node:v8')
+  let least = 0
+  return () => {
+    const bytes = getHeapStatistics().external_memory
+    least = Math.min(least, bytes)
+    if (bytes - least < MAX_GROWTH) return
+    gc()
+    // Buffers that are still in use must not cause a collection after every call.
+    least = bytes
+  }
 }

@@ -12,6 +12,8 @@ export function tuneCollector(): void {
   // Other versions may lack the following flags, and would then print an error.
   if (!process.versions.v8.startsWith('13.')) return
   setFlagsFromString('--external-memory-accounted-in-global-limit')
+  // Threads with a small heap must then start their own full collections; see base/thread.ts.
+  setFlagsFromString('--expose-gc')
   // A minor collection starts when new buffers have four times this size.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')
 }
