@@ -31,7 +31,7 @@ export const CAMPAIGNS: Choices = {
   upgrade: [onCluster('upgrade.ts'), 'Rolling upgrades and rollbacks fail no request.'],
   trouble: [
     `sh scripts/fetch kubectl kubelet s3 && ${run('trouble.ts')}`,
-    'Two teams work through 80 minutes of upgrades, drains and failures on real kubelets.',
+    'Two teams work through two hours of upgrades, drains and failures on real kubelets.',
   ],
   kcl: [run('kcl.ts'), 'The Kinesis Client Library gets every change once and in order.'],
   growth: [run('growth.ts'), 'A table grows and shrinks under load.'],

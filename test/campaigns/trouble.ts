@@ -1,5 +1,5 @@
 /**
- * `npm run campaign -- trouble [--minutes 80] [--only drain-1,pool] [--seed 1]` lets two teams work on real kubelets
+ * `npm run campaign -- trouble [--minutes 120] [--only drain-1,pool] [--seed 1]` lets two teams work on real kubelets
  * while the installation is upgraded, drained and damaged. It needs root. `--only` runs the upgrade and then these
  * steps once.
  */
@@ -8,7 +8,7 @@ import { runTrouble } from './trouble/campaign.ts'
 
 const { values } = parseArgs({
   options: {
-    minutes: { type: 'string', default: '80' },
+    minutes: { type: 'string', default: '120' },
     only: { type: 'string' },
     seed: { type: 'string', default: String(Date.now() % 100_000) },
   },

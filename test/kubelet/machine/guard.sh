@@ -7,7 +7,7 @@
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 work=$1
-LIMIT_SECONDS=7200
+LIMIT_SECONDS=10800
 
 # Removes the cgroups and files of a sandbox whose processes have been killed.
 remove_sandbox() {

@@ -1,4 +1,4 @@
-/** The judge of the hour of trouble, with made-up levels. */
+/** The judge of the trouble campaign, with made-up levels. */
 import test from 'ava'
 import { randomOf } from '../../../scripts/harness/random.ts'
 import { judgeLevels, MIN_SAMPLES } from '../../campaigns/trouble/leaks.ts'
