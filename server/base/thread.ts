@@ -84,15 +84,20 @@ function serve(methods: Functions, afterCall: () => void): void {
 function bufferCollector(): () => void {
   // Minor collections keep short-lived buffers below 16 MiB.
   const MAX_GROWTH = 24 * 1024 * 1024
+  // A slow growth, such as that from closed databases, would take hours to reach that limit.
+  const SLOW_GROWTH = 1024 * 1024
+  const SLOW_MS = 60_000
   const { gc } = globalThis
   if (!gc) return () => {}
   const { getHeapStatistics } = process.getBuiltinModule('node:v8')
   let least = 0
+  let collectedAt = performance.now()
   return () => {
     const bytes = getHeapStatistics().external_memory
     least = Math.min(least, bytes)
-    if (bytes - least < MAX_GROWTH) return
+    if (bytes - least < (performance.now() - collectedAt < SLOW_MS ? MAX_GROWTH : SLOW_GROWTH)) return
     gc()
+    collectedAt = performance.now()
     // Buffers that are still in use must not cause a collection after every call.
     least = bytes
   }

@@ -5,17 +5,19 @@ import test from 'ava'
 const urlOf = (path: string) => JSON.stringify(new URL(`../../../server/${path}`, import.meta.url))
 
 /** Each buffer lives for two more calls, in which small objects cause minor collections. It prints the peak in MiB. */
-const PROGRAM = `
+const programOf = (mibPerCall: number, msPerCall: number) => `
   import { Thread } from ${urlOf('base/thread.ts')}
   import { tuneCollector } from ${urlOf('main/cli/collector.ts')}
   tuneCollector()
   const thread = new Thread(() => {
     const recent = []
+    const before = process.memoryUsage().external
     return {
       read(call) {
-        recent[call % 2] = Buffer.allocUnsafeSlow(4 * 2 ** 20)
+        performance.now = () => call * ${msPerCall}
+        recent[call % 2] = Buffer.allocUnsafeSlow(${mibPerCall} * 2 ** 20)
         for (let i = 0; i < 3000; i++) recent[2] = Array(100)
-        return process.memoryUsage().external / 2 ** 20
+        return (process.memoryUsage().external - before) / 2 ** 20
       },
     }
   })
@@ -23,9 +25,18 @@ const PROGRAM = `
   for (let call = 0; call < 100; call++) peak = Math.max(peak, await thread.call('read', call))
   process.stdout.write(String(peak))`
 
-// The flags apply to a whole process, so the test starts one.
+/** The flags apply to a whole process, so each test starts one. */
+async function peakOf(program: string) {
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])
+  return Number(stdout)
+}
+
 test('a thread with a small heap frees the buffers that have survived minor collections', async t => {
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM])
-  t.log(`${Math.round(Number(stdout))} of 400 MiB remained at most`)
-  t.true(Number(stdout) > 8 && Number(stdout) < 200)
+  const peak = await peakOf(programOf(4, 0))
+  t.true(peak > 8 && peak < 200, `${peak} of 400 MiB remained`)
+})
+
+test('a thread also frees buffers that accumulate slowly', async t => {
+  const peak = await peakOf(programOf(1 / 8, 10_000))
+  t.true(peak > 0.25 && peak < 5, `${peak} of 12.5 MiB remained`)
 })
