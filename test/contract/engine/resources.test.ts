@@ -5,10 +5,12 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
-import type { Change, Database } from '../../../server/engine/store/engines/engine.ts'
+import type { Change, Database, Priority } from '../../../server/engine/store/engines/engine.ts'
 import { FileTurns } from '../../../server/engine/store/engines/rocksdb/file-turns.ts'
 import { checkPath } from '../../../server/engine/store/engines/rocksdb/library.ts'
 import { WriteBuffers } from '../../../server/engine/store/engines/rocksdb/write-buffers.ts'
+import { Keyspace } from '../../../server/engine/store/keyspace/keyspace.ts'
+import { Loader } from '../../../server/engine/store/keyspace/loader.ts'
 import { TidyEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
@@ -58,6 +60,23 @@ test.serial('databases that are only read after a crash give up the rows of thei
   await (await open('busy')).write(rowsOf(1))
   await until(() => engine.usage().memory.write_buffers < MIB)
   t.deepEqual(read.map(countOf), [6000, 6000, 6000])
+})
+
+test.serial('in a small database, requests fill the block cache, and background tasks do not', async t => {
+  const { engine, open } = await given(t)
+  const database = await open('small')
+  await database.write(rowsOf(2000))
+  await database.compact(true)
+  const loader = new Loader('small', new Keyspace(database, []))
+  async function cachedBy(priority: Priority) {
+    const before = engine.usage().memory.block_cache
+    const extent = { from: 'a', to: 'z', rows: 2000, bytes: 4 * MIB }
+    t.is(await loader.span(extent, priority, rows => [...rows()].length), 2000)
+    return engine.usage().memory.block_cache - before
+  }
+
+  t.true((await cachedBy('background')) < MIB / 8)
+  t.true((await cachedBy('requests')) > MIB)
 })
 
 test.serial('a commit waits while the write buffers have twice their budget', async t => {

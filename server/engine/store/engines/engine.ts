@@ -90,7 +90,7 @@ export interface Database {
 
   /** `get` and `range` wait for the disk on the calling thread. A range must end before the next `write` begins. */
   get(key: Key): Buffer | undefined
-  range(span: Span): Iterable<Row>
+  range(span: Span, priority?: Priority): Iterable<Row>
   /** Works like `get`, but returns a promise instead of waiting. */
   fetch(key: Key): Later<Buffer | undefined>
   /** Reads rows elsewhere. Returns undefined if `range` is unlikely to wait. */

@@ -10,7 +10,15 @@
  * one. Rows that another thread has read are therefore brought up to date with the layers since that read began.
  */
 import { invariant } from '../../../base/invariant.ts'
-import { type Database, type Key, RESIDENT, type ReadAhead, type Row, type Span } from '../engines/engine.ts'
+import {
+  type Database,
+  type Key,
+  type Priority,
+  RESIDENT,
+  type ReadAhead,
+  type Row,
+  type Span,
+} from '../engines/engine.ts'
 import type { LayerHolder } from '../engines/layer-budget.ts'
 import { isDamage, SyncFailed } from '../failure.ts'
 import { merge } from './merge.ts'
@@ -168,22 +176,22 @@ export class Keyspace implements LayerHolder {
   }
 
   /** Yields the current rows of a span. `ahead` are its first rows, as they were read from the database after `since`. */
-  range(span: Span, ahead?: ReadAhead, since = this.#oldest): Iterable<Row> {
+  range(span: Span, priority?: Priority, ahead?: ReadAhead, since = this.#oldest): Iterable<Row> {
     if (isResident(span.from)) return this.#resident.range(span).map(([key, value]): Row => [key, bytesOf(value)!])
     this.check()
     this.wasUsed = true
-    let rows: Iterable<Row> = ahead?.isComplete ? ahead.rows : this.#stored(span, ahead?.rows ?? [])
+    let rows: Iterable<Row> = ahead?.isComplete ? ahead.rows : this.#stored(span, ahead?.rows ?? [], priority)
     for (let layer: Layer | undefined = since; layer; layer = layer.next)
       if (layer.rows.hasAny(span)) rows = merge(rows, layer.rows.range(span), span.reverse === true)
     return rows
   }
 
-  *#stored(span: Span, first: Row[]): Generator<Row> {
+  *#stored(span: Span, first: Row[], priority?: Priority): Generator<Row> {
     yield* first
     const [last] = first.at(-1) ?? []
     const rest = last === undefined ? span : span.reverse ? { ...span, to: last } : { ...span, from: `${last}\0` }
     try {
-      if (rest.from < rest.to) yield* this.database.range(rest)
+      if (rest.from < rest.to) yield* this.database.range(rest, priority)
     } catch (error) {
       throw this.failed(error)
     }

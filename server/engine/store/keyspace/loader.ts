@@ -103,7 +103,7 @@ export class Loader {
   /** Runs `use` when the rows of the extent can be read without waiting. Later rows are read from the disk. */
   span<T>(extent: Extent, priority: Priority, use: (rows: LoadedSpan) => T): Later<T> {
     const keyspace = this.#keyspace
-    const direct = () => use(() => keyspace.range(extent))
+    const direct = () => use(() => keyspace.range(extent, priority))
     if (isResident(extent.from) || extent.from >= extent.to) return direct()
     return this.whenOpen(() => {
       this.#admit(priority)
@@ -111,7 +111,7 @@ export class Loader {
       const loading = keyspace.database.readAhead(extent, priority)?.catch(() => undefined)
       if (!loading) return direct()
       return this.#after(loading, priority, ahead =>
-        this.whenOpen(() => use(() => keyspace.range(extent, ahead, since)), priority),
+        this.whenOpen(() => use(() => keyspace.range(extent, priority, ahead, since)), priority),
       )
     }, priority)
   }

@@ -14,8 +14,7 @@ const KIB = 1024
 const LARGE_BYTES = 4 * KIB * KIB
 
 /** Without reading ahead, each block of 4 KB would be a read of its own. Only requests fill the cache. */
-const RANGE_OPTIONS: Record<Priority | 'direct', RangeOptions> = {
-  direct: { fillCache: true },
+const RANGE_OPTIONS: Record<Priority, RangeOptions> = {
   writes: { fillCache: true, readaheadSize: 32 * KIB },
   requests: { fillCache: true, readaheadSize: 32 * KIB },
   scans: { fillCache: false, readaheadSize: 256 * KIB },
@@ -47,12 +46,16 @@ export class Ranges {
     this.slowSpans.countDeletes(changes)
   }
 
-  /** Reads on the calling thread. */
-  *read({ rocks }: Handle, span: Span): Generator<Row> {
+  /**
+   * Reads on the calling thread. A background task reads most blocks once, and may then replace their files. In the
+   * cache, those blocks would displace others and fragment the allocator's memory.
+   */
+  *read({ rocks }: Handle, span: Span, priority?: Priority): Generator<Row> {
+    const options = { fillCache: priority !== 'background' }
     const cost: Cost = { ms: 0, wastedMs: 0 }
     let [isComplete, hasFailed] = [false, false]
     try {
-      yield* timedRange(rangeOf, rocks, this.gaps.partsOf(span), RANGE_OPTIONS.direct, cost)
+      yield* timedRange(rangeOf, rocks, this.gaps.partsOf(span), options, cost)
       isComplete = true
     } catch (error) {
       hasFailed = true

@@ -135,11 +135,11 @@ class RocksPartition implements Database, BufferOwner, Writable {
     }
   }
 
-  *range(span: Span): Generator<Row> {
+  *range(span: Span, priority?: Priority): Generator<Row> {
     const handle = this.#files.readable()
     if (!handle) return
     try {
-      yield* this.#ranges.read(handle, span)
+      yield* this.#ranges.read(handle, span, priority)
     } catch (error) {
       throw this.#readError(error)
     }
