@@ -48,7 +48,7 @@ export class Ranges {
 
   /**
    * Reads on the calling thread. A background task reads most blocks once, and may then replace their files. In the
-   * cache, those blocks would displace others and fragment the allocator's memory.
+   * cache, those blocks would only take memory and displace others.
    */
   *read({ rocks }: Handle, span: Span, priority?: Priority): Generator<Row> {
     const options = { fillCache: priority !== 'background' }
