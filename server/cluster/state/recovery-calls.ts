@@ -44,7 +44,10 @@ export type NewLog = { name: string; base: Position; repair?: Repair }
 export interface ReplicaRecovery {
   /** With `holds`, a replica without a log stays out of elections for some minutes, so that its position is final. */
   inspect(partition: string, holds: boolean): Promise<ReplicaFacts>
-  /** Creates a log and fills it from the replica's store. Returns false if it must be called again. */
+  /**
+   * Creates a log and fills it from the replica's store. Returns false if it must be called again. It fails if the
+   * partition has been removed meanwhile.
+   */
   renew(partition: string, log: NewLog): Promise<boolean>
   /** See `Salvager` for this method and the next. */
   recentWrites(partition: string): Promise<RecentWrites>

@@ -177,7 +177,7 @@ export class PartitionHost {
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
-    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores)
+    this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores, metadata)
     this.#detached = detached && new DetachedHost({ ...deps, ...detached, stores, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined

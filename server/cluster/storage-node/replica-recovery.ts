@@ -1,6 +1,8 @@
 /** Answers the calls of `tavola recover` about this process's replicas. */
 
-import type { LogStore } from '../../ports/log/log.ts'
+import type { LogStore, Position } from '../../ports/log/log.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { partitionKey } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { HostedPartition } from './hosted-partition.ts'
 import type { PartitionStores } from './partition-stores.ts'
@@ -9,6 +11,7 @@ export function replicaRecovery(
   find: (partition: string) => HostedPartition | undefined,
   logs: LogStore,
   stores: PartitionStores,
+  metadata: Pick<Metadata, 'get'>,
 ): ReplicaRecovery {
   const openReplica = (partition: string) => {
     const { replica, isStopped } = find(partition) ?? {}
@@ -18,6 +21,17 @@ export function replicaRecovery(
     const replica = openReplica(partition)
     if (!replica) throw new Error(`the replica of ${partition} is not open`)
     return replica.salvager
+  }
+  const exists = async (partition: string) => (await metadata.get(partitionKey(partition))) !== undefined
+  /** The removal of a partition drops only the logs that are open by then, so a later one would stay forever. */
+  const openNewLog = async (partition: string, name: string, base: Position) => {
+    if (await exists(partition)) {
+      const log = await logs.open(name, base, true)
+      if (await exists(partition)) return log
+      // A missing record alone deletes no entries (INV-H2).
+      if (log.end() === base) await logs.drop(name)
+    }
+    throw new Error(`the partition ${partition} has been removed`)
   }
   return {
     async inspect(partition, holds) {
@@ -41,7 +55,7 @@ export function replicaRecovery(
       const salvager = replica || base > 0 || repair ? salvagerOf(partition) : undefined
       // The entries up to `base` will be in no log.
       if (replica && replica.checkpoints.durable < base) await replica.checkpoint()
-      const log = await logs.open(name, base, true)
+      const log = await openNewLog(partition, name, base)
       return salvager?.refill(log, repair) ?? true
     },
 
