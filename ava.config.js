@@ -6,6 +6,7 @@ export default {
   // scripts/choices/suites.ts assigns the folders to `npm test` and to the suites.
   files: ['test/**/*.test.ts'],
   // The run fails if no test ends for this long. Single tests take minutes on a busy machine.
+  // A longer `t.timeout` can turn this off for all files of a run, so a suite with one needs a higher `--timeout`.
   timeout: '5m',
   // Many tests wait for timers or other processes, so one more file than there are cores keeps them busy.
   concurrency: availableParallelism() + 1,

@@ -52,11 +52,11 @@ export const MAIN_SUITES: Choices = {
 const PARTS: Choices = {
   local: [ava(LOCAL), 'Part of npm test: all but types and lint.'],
   nodes: [
-    fetching('cluster s3', ava(`--concurrency=4 ${NODES}`)),
+    fetching('cluster s3', ava(`--timeout=11m --concurrency=4 ${NODES}`)),
     'Part of cluster: failover, adapters, regions and released data.',
   ],
   disks: [
-    fetching('disks', `unshare --map-root-user --mount ${ava(folders('disks'))}`),
+    fetching('disks', `unshare --map-root-user --mount ${ava(`--timeout=10m ${folders('disks')}`)}`),
     'Part of cluster: full and failing disks, in a private mount namespace.',
   ],
   setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],

@@ -27,7 +27,7 @@ const WORKLOADS = {
 for (const [workload, { strides, files }] of Object.entries(WORKLOADS))
   for (const [i, [title, [kind, ...error]]] of Object.entries(FAULTS).entries())
     test.serial(`${workload}: no acknowledged write is lost when ${title}`, async t => {
-      t.timeout(1_800_000)
+      if (process.env.TAVOLA_TEST_EVERY_CALL) t.timeout(1_800_000)
       const folder = await tempFolder(t)
       const sources = join(import.meta.dirname, 'io-errors')
       const library = join(folder, 'inject.so')
