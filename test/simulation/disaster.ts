@@ -68,8 +68,7 @@ export function strike(
       .catch(error => trace.note(`recover fails: ${error.message}`))
       .finally(end)
   }
-  if (crashes) time.after(Math.max(0, at - STALL_MS), () => stall(world))
-  time.after(at, () => {
+  const destroy = () => {
     trace.note(`disaster: ${loses.join(' and ')}`)
     // A log that no file belongs to yet would simply be created again.
     const isMade = (name: string) => metadata.list(CREATED_STORES + name).some(({ value }) => value === STORE_MADE)
@@ -89,23 +88,30 @@ export function strike(
       time.after(outageMs, () => metadata.replace())
     }
     time.after(outageMs + noticedMs, run)
-  })
+  }
+  let stalled = Promise.resolve()
+  if (crashes) time.after(Math.max(0, at - STALL_MS), () => (stalled = stall(world)))
+  time.after(at, () => void stalled.then(destroy))
   return promise
 }
 
-/** Keeps every other partition of the table from committing its files, so that the crash takes its last writes. */
-function stall(world: World): void {
-  // A file without any entry would count as lost.
-  world.settle('all')
+/**
+ * Keeps every other partition of the table from committing its files, so that the crash takes its last writes. It
+ * resolves when the earlier writes are committed, because only a backup can replace a partition without any entry.
+ */
+async function stall(world: World): Promise<void> {
+  const replicas = [...world.nodes.values()].flatMap(({ host }) => host.replicas())
+  const commits = replicas.filter(({ closed }) => !closed).map(replica => storeOf(replica).commit())
   const { partitions } = JSON.parse(world.metadata.list(TABLES)[0]!.value) as TableRecord
   const stalled = partitions.flatMap(({ id }, i) => (i % 2 === 0 ? id : []))
-  for (const replica of [...world.nodes.values()].flatMap(({ host }) => host.replicas())) {
+  for (const replica of replicas) {
     if (!stalled.includes(replica.partition)) continue
     const store = storeOf(replica)
     Object.defineProperties(store.keyspace, { isFull: { value: false }, isOverfull: { value: false } })
     Object.assign(store, { async commit() {} })
     Object.assign(replica, { async checkpoint() {} })
   }
+  await Promise.all(commits)
 }
 
 function crash(world: World, history: History): void {
