@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { Distance } from '../../server/base/network-timeouts.ts'
 import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { ADDED_TAG, SET_SIZE, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
-import { REMOVER } from '../../server/ports/log/jetstream/sets/removal.ts'
+import { REMOVER } from '../../server/ports/log/jetstream/sets/membership.ts'
 import { Server } from './process.ts'
 import { type Zone, zoneAt } from './zone.ts'
 
@@ -38,7 +38,7 @@ type StreamDetail = { name: string; state: { last_seq: number; num_subjects: num
 const MAX_PAYLOAD = 16
 export const STORE_MB = 100 * 1024
 
-const REMOVER_ACCOUNT = `accounts { $SYS { users: [{ user: ${REMOVER}, permissions: { publish: "$JS.API.SERVER.REMOVE", subscribe: "${REMOVER}.>" } }] } }`
+const REMOVER_ACCOUNT = `accounts { $SYS { users: [{ user: ${REMOVER}, permissions: { publish: ["$JS.API.SERVER.REMOVE", "$JS.API.META.LEADER.STEPDOWN"], subscribe: "${REMOVER}.>" } }] } }`
 
 export class NatsCluster {
   readonly servers: Server[] = []

@@ -23,9 +23,10 @@ server_name: $POD_NAME
 server_tags: [$ZONE_TAG]
 {{- else }}
 server_tags: [$ZONE_TAG, "tavola:added", "tavola:set-{{ $set }}"]
-# Only the system account may remove a server. This user can do nothing else, and other clients need no name.
+# Only the system account may move the metadata leader and remove a server.
+# This user can do nothing else, and other clients need no name.
 accounts {
-  $SYS { users: [{ user: tavola-remover, permissions: { publish: "$JS.API.SERVER.REMOVE", subscribe: "tavola-remover.>" } }] }
+  $SYS { users: [{ user: tavola-remover, permissions: { publish: ["$JS.API.SERVER.REMOVE", "$JS.API.META.LEADER.STEPDOWN"], subscribe: "tavola-remover.>" } }] }
 }
 {{- end }}
 listen: 0.0.0.0:4222

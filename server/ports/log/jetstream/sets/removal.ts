@@ -5,31 +5,22 @@
  * The removal takes the role of the placer by reporting with the lowest ID. It stores nothing, so the storage processes
  * use the servers again if it is interrupted. A server is removed only when every stream answers and none names it.
  */
-import { connect } from '@nats-io/transport-node'
 import { type Clock, sleep } from '../../../../base/clock.ts'
 import { FatalError } from '../../../../base/fatal-error.ts'
-import { natsTlsOption } from '../../../../base/nats-tls.ts'
 import { Periodic } from '../../../../base/periodic.ts'
-import { retry } from '../../../../base/retry.ts'
 import type { ListedStream, ListedStreams } from '../../../nats/stream-list.ts'
 import { JetStream, type NatsOptions } from '../connection.ts'
 import { FIRST_SET, tagsOfSet } from './layout.ts'
+import { connectAsRemover, removeMember } from './membership.ts'
 import { type Report, ROUND_MS, sendReport } from './reports.ts'
 import { type NatsServers, type PlacerOptions, survey } from './stream-placer.ts'
 
 export type RemovalOptions = NatsOptions & PlacerOptions & { clock: Clock; roundMs?: number; say(line: string): void }
 
-/** Added servers have this user in their system account. It may only remove servers, and read the answers. */
-export const REMOVER = 'tavola-remover'
-const REQUEST_MS = 3000
-/** The removal of NATS's own leader causes an election. */
-const RETRY_LIMIT_MS = 30_000
 /** The removal gives up after this many rounds in a row with an error. */
 const MAX_FAILURES = 12
 /** The storage processes have adopted a layout after this many rounds. */
 const SETTLING_ROUNDS = 2
-/** JetStream's error code for a server that is not a member. */
-const NOT_A_MEMBER = 10_044
 
 /** Returns the servers that were members. Errors: FatalError; LogUnavailable. */
 export async function removeServers(names: string[], options: RemovalOptions): Promise<string[]> {
@@ -44,7 +35,7 @@ export async function removeServers(names: string[], options: RemovalOptions): P
     const removed: string[] = []
     for (const name of names) {
       await drain(nats, names, report, name === names[0] ? SETTLING_ROUNDS : 0, options)
-      if (await removeMember(name, options)) removed.push(name)
+      if (await removeMember(name, names, options)) removed.push(name)
     }
     return removed
   } finally {
@@ -105,38 +96,4 @@ function checkMovable(held: ListedStream[], { streams }: ListedStreams, tooLarge
   // A stream that is being moved counts on both sides.
   if (stuck && !streams.some(({ isMoving }) => isMoving))
     throw new FatalError(`The other servers have no room for the stream ${stuck.stream}.`)
-}
-
-/** Returns false if the server is not a member. Errors: FatalError. */
-function removeMember(peer: string, options: RemovalOptions): Promise<boolean> {
-  const attempt = async () => {
-    const nats = await connectAsRemover(options)
-    try {
-      const reply = await nats.request('$JS.API.SERVER.REMOVE', JSON.stringify({ peer }), { timeout: REQUEST_MS })
-      const { error } = reply.json<{ error?: { err_code: number; description: string } }>()
-      if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description)
-      return !error
-    } finally {
-      await nats.close()
-    }
-  }
-  return retry(options.clock, { pauseMs: 500, limitMs: RETRY_LIMIT_MS }, attempt).catch((error: Error) => {
-    throw new FatalError(`NATS has not removed ${peer}: ${error.message}. Leave it running, and try again.`)
-  })
-}
-
-/** A server without users accepts any name, but not for its system account. Errors: FatalError. */
-async function connectAsRemover({ servers, tls }: NatsOptions) {
-  const settings = { ...natsTlsOption(servers, tls), timeout: REQUEST_MS, reconnect: false, inboxPrefix: REMOVER }
-  let reason = 'only added servers have it'
-  for (const url of servers.toReversed()) {
-    try {
-      const nats = await connect({ ...settings, servers: [url], user: REMOVER, pass: '' })
-      if (nats.info?.auth_required) return nats
-      await nats.close()
-    } catch (error) {
-      reason = `${url}: ${(error as Error).message}`
-    }
-  }
-  throw new FatalError(`No server of --nats accepts the user ${REMOVER} (${reason}).`)
 }
