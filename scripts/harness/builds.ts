@@ -12,6 +12,9 @@ export const RELEASED = '58eddbf'
 export const VERSION_0_3 = 'edcc1d84'
 export const VERSION_0_4 = '6341913f'
 
+/** CI upgrades a cluster, the chart and a data folder from this release. */
+export const LAST_RELEASE = { version: '0.5.0', commit: 'dc4cf60c' }
+
 /** A build has the path of its `bin/tavola.js`. */
 export type Build = { main: string; remove(): Promise<void> }
 
