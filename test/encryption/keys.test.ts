@@ -92,3 +92,10 @@ test('keys from a file are checked again only when the file has changed', async 
   await clock.advance(2000)
   t.regex(encryption.records.get('id')!.inaccessible!.reason, /wrong key/)
 })
+
+test('a data key does not keep the buffer alive in which it arrived', t => {
+  const secret = Buffer.alloc(1000, 7).subarray(0, 32)
+  const kept = new DataKey(secret).export()
+  t.deepEqual(kept, secret)
+  t.is(kept.buffer.byteLength, 32)
+})

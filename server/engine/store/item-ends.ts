@@ -1,4 +1,5 @@
 /** Knows the lowest and the highest key of a partition's items. They are read again only after one of them is deleted. */
+import { ownCopy } from '../../base/own-copy.ts'
 import type { Later } from './engines/engine.ts'
 import type { StoreParts } from './store-parts.ts'
 
@@ -27,7 +28,7 @@ export class ItemEnds {
     const reading = this.#withEnd(false, first =>
       this.#withEnd(true, last => {
         const [low, high] = [first(), last()]
-        this.#ends = low && high && { first: copyOf(low), last: copyOf(high) }
+        this.#ends = low && high && { first: ownCopy(low), last: ownCopy(high) }
         this.#isCurrent = true
       }),
     )
@@ -48,9 +49,9 @@ export class ItemEnds {
   added(key: Uint8Array): void {
     if (!this.#isCurrent) return
     const ends = this.#ends
-    if (!ends) this.#ends = { first: copyOf(key), last: copyOf(key) }
-    else if (ends.first.compare(key) > 0) this.#ends = { ...ends, first: copyOf(key) }
-    else if (ends.last.compare(key) < 0) this.#ends = { ...ends, last: copyOf(key) }
+    if (!ends) this.#ends = { first: ownCopy(key), last: ownCopy(key) }
+    else if (ends.first.compare(key) > 0) this.#ends = { ...ends, first: ownCopy(key) }
+    else if (ends.last.compare(key) < 0) this.#ends = { ...ends, last: ownCopy(key) }
   }
 
   deleted(key: Uint8Array): void {
@@ -61,9 +62,4 @@ export class ItemEnds {
   forget(): void {
     this.#isCurrent = false
   }
-}
-
-/** A key is kept for long. In Node's pool of buffers, it would keep 64 KB alive for each partition. */
-function copyOf(key: Uint8Array): Buffer {
-  return Buffer.from(new Uint8Array(key).buffer)
 }

@@ -94,9 +94,20 @@ test('the buffer reports when it is full', t => {
   const heard = new ReceivedEntries()
   let position = 0
   while (!heard.isFull) heard.add(entry(++position, 16 * 1024))
-  t.is(position, 65)
+  t.is(position, 64)
   heard.forget(position - 1)
   t.false(heard.isFull)
   heard.clear()
   t.deepEqual(positions(heard, position - 1), [])
+})
+
+test('a small entry keeps only its own notice alive', t => {
+  const message = encodeNotice({ first: 1, entries: [entry(1, 250)] })
+  t.is(decodeNotice(message).entries[0]!.bytes!.buffer.byteLength, message.length)
+})
+
+test('the limit of the buffer counts the objects of tiny entries', t => {
+  const heard = new ReceivedEntries()
+  for (let position = 1; position <= 5000; position++) heard.add(entry(position, 1))
+  t.true(heard.isFull)
 })

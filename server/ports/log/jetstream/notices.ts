@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 import { atEndOfTurn } from '../../../base/end-of-turn.ts'
+import { ownCopy } from '../../../base/own-copy.ts'
 import type { Position } from '../log.ts'
 
 /** `bytes` is undefined if the entry must be read from the stream. Only entries of a shared stream have a sequence. */
@@ -48,7 +49,7 @@ export function encodeNotice({ first, stream, entries: noticed }: Notice): Uint8
 
 export function decodeNotice(data: Uint8Array): Notice {
   // The copy avoids retaining the client's whole receive buffer.
-  const message = Buffer.from(data)
+  const message = ownCopy(data)
   const start = message.readDoubleLE()
   if (start > 0) {
     const bytes = message.length > NUMBER_BYTES ? message.subarray(NUMBER_BYTES) : undefined

@@ -1,8 +1,10 @@
 import type { LoggedEntry, Position } from '../log.ts'
 import type { NoticedEntry } from './notices.ts'
 
-/** At most this many bytes of received entries are buffered. */
+/** The buffered entries may take this much memory. */
 const KEPT_BYTES = 1024 * 1024
+/** The objects of an entry and of its notice take about this much, which is more than a small entry itself. */
+const OBJECT_BYTES = 256
 
 /** A buffer of consecutive entries that arrived in notices and have not been read. */
 export class ReceivedEntries {
@@ -19,7 +21,7 @@ export class ReceivedEntries {
   }
 
   get isFull(): boolean {
-    return this.#bytes > KEPT_BYTES
+    return this.#bytes + OBJECT_BYTES * this.#entries.length > KEPT_BYTES
   }
 
   /** Returns about `maxBytes` of entries after `after`, or none if the next entry is not buffered. */
