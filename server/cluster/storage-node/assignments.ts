@@ -9,7 +9,7 @@ import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../state/share
 import type { HostedDeps } from './deps.ts'
 import { RETRY_MS } from './election.ts'
 import { HostedPartition } from './hosted-partition.ts'
-import { removePartition } from './orphan-cleanup.ts'
+import { releaseLogs, removePartition } from './orphan-cleanup.ts'
 
 /** The number of record changes that are handled in one turn of the event loop. */
 const PER_TURN = 8
@@ -94,6 +94,7 @@ export class Assignments implements Iterable<HostedPartition> {
     this.#setOwned(id, false)
     this.#adoptedAt.delete(id)
     await hosted?.release()
+    await releaseLogs(this.#deps.logs, id)
     this.#hosted.delete(id)
     return true
   }
@@ -178,14 +179,13 @@ export class Assignments implements Iterable<HostedPartition> {
     this.#busy.add(id)
     await this.#hosted.get(id)!.drop(isGone)
     this.#hosted.delete(id)
-    await this.#retry(() => this.#recheck(id, isGone))
+    await this.#retry(() => this.#recheck(id))
   }
 
-  async #recheck(id: string, isGone: boolean): Promise<void> {
+  async #recheck(id: string): Promise<void> {
     this.#missed.delete(id)
     const entry = await this.#deps.metadata.get(partitionKey(id))
-    if (this.#missed.has(id)) return this.#recheck(id, isGone)
-    if (!entry && !isGone) await this.#deps.logs.drop(id)
+    if (this.#missed.has(id)) return this.#recheck(id)
     this.#busy.delete(id)
     if (entry) this.changed([{ key: entry.key, entry }])
   }

@@ -411,6 +411,7 @@ export class HostedPartition {
   }
 
   async #open(): Promise<void> {
+    await this.log.releaseReplaced()
     const room = this.#deps.idleStores.makeRoom()
     if (room) await room
     const replica = await openReplica(this.#record, this.#deps, this.#leaving.signal).catch(error => {

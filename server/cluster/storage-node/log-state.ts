@@ -11,12 +11,14 @@ const FIND_LOG_MS_PER_PARTITION = 100
 /** An interrupted recovery keeps a replica out of elections for this long. */
 const HOLD_MS = 300_000
 
-type LogStateDeps = Pick<HostedDeps, 'clock' | 'partitionCount' | 'hasCrashed'>
+type LogStateDeps = Pick<HostedDeps, 'clock' | 'logs' | 'partitionCount' | 'hasCrashed'>
 
 export class LogState {
   readonly #deps: LogStateDeps
   /** The record with which the store is opened. */
   #record: PartitionRecord
+  /** The logs that a recovery has replaced, and that may still be open. */
+  readonly #replaced: string[] = []
   /** The monotonic time until which recovery holds the replica. */
   #heldUntil: number | undefined
   /** The log ended here when the replica refused to continue it. */
@@ -46,9 +48,15 @@ export class LogState {
   }
 
   reset(record: PartitionRecord): void {
+    if (this.name !== logOf(record)) this.#replaced.push(this.name)
     this.#record = record
     this.#heldUntil = undefined
     this.#refusedEnd = undefined
+  }
+
+  /** Closes the replaced logs. The replica that used them must be closed. */
+  async releaseReplaced(): Promise<void> {
+    for (const name of this.#replaced.splice(0)) await this.#deps.logs.release?.(name)
   }
 
   opened(replica: Replica): void {

@@ -12,7 +12,7 @@ import { FORMAT } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import { Store } from '../../engine/store/store.ts'
 import { CREATED_STORES, STORE_POSITIONS } from '../../ports/metadata/keys.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
+import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import { madeKey, replacedAt, STORE_BEGUN, STORE_MADE } from '../state/records.ts'
 
 /** The suffix of a copy that is being received. */
@@ -303,8 +303,12 @@ export class PartitionStores {
 
   /** Whether the store exists although the metadata has no mark for it. */
   async isForgotten(partition: string): Promise<boolean> {
-    if (this.#folder === undefined || (await this.isAbsent(partition))) return false
-    return (await this.#markOf(partition)) === undefined
+    return !(await this.isAbsent(partition)) && (await this.lacksMark(partition))
+  }
+
+  /** Whether the metadata does not know that this node has had the partition. In-memory partitions need no mark. */
+  async lacksMark(partition: string): Promise<boolean> {
+    return this.#folder !== undefined && (await this.#markOf(partition)) === undefined
   }
 
   /** Returns the partitions that have a mark for this node. */
@@ -346,11 +350,11 @@ export class PartitionStores {
     await this.#metadata.commit({ guards: [], puts: [{ key: madeKey(partition, this.#node), value }] })
   }
 
-  /** Deletes the partition's closed stores and their marks. */
-  async unmark(partition: string): Promise<void> {
+  /** Deletes the partition's closed stores and their marks. If a guard fails, it keeps the marks and returns false. */
+  async unmark(partition: string, guards: VersionGuard[] = []): Promise<boolean> {
     await this.#remove(partition)
-    await this.#metadata.commit({
-      guards: [],
+    return this.#metadata.commit({
+      guards,
       deletes: [madeKey(partition), madeKey(partition, this.#node), STORE_POSITIONS + partition],
     })
   }

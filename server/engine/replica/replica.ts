@@ -436,9 +436,8 @@ export class Replica {
     await this.#closing
   }
 
-  /** Closes the store before its deletion. With `log`, it also deletes the log. */
-  async drop(log: boolean): Promise<void> {
+  /** Closes the store before its deletion. */
+  async drop(): Promise<void> {
     await this.#close('the partition is gone', () => this.#store.abandon())
-    if (log) await this.#deps.logs.drop(this.partition)
   }
 }

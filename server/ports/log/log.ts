@@ -76,6 +76,11 @@ export interface LogStore {
    * A cluster's log that should exist is created only with `isRenewal`. Errors: LogLost; LogUnavailable.
    */
   open(partition: string, base: Position, isRenewal?: boolean): Promise<PartitionLog>
+  /**
+   * Closes a log in this process, which then neither follows nor counts it. Its entries stay, `partitions` still lists
+   * it, and it can be opened again. Only the adapters of shared logs have this method.
+   */
+  release?(partition: string): Promise<void>
   /** Forgets a partition and all its entries. */
   drop(partition: string): Promise<void>
   /** Returns the partitions that existed when the store was opened, and those opened since. */

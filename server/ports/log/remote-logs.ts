@@ -40,11 +40,19 @@ export class RemoteLogs<L extends RemoteLog> {
     return log
   }
 
-  protected async forget(partition: string): Promise<void> {
+  release(partition: string): Promise<void> {
+    return this.#close(partition, 'the replica has left this process')
+  }
+
+  protected forget(partition: string): Promise<void> {
+    this.#partitions.delete(partition)
+    return this.#close(partition, 'the partition was dropped')
+  }
+
+  async #close(partition: string, reason: string): Promise<void> {
     const log = this.logs.get(partition)
     this.logs.delete(partition)
-    this.#partitions.delete(partition)
-    await log?.close('the partition was dropped')
+    await log?.close(reason)
   }
 
   protected async closeLogs(): Promise<void> {

@@ -245,6 +245,26 @@ export function logContract(
     await dropped
   })
 
+  shared('a released log is neither followed nor counted, and keeps its entries', async (t, { store, other }) => {
+    const partition = randomUUID()
+    const log = await store.open(partition, 0)
+    await fill(log, 3, 100)
+    const former = await other()
+    const followed = await former.open(partition, 0)
+    await readAll(followed)
+    t.is(former.size(), 300)
+    const waiting = t.throwsAsync(followed.wait(3), { instanceOf: LogUnavailable })
+    await former.release?.(partition)
+    t.is(former.size(), 0)
+    await waiting
+    t.true(former.partitions().includes(partition))
+    await fill(log, 1)
+    const reopened = await former.open(partition, 0)
+    await reopened.wait(3)
+    t.is((await readAll(reopened)).length, 4)
+    t.is(followed.end(), 3)
+  })
+
   shared('another process follows what is appended and trimmed here', async (t, { store, other }) => {
     const partition = randomUUID()
     const log = await store.open(partition, 0)

@@ -129,6 +129,11 @@ export class SimLogs implements LogStore {
     return made
   }
 
+  async release(partition: string): Promise<void> {
+    this.#views.get(partition)?.finish('the replica has left this process')
+    if (this.#views.delete(partition) && !this.#before.includes(partition)) this.#before.push(partition)
+  }
+
   async drop(partition: string): Promise<void> {
     this.#views.get(partition)?.finish('the partition was dropped')
     this.#views.delete(partition)
