@@ -13,6 +13,8 @@ const HEADER_BYTES = 12
 const BUCKET_SLOTS = 4
 /** The table has one slot for this many bytes of the ring. */
 const BYTES_PER_SLOT = 256
+/** A slot has a hash and a position. */
+const SLOT_BYTES = 12
 
 /** Each character of a name stands for one byte. Owners are unsigned 32-bit numbers. */
 export class ByteCache {
@@ -29,6 +31,19 @@ export class ByteCache {
     this.#segmentBytes = segmentBytes
     this.#segmentCount = bytes / segmentBytes
     this.#end = bytes + segmentBytes
+  }
+
+  /** The memory that the cache has taken. It never shrinks. */
+  get bytes(): number {
+    return this.#segments.reduce(
+      (sum, { length }) => sum + length,
+      this.#hashes.byteLength + this.#positions.byteLength,
+    )
+  }
+
+  /** The memory of the full cache, with its table. */
+  get budget(): number {
+    return this.#segmentCount * this.#segmentBytes * (1 + SLOT_BYTES / BYTES_PER_SLOT)
   }
 
   /** Returns a view of the value, which may be changed in place. The next `add` may overwrite it. */

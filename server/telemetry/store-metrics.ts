@@ -1,5 +1,6 @@
 /** The metrics of the storage engine: its memory, its open databases and threads, and its write stalls. */
 import type { Engine, EngineUsage } from '../engine/store/engines/engine.ts'
+import { textCache } from '../engine/store/text-cache.ts'
 import type { Definition, Reading } from './definition.ts'
 
 export function storeMetrics(engine: Pick<Engine, 'usage'> | undefined): Definition[] {
@@ -7,7 +8,7 @@ export function storeMetrics(engine: Pick<Engine, 'usage'> | undefined): Definit
   let latest: EngineUsage | undefined
   const usage = () => {
     if (!latest) queueMicrotask(() => (latest = undefined))
-    return (latest ??= engine?.usage?.())
+    return (latest ??= withTextCache(engine?.usage?.()))
   }
   const reading = (read: (usage: EngineUsage) => Reading<number>[]) => () => [usage()].flatMap(u => (u ? read(u) : []))
   const single = (kind: 'gauge' | 'counter', name: string, help: string, field: NumberField): Definition => ({
@@ -21,7 +22,7 @@ export function storeMetrics(engine: Pick<Engine, 'usage'> | undefined): Definit
   return [
     labelled(
       'tavola_store_memory_bytes',
-      'Memory of the store: block_cache, write_buffers, uncommitted changes, and file_indexes with their filters.',
+      'Memory of the store: block_cache, text_cache, write_buffers, uncommitted changes, and file_indexes with their filters.',
       'part',
       'memory',
     ),
@@ -42,6 +43,14 @@ export function storeMetrics(engine: Pick<Engine, 'usage'> | undefined): Definit
       'backgroundErrors',
     ),
   ]
+}
+
+/** The text cache lies above the engine, which does not know of it. */
+function withTextCache(usage: EngineUsage | undefined): EngineUsage | undefined {
+  if (!usage) return undefined
+  const memory = { ...usage.memory, text_cache: textCache.bytes }
+  const budgets = { ...usage.budgets, text_cache: textCache.budget }
+  return { ...usage, memory, budgets }
 }
 
 type NumberField = Exclude<keyof EngineUsage, 'memory' | 'budgets' | 'open'>

@@ -43,3 +43,12 @@ test('names with the same hash are told apart', t => {
   t.truthy(cache.get(1, name))
   t.is(cache.get(1, seen.get(hashOf(1, name))!), undefined)
 })
+
+test('the reported memory grows by segments, up to the budget', t => {
+  const cache = new ByteCache(BYTES, SEGMENT_BYTES)
+  t.is(cache.bytes, 0)
+  cache.add(0, 'first', 400)
+  t.is(cache.bytes, cache.budget - BYTES + SEGMENT_BYTES)
+  for (let i = 0; i < 20; i++) cache.add(0, `${i}`, 400)
+  t.is(cache.bytes, cache.budget)
+})
