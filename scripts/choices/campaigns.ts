@@ -31,7 +31,11 @@ export const CAMPAIGNS: Choices = {
   upgrade: [onCluster('upgrade.ts'), 'Rolling upgrades and rollbacks fail no request.'],
   trouble: [
     `sh scripts/fetch kubectl kubelet s3 && ${run('trouble.ts')}`,
-    'Two teams work through two hours of upgrades, drains and failures on real kubelets.',
+    'Two teams work through an upgrade, a drain and failures on real kubelets.',
+  ],
+  leaks: [
+    `sh scripts/fetch cluster disks && ${run('leaks.ts')}`,
+    'Requests, moves, tables, backups and rotations leave nothing behind.',
   ],
   kcl: [run('kcl.ts'), 'The Kinesis Client Library gets every change once and in order.'],
   growth: [run('growth.ts'), 'A table grows and shrinks under load.'],

@@ -1,14 +1,14 @@
 /**
- * `npm run campaign -- trouble [--minutes 120] [--only drain-1,pool] [--seed 1]` lets two teams work on real kubelets
- * while the installation is upgraded, drained and damaged. It needs root. `--only` runs the upgrade and then these
- * steps once.
+ * `npm run campaign -- trouble [--only drain-1,pool] [--minutes 120] [--seed 1]` lets two teams work on real kubelets
+ * while the installation is upgraded, drained and damaged. It needs root. Each kind of step is taken once. `--only` runs
+ * the upgrade and then these steps. Without it, `--minutes` repeats the routine steps until that time.
  */
 import { parseArgs } from 'node:util'
 import { runTrouble } from './trouble/campaign.ts'
 
 const { values } = parseArgs({
   options: {
-    minutes: { type: 'string', default: '120' },
+    minutes: { type: 'string', default: '0' },
     only: { type: 'string' },
     seed: { type: 'string', default: String(Date.now() % 100_000) },
   },

@@ -5,7 +5,7 @@ import { type Api, ApiError, CutOff } from '../crash/api.ts'
 import type { Tally } from './tally.ts'
 
 /** The SDK has no timeouts by default. */
-export const TIMEOUTS = { requestTimeout: 20_000, connectionTimeout: 3000 }
+const TIMEOUTS = { requestTimeout: 20_000, connectionTimeout: 3000 }
 
 export type Client = {
   /** The server's name. */

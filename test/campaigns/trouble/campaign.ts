@@ -1,19 +1,15 @@
-/**
- * Installs version 0.4 with the chart's defaults, and takes it through one step after another under load. The steps that
- * restart pods come first. The others are repeated for the rest of the time, so that a leak can show in the same processes.
- */
+/** Installs the last release with the chart's defaults, and takes it through one step after another under load. */
 
-import { VERSION_0_4 } from '../../../scripts/harness/builds.ts'
+import { LAST_RELEASE } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL } from '../../chart/installation.ts'
+import { RETRYING } from '../../helpers/clients.ts'
 import { CHECKOUT } from '../../helpers/manual.ts'
 import { Application } from '../../kubelet/application.ts'
 import { startBuckets } from '../../kubelet/bucket.ts'
 import { RESERVED_NODE } from '../../kubelet/cluster.ts'
 import { Installation } from '../../kubelet/installation.ts'
 import { imageOf, Terminal } from '../../kubelet/terminal.ts'
-import { judgeLevels, MIN_SAMPLES, type Sample } from './leaks.ts'
-import { measureLevels } from './levels.ts'
-import { DISRUPTIONS, ROUTINE, type Scene, type Step, UPGRADE } from './steps.ts'
+import { eachKindOnce, ROUTINE, type Scene, STEPS, type Step, UPGRADE } from './steps.ts'
 import { Team } from './team.ts'
 import { SPLIT_BYTES } from './workload-protocol.ts'
 
@@ -22,13 +18,14 @@ export type Trouble = { minutes: number; only: string[] | undefined; seed: numbe
 const IMAGE = imageOf('README.md')
 const [REPOSITORY] = IMAGE.split(':')
 const TEAMS = ['red', 'blue']
-const STEPS = { ...DISRUPTIONS, ...ROUTINE }
+/** The clients make ten attempts, but a planned step must need no more than the SDK's own default. */
+const PLANNED_ATTEMPTS = RETRYING.maxAttempts
 
 /** Returns the checks that failed. Errors: a step could not be taken, or data was wrong. */
 export async function runTrouble({ minutes, only, seed, report }: Trouble): Promise<string[]> {
   const unknown = only?.find(name => !STEPS[name])
   if (unknown) throw new Error(`There is no step ${unknown}, but ${Object.keys(STEPS).join(', ')}.`)
-  const released = { commit: VERSION_0_4, image: `${REPOSITORY}:0.4.0` }
+  const released = { commit: LAST_RELEASE.commit, image: `${REPOSITORY}:${LAST_RELEASE.version}` }
   const terminal = await Terminal.open({ nodes: 4, image: IMAGE, released })
   try {
     const scene = await setUp(terminal, seed)
@@ -42,21 +39,11 @@ export async function runTrouble({ minutes, only, seed, report }: Trouble): Prom
     }
 
     await take('upgrade', UPGRADE)
-    for (const name of only ?? Object.keys(DISRUPTIONS)) await take(name, STEPS[name]!)
-    const sample = async (): Promise<Sample> => ({ levels: await measureLevels(scene), minute: elapsedMinutes() })
-    const samples = [await sample()]
+    for (const name of only ?? eachKindOnce(seed)) await take(name, STEPS[name]!)
     const routine = Object.entries(ROUTINE)
-    for (let i = 0; !only && (elapsedMinutes() < minutes || samples.length < MIN_SAMPLES); i++) {
-      await take(...routine[i % routine.length]!)
-      samples.push(await sample())
-    }
+    for (let i = 0; !only && elapsedMinutes() < minutes; i++) await take(...routine[i % routine.length]!)
     for (const team of scene.teams) await team.ask('restore')
     report('The last backups were restored, and equal their tables.')
-    if (only) report(JSON.stringify(samples[0]!.levels))
-    for (const { detail, holds } of only ? [] : judgeLevels(samples)) {
-      report(detail)
-      if (!holds) wrong.push(detail)
-    }
     return wrong
   } finally {
     await terminal.close()
@@ -71,16 +58,15 @@ async function setUp(terminal: Terminal, seed: number): Promise<Scene> {
     'server.resources.requests.cpu=200m',
     // Nor have they room for a second NATS server.
     'nats.resources.requests.cpu=200m',
-    // NATS keeps published changes for a day. They can level off within the hour only at their size limit.
+    // The steps must also work with little room for published changes, and with little memory.
     'changes.size=6Mi',
-    // The block cache and the write buffers each get a sixteenth of this, so they cannot hide a leak for long.
     'storage.resources.requests.memory=768Mi',
     'storage.resources.limits.memory=768Mi',
     'extraEnv[0].name=TAVOLA_SPLIT_BYTES',
   ]
   await terminal.run(`
     mkdir released
-    git -C '${CHECKOUT}' archive ${VERSION_0_4} helm crds | tar -x -C released
+    git -C '${CHECKOUT}' archive ${LAST_RELEASE.commit} helm crds | tar -x -C released
     helm install tavola released/helm/tavola --namespace tavola --set '${values.join()}' \\
       --set-string 'extraEnv[0].value=${SPLIT_BYTES}'`)
   const tavola = new Installation(terminal)
@@ -105,10 +91,13 @@ async function underLoad(scene: Scene, step: Step): Promise<{ summary: string; p
 
   const requests = counts.reduce((sum, { requests }) => sum + requests, 0)
   const slowestMs = Math.max(...counts.map(({ slowestMs }) => slowestMs))
+  const attempts = Math.max(...counts.map(({ mostAttempts }) => mostAttempts))
   const failures = counts.flatMap(({ failures }) => failures)
   const failed = failures.join(', ') || 'none failed'
   const restarts = (await tavola.terminal.restarts()).filter(restart => !restartsBefore.includes(restart))
   const problems = restarts.filter(restart => step.isPlanned || restart.includes('OOMKilled'))
   if (step.isPlanned && failures.length > 0) problems.push('requests failed')
-  return { summary: `${requests} requests, ${failed}, the slowest took ${Math.round(slowestMs)} ms`, problems }
+  if (step.isPlanned && attempts > PLANNED_ATTEMPTS) problems.push(`a request needed ${attempts} attempts`)
+  const worst = `the slowest took ${Math.round(slowestMs)} ms, the most attempts were ${attempts}`
+  return { summary: `${requests} requests, ${failed}, ${worst}`, problems }
 }

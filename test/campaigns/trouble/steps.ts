@@ -26,10 +26,10 @@ const socket = connect({ host: 'tavola.tavola.svc', port: 8443 }, () => {
 export const UPGRADE = planned(({ tavola }) => tavola.upgrade())
 
 /**
- * These steps are taken once. Most restart pods. The splits are among them, because a table with a stream never merges
+ * These steps are never repeated. Most restart pods. The splits are among them, because a table with a stream never merges
  * its partitions, and each partition needs memory and descriptors.
  */
-export const DISRUPTIONS: Record<string, Step> = {
+const DISRUPTIONS: Record<string, Step> = {
   'more-nats': planned(addNatsServers),
   'drain-1': planned(({ tavola }) => drain(tavola, 'node1')),
   'drain-2': planned(({ tavola }) => drain(tavola, 'node2')),
@@ -48,6 +48,14 @@ export const ROUTINE: Record<string, Step> = {
   certificates: planned(renewCertificates),
   pool: planned(growAndShrink),
   'encryption-key': planned(rotateEncryptionKey),
+}
+
+export const STEPS: Record<string, Step> = { ...DISRUPTIONS, ...ROUTINE }
+
+/** Returns the names of the steps of a whole run. The seed chooses the node that is drained. */
+export function eachKindOnce(seed: number): string[] {
+  const drain = `drain-${(seed % 3) + 1}`
+  return Object.keys(STEPS).filter(name => (name.startsWith('drain-') ? name === drain : name !== 'split-2'))
 }
 
 /** The load is too light to move logs, so new tables are created until the added servers have the log of one. */
@@ -140,13 +148,24 @@ async function rotateEncryptionKey({ tavola }: Scene): Promise<void> {
   await setKeys(old, fresh)
   await untilMounted(tavola, 'tavola-encryption', 'key')
   await setKeys(fresh, old)
+  await refreshMounts(tavola)
   await tavola.untilProblem('EncryptionInProgress')
+}
+
+/**
+ * A kubelet updates mounted Secrets only about once a minute, or when their pod changes. This changes the pods of the
+ * servers and storage nodes, and returns their names.
+ */
+async function refreshMounts(tavola: Installation): Promise<string[]> {
+  const pods = [...(await tavola.podsOf('server')), ...(await tavola.podsOf('storage'))]
+  await tavola.kubectl(`annotate pods ${pods.join(' ')} --overwrite refreshed=${Date.now()}`)
+  return pods
 }
 
 /** Waits until the servers and storage nodes have the current content of a Secret, and have read it. */
 async function untilMounted(tavola: Installation, secret: string, key: string): Promise<void> {
   const content = (await tavola.secret(secret, key)).trim()
-  for (const pod of [...(await tavola.podsOf('server')), ...(await tavola.podsOf('storage'))]) {
+  for (const pod of await refreshMounts(tavola)) {
     const { volumes, containers } = JSON.parse(await tavola.kubectl(`get pod ${pod} --output json`)).spec
     const volume = volumes.find((each: object) => JSON.stringify(each).includes(`"${secret}"`))
     const { mountPath } = containers[0].volumeMounts.find(({ name }: { name: string }) => name === volume.name)

@@ -3,8 +3,8 @@
 /** Partitions split at this size, so that a few items are enough. */
 export const SPLIT_BYTES = 256 * 1024
 
-/** `failures` are those that remain after the SDK's default retries. */
-export type Counts = { requests: number; failures: string[]; slowestMs: number }
+/** `failures` are those that remain after the SDK's retries. `mostAttempts` is the maximum for one request. */
+export type Counts = { requests: number; failures: string[]; slowestMs: number; mostAttempts: number }
 
 export type Answers = {
   /** Starts the load. */

@@ -9,9 +9,8 @@ import { DynamoDB, paginateScan, waitUntilTableExists, waitUntilTableNotExists }
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import { randomOf } from '../../../scripts/harness/random.ts'
 import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
-import { RETRYING } from '../../helpers/clients.ts'
 import { type Api, STREAMS, TABLE } from '../crash/api.ts'
-import { apiBy, type Client, TIMEOUTS } from '../faults/clients.ts'
+import { apiBy, type Client } from '../faults/clients.ts'
 import { Load } from '../faults/load.ts'
 import { CREATE, hashOf, keyOf } from '../faults/table.ts'
 import { Tally } from '../faults/tally.ts'
@@ -33,12 +32,16 @@ const TableName = TABLE
 
 if (!process.env.AWS_ENDPOINT_URL_DYNAMODB) throw new Error('The Secret of the AccessKey has no endpoint.')
 const seed = Number(process.argv[2])
-// The Secret allows ten attempts, but a planned step must need no more than the SDK's own default.
-const settings = { ...RETRYING, requestHandler: { ...TIMEOUTS, throwOnRequestTimeout: true } }
-const db = new DynamoDB(settings)
+// These are the settings that docs/use/timeouts.md advises.
+const settings = {
+  maxAttempts: 10,
+  requestHandler: { connectionTimeout: 3000, requestTimeout: 10_000, throwOnRequestTimeout: true },
+}
+let mostAttempts = 0
+const db = countingAttempts(new DynamoDB(settings))
 const WAITER = { client: db, minDelay: 1, maxDelay: 2, maxWaitTime: 300 }
 const client: Client = { server: 'the Service', dynamodb: db, once: new DynamoDB({ ...settings, maxAttempts: 1 }) }
-const streams = new DynamoDBStreams(settings) as unknown as DynamoDB
+const streams = countingAttempts(new DynamoDBStreams(settings) as unknown as DynamoDB)
 const itemsApi = apiBy({ ...client, once: db }, new Tally())
 const streamsApi = apiBy({ ...client, dynamodb: streams }, new Tally())
 const api: Api = async (operation, input) =>
@@ -57,6 +60,7 @@ const temporaryName = () => `Temporary${steps}`
 const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } = {
   async begin() {
     steps += 1
+    mostAttempts = 0
     const expires = { N: `${Math.ceil(Date.now() / 1000) + 10}` }
     await db.putItem({ TableName, Item: { ...keyOf('expiring'), expires } })
     const backup = await startBackup()
@@ -81,12 +85,12 @@ const COMMANDS: { [Command in keyof Answers]: () => Promise<Answers[Command]> } 
     await waitFor('the item has expired', expiring, ({ Item }) => !Item, SLOWLY)
     await load.stop()
     await verifier.verify(load)
-    // The data stays the same size, so that the use of memory and space can level off.
+    // The data stays the same size, so that only the steps cause splits.
     await db.deleteBackup({ BackupArn: backup })
     for (const { id } of await all(api, LEDGER)) await api('DeleteItem', { TableName: LEDGER, Key: { id } })
     const { requests, failures, slowestMs } = load.tally
     const afterRetries = [...failures].filter(([cause]) => !cause.endsWith('asked once'))
-    return { requests, slowestMs, failures: afterRetries.map(([cause, count]) => `${count} ${cause}`) }
+    return { requests, slowestMs, mostAttempts, failures: afterRetries.map(([cause, count]) => `${count} ${cause}`) }
   },
 
   async split() {
@@ -140,6 +144,22 @@ for await (const command of createInterface({ input: process.stdin })) {
   )
 }
 process.exit()
+
+/** Makes a client keep `mostAttempts` up to date. */
+function countingAttempts(client: DynamoDB): DynamoDB {
+  // The stack is built for each request, and this step runs in each of its attempts.
+  client.middlewareStack.add(
+    next => {
+      let attempts = 0
+      return request => {
+        mostAttempts = Math.max(mostAttempts, ++attempts)
+        return next(request)
+      }
+    },
+    { step: 'deserialize' },
+  )
+  return client
+}
 
 /** Together, the items have 1.5 times the size of a full partition. */
 async function putBallast(TableName: string, keys: string[]): Promise<void> {
