@@ -2,7 +2,8 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { parseAllDocuments } from 'yaml'
+import pLimit from 'p-limit'
+import { parse } from 'yaml'
 import { helmBinaryHere } from '../../scripts/kubernetes/binaries.ts'
 
 export const CHART = fileURLToPath(new URL('../../helm/tavola', import.meta.url))
@@ -14,6 +15,10 @@ export const OWN_SECRETS = [
 ]
 
 const rendered = new Map<string, Promise<Manifest[]>>()
+/** Most documents, above all the large definitions, are the same in every render. */
+const parsed = new Map<string, Manifest | null>()
+/** The tests of a file start together. Dozens of Helm processes would starve a cluster that runs beside them. */
+const inTurn = pLimit(2)
 
 export type Manifest = {
   apiVersion: string
@@ -28,7 +33,7 @@ export type Manifest = {
 /** Runs helm with a `--set` flag for each element of `set`. Errors: helm fails. */
 export async function helm(command: string[], set: string[] = []): Promise<string> {
   const args = [...command, ...set.flatMap(value => ['--set', value])]
-  const { stdout } = await promisify(execFile)(helmBinaryHere(), args, { maxBuffer: 64 * 1024 * 1024 })
+  const { stdout } = await inTurn(() => promisify(execFile)(helmBinaryHere(), args, { maxBuffer: 64 * 1024 * 1024 }))
   return stdout
 }
 
@@ -41,7 +46,10 @@ export async function render(...set: string[]): Promise<Manifest[]> {
 }
 
 export function manifestsOf(text: string): Manifest[] {
-  return parseAllDocuments(text).flatMap(document => (document.toJS() as Manifest | null) ?? [])
+  return text.split(/^---$/m).flatMap(document => {
+    if (!parsed.has(document)) parsed.set(document, parse(document))
+    return structuredClone(parsed.get(document)) ?? []
+  })
 }
 
 /** Returns the only object of a kind whose name is `end` or ends with `-end`. */

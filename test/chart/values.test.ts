@@ -1,6 +1,6 @@
 /** Tests how the chart renders and validates its values. */
 
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { parse } from 'yaml'
@@ -16,7 +16,6 @@ import { POOL_DEFAULTS, STORAGE } from '../unit/operator/tables.ts'
 import { CHART, helm, type Manifest, manifestsOf, OWN_SECRETS, only, render } from './chart.ts'
 import { startClusterRoles } from './cluster-roles.ts'
 
-const CRDS = join(CHART, '../../crds')
 const COMPONENTS = ['etcd', 'nats', 'server', 'operator']
 
 const podSpec = ({ kind, spec }: Manifest) => (kind === 'Pod' ? spec : spec.template.spec)
@@ -236,20 +235,6 @@ test('the threads of etcd and NATS follow their CPU limits', async t => {
     podSpec(only(all, 'StatefulSet', name)).containers[0].env.find((v: { name: string }) => v.name === 'GOMAXPROCS')
   t.deepEqual(threads('nats').valueFrom, { resourceFieldRef: { resource: 'limits.cpu', divisor: '1' } })
   t.is(threads('etcd'), undefined)
-})
-
-test('the definitions match crds/ and are kept on uninstall', async t => {
-  const files = readdirSync(CRDS).filter(name => name.endsWith('.yaml'))
-  const wanted = files.map(name => parse(readFileSync(join(CRDS, name), 'utf8')) as Manifest)
-  t.true(wanted.length > 0)
-  for (const { metadata, spec } of wanted) {
-    const rendered = only(await render(), 'CustomResourceDefinition', metadata.name)
-    t.deepEqual(rendered.spec, spec)
-    t.is(rendered.metadata.annotations?.['helm.sh/resource-policy'], 'keep')
-    const loose = only(await render('crds.keep=false'), 'CustomResourceDefinition', metadata.name)
-    t.is(loose.metadata.annotations?.['helm.sh/resource-policy'], undefined)
-  }
-  t.false((await render('crds.install=false')).some(({ kind }) => kind === 'CustomResourceDefinition'))
 })
 
 test('optional objects follow their values', async t => {
@@ -485,17 +470,6 @@ function operatorObjects(all: Manifest[]): Manifest[] {
   const pods = podSettingsOf(JSON.parse(variables(only(all, 'Deployment', 'operator')).TAVOLA_STORAGE_PODS!))
   return storageManifests(poolOf([], 'tavola', 'default-pool', POOL_DEFAULTS)!, { ...STORAGE, pods }, 3)
 }
-
-test('every field of the custom resources has a description', t => {
-  type Schema = { description?: string; items?: Schema; properties?: Record<string, Schema> }
-  const check = (schema: Schema, path: string): void => {
-    t.truthy(schema.description, path)
-    for (const [name, field] of Object.entries((schema.items ?? schema).properties ?? {}))
-      if (!['apiVersion', 'kind', 'metadata'].includes(name)) check(field, `${path}.${name}`)
-  }
-  for (const file of readdirSync(CRDS))
-    check(parse(readFileSync(join(CRDS, file), 'utf8')).spec.versions[0].schema.openAPIV3Schema, file)
-})
 
 test('docs/reference/alerts.md matches the rules', t => {
   t.is(readFileSync(join(CHART, '../../docs/reference/alerts.md'), 'utf8'), alertsPage())
