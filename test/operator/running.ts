@@ -24,9 +24,9 @@ export type OperatorSettings = {
   killSwitch?: KillSwitch
   electionSeconds?: number
   poolNodes?: number
-  image?: string
   scaling?: object
   poolSize?: string
+  watchNamespaces?: string[]
 }
 
 export async function runOperator(
@@ -40,11 +40,10 @@ export async function runOperator(
     through = transport => transport,
     electionSeconds = 15,
     poolNodes = 0,
-    image = 'tavola',
   } = settings
   const transport = killSwitch.transport(through(httpTransport(await connection(kubernetes.kubeconfig))))
   const cluster = { etcd: [installation.etcd], prefix: 'tavola', leaseSeconds: 5, tls: undefined }
-  const storage = { image, etcd: [ETCD], nats: [], log: 'etcd' as const, logReplicas: 1, prefix: 'tavola' }
+  const storage = { image: 'tavola', etcd: [ETCD], nats: [], log: 'etcd' as const, logReplicas: 1, prefix: 'tavola' }
   const region = 'us-east-1'
   const metadata = await openMetadata(cluster, undefined)
   let isLost = false
@@ -56,6 +55,7 @@ export async function runOperator(
         poolNodes,
         poolSize: settings.poolSize ?? '1Gi',
         scaling: settings.scaling,
+        watchNamespaces: settings.watchNamespaces,
         logger,
         storage: { ...storage, region, logLevel: 'info' },
       },

@@ -1,0 +1,148 @@
+/** Tests keys, accounts, quotas and rehearsals with required authentication. */
+
+import type { DynamoDB } from '@aws-sdk/client-dynamodb'
+import test from 'ava'
+import type { CustomResource } from '../../../operator/kube/objects.ts'
+import { conditionOf } from '../../../operator/specs/conditions.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
+import { ALLOW_ALL as policy } from '../../../server/gateway/access/records.ts'
+import { clientOf, RETRYING } from '../../helpers/clients.ts'
+import type { Cluster } from '../cluster.ts'
+import { NAMESPACE } from '../installation.ts'
+import { PLAIN } from '../rules.ts'
+
+const TEAMS = ['shop', 'bank']
+const TABLE = { ...PLAIN, replicas: 1 }
+const INDEX = { indexName: 'byId', keySchema: PLAIN.keySchema, projection: { projectionType: 'KEYS_ONLY' } }
+
+export function testTeams(cluster: Cluster): void {
+  async function get(namespace: string, kind: string, name = '') {
+    const group = kind === 'secret' ? 'api/v1' : 'apis/tavola.dev/v1beta1'
+    return JSON.parse(
+      await cluster.kubernetes.client.read(`/${group}/namespaces/${namespace}/${kind.toLowerCase()}s/${name}`),
+    )
+  }
+
+  /** Applies a resource and returns its status once the condition is true. */
+  async function apply(namespace: string, kind: string, name: string, spec: object, condition = 'Ready') {
+    const manifest = { apiVersion: 'tavola.dev/v1beta1', kind, metadata: { namespace, name }, spec }
+    await cluster.kubernetes.kubectl(['apply', '-f', '-'], JSON.stringify(manifest))
+    const holds = (seen: CustomResource) =>
+      seen.status?.observedGeneration === seen.metadata.generation && conditionOf(seen, condition)?.status === 'True'
+    await waitFor('the operator has reconciled', () => get(namespace, kind, name), holds)
+    return (await get(namespace, kind, name)).status
+  }
+
+  /** Returns a client with the settings from the team's Secret, once the server knows its key. */
+  async function signIn(team: string): Promise<DynamoDB> {
+    const { data } = await get(team, 'secret', 'app')
+    const credentials = {
+      accessKeyId: atob(data.AWS_ACCESS_KEY_ID),
+      secretAccessKey: atob(data.AWS_SECRET_ACCESS_KEY),
+    }
+    const db = clientOf(atob(data.AWS_ENDPOINT_URL_DYNAMODB), {
+      region: atob(data.AWS_REGION),
+      credentials,
+      ...RETRYING,
+    })
+    await answers(db, 'OK')
+    return db
+  }
+
+  function answers(db: DynamoDB, expected: string): Promise<string> {
+    const list = () =>
+      db.listTables({}).then(
+        () => 'OK',
+        (error: Error) => error.name,
+      )
+    return waitFor('the operator has reconciled', list, answer => answer === expected)
+  }
+
+  test.serial('two namespaces have separate tables of one name in the central pool', async t => {
+    for (const team of TEAMS) await cluster.kubernetes.kubectl(['create', 'namespace', team])
+    await cluster.replaceOperator({ poolNodes: 1, watchNamespaces: TEAMS })
+    for (const team of TEAMS) {
+      await apply(team, 'AccessKey', 'app', { policy })
+      const streamSpecification = { streamEnabled: true, streamViewType: 'NEW_IMAGE' }
+      const spec = { ...TABLE, streamSpecification, globalSecondaryIndexes: [INDEX] }
+      t.like(await apply(team, 'Table', 'orders', spec), { storage: { pool: 'default' } })
+      await waitFor(
+        'the operator has reconciled',
+        () => get(team, 'table', 'orders'),
+        ({ status }) => status.replicas?.healthy === 1,
+      )
+      const db = await signIn(team)
+      await db.putItem({ TableName: 'orders', Item: { id: { S: team } } })
+      t.deepEqual((await db.scan({ TableName: 'orders', ConsistentRead: true })).Items, [{ id: { S: team } }])
+      await apply(team, 'StreamTrigger', 'hook', { tableName: 'orders', target: 'http://hook.shop/', enabled: false })
+    }
+  })
+
+  test.serial('a rehearsal restores a backup, reports and leaves no table', async t => {
+    await apply('shop', 'Backup', 'first', { table: 'orders' })
+    const { last } = await apply('shop', 'RestoreRehearsal', 'check', { backup: 'first', tolerancePercent: 0 })
+    t.like(last, { passed: true, expectedItems: 1, restoredItems: 1 })
+    t.regex(last.message, /including all items/)
+    await waitFor(
+      'the operator has reconciled',
+      () => get('shop', 'restorerehearsal', 'check'),
+      ({ status }) => !status.current,
+    )
+    t.deepEqual((await (await signIn('shop')).listTables({})).TableNames, ['orders'])
+  })
+
+  test.serial('a quota stalls the Tables of one namespace until it is raised', async t => {
+    await apply(NAMESPACE, 'TableQuota', 'bank', { namespaces: ['bank'], tables: 1 })
+    t.regex(JSON.stringify(await apply('bank', 'Table', 'second', TABLE, 'Stalled')), /LimitExceeded/)
+    await apply('shop', 'Table', 'second', TABLE)
+    await apply(NAMESPACE, 'TableQuota', 'bank', { namespaces: ['bank'], tables: 2 })
+    await apply('bank', 'Table', 'second', TABLE)
+  })
+
+  test.serial('a quota of bytes refuses the puts of one namespace until it deletes items', async t => {
+    const [bank, shop] = [await signIn('bank'), await signIn('shop')]
+    const [TableName, Key] = ['orders', { id: { S: 'large' } }]
+    const put = (db: DynamoDB) => db.putItem({ TableName, Item: { id: { S: 'small' } } }).then(() => 'OK', String)
+    for (const db of [bank, shop]) await db.putItem({ TableName, Item: { ...Key, text: { S: 'x'.repeat(2000) } } })
+    await apply(NAMESPACE, 'TableQuota', 'bank', { namespaces: ['bank'], size: '1Ki' })
+    t.regex(
+      await waitFor(
+        'the operator has reconciled',
+        () => put(bank),
+        answer => answer !== 'OK',
+      ),
+      /^LimitExceededException.*quota is 1024/,
+    )
+    t.is(await put(shop), 'OK')
+    await bank.deleteItem({ TableName, Key })
+    await waitFor(
+      'the operator has reconciled',
+      () => put(bank),
+      answer => answer === 'OK',
+    )
+  })
+
+  test.serial('the server follows the rotation, restriction and deletion of a key', async t => {
+    const old = await signIn('shop')
+    t.truthy((await apply('shop', 'AccessKey', 'app', { policy, rotation: { revision: '2' } })).overlapEndTime)
+    const current = await signIn('shop')
+    await t.notThrowsAsync(old.listTables({}))
+    const rotation = { revision: '2', overlapSeconds: 0 }
+    await apply('shop', 'AccessKey', 'app', { policy, rotation, sourceNetworks: ['192.0.2.0/24'] })
+    await answers(old, 'UnrecognizedClientException')
+    await answers(current, 'AccessDeniedException')
+    await cluster.kubernetes.kubectl(['delete', 'accesskey', 'app', '-n', 'shop'])
+    await answers(current, 'UnrecognizedClientException')
+    await waitFor(
+      'the operator has reconciled',
+      () => get('shop', 'secret').then(({ items }) => items.length),
+      count => count === 0,
+    )
+  })
+
+  test.serial('a role gets a Secret without a key', async t => {
+    const { arn } = await apply('bank', 'AccessRole', 'reader', { policy, serviceAccounts: ['default'] })
+    const { data } = await get('bank', 'secret', 'reader')
+    t.like(data, { AWS_ROLE_ARN: btoa(arn), AWS_ACCESS_KEY_ID: undefined })
+  })
+}
