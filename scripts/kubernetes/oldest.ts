@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { fetched } from '../cache.ts'
 import { kubernetesBinariesHere, OLDEST_KUBERNETES } from './binaries.ts'
 
-const TESTS = ['test/operator/resources.test.ts', 'test/chart/objects.test.ts']
+const TESTS = ['test/long/oldest-kubernetes.test.ts']
 
 process.env.KUBEBUILDER_ASSETS = await fetched('kubernetes', OLDEST_KUBERNETES, console.error)
 spawnSync(kubernetesBinariesHere()['kube-apiserver'], ['--version'], { stdio: 'inherit' })

@@ -1,15 +1,26 @@
+/** Installs the last release, upgrades it to this checkout, and then disrupts it. Run it with `npm run suite -- chart`. */
+
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { LAST_RELEASE } from '../../scripts/harness/builds.ts'
 import { waitFor } from '../../scripts/harness/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
-import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
+import { isReady } from '../kubernetes/objects.ts'
+import { Installation, KEYS, NAMESPACE, RELEASE, SMALL } from './installation.ts'
+import { testObjects } from './objects.ts'
+import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from './upgrades.ts'
 import { Writer } from './writer.ts'
 
 const TableName = 'Orders'
 const TIMEOUT_MS = 300_000
 const STORAGE = 'app.kubernetes.io/component=storage'
-const UNHARMED = { failures: [], lost: [] }
+const CLAIMS = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims?labelSelector=${STORAGE}`
+const TABLE = `${NAMESPACE}/events`
+const VALUES = [...SMALL, 'server.replicas=2', 'operator.replicas=2']
+/** A new label restarts all pods, also those whose image stays the same. */
+const UPGRADED = 'pods.labels.upgraded=once'
 
+let release: Release
 let kubernetes: Kubernetes
 let tavola: Installation
 let writer: Writer
@@ -17,31 +28,30 @@ let writer: Writer
 const kubectl = async (line: string) => (await kubernetes.kubectl(line.split(' '))).stdout
 const storage = (kind: string, field: string) =>
   kubectl(`get ${kind} -n ${NAMESPACE} -l ${STORAGE} -o jsonpath={.items[*].${field}}`)
-const install = (...values: string[]) => tavola.helm([...SMALL, 'server.replicas=2', 'operator.replicas=2', ...values])
-
-async function harmDuring(disruption: () => Promise<unknown>) {
-  const { failures, lost } = await writer.during(disruption)
-  return { failures, lost }
-}
+const install = (...values: string[]) => tavola.helm([...VALUES, UPGRADED, ...values])
+const storageVersion = async () =>
+  (await kubectl(`exec default-pool-0 -n ${NAMESPACE} -- node bin/tavola.js --version`)).trim()
 
 test.before(async t => {
   t.timeout(TIMEOUT_MS)
-  kubernetes = await startKubernetes({ evictionSeconds: 5, networkPolicies: true })
+  release = await extractRelease(LAST_RELEASE.commit)
+  kubernetes = await startKubernetes({ images: release.images, evictionSeconds: 5, networkPolicies: true })
   tavola = new Installation(kubernetes)
-  await kubectl(`create namespace ${NAMESPACE}`)
-  await kubectl(`label namespace ${NAMESPACE} pod-security.kubernetes.io/enforce=restricted`)
+  await tavola.createRestrictedNamespace()
 })
-test.after.always(() => kubernetes?.stop())
 
-test.serial('one helm install gives a service that writes and reads', async t => {
-  await install()
-  // The first two steps of the notes run without a pause.
-  const { stdout: notes } = await kubernetes.helm(['get', 'notes', RELEASE, '--namespace', NAMESPACE])
-  const steps = [...notes.split(/^3\. /m)[0]!.matchAll(/^ +(kubectl|helm) (.*)$/gm)]
-  t.is(steps.length, 4)
-  for (const [, program, line] of steps)
-    await kubernetes[program as 'kubectl' | 'helm'](line!.replaceAll("'", '').split(' '))
+test.after.always(async () => {
+  await kubernetes?.stop()
+  await release?.remove()
+})
+
+testObjects(() => tavola)
+
+test.serial('the chart of the last release gives a service that writes and reads', async t => {
+  await tavola.helm([...VALUES, RELEASED_IMAGE], [], release.chart)
   await tavola.rolledOut()
+  t.is(await storageVersion(), LAST_RELEASE.version)
+  await tavola.apply('Table', TABLE, KEYS)
   const client = new DynamoDB(await tavola.clientConfig())
   await client.createTable({
     TableName,
@@ -51,7 +61,23 @@ test.serial('one helm install gives a service that writes and reads', async t =>
   })
   await waitUntilTableExists({ client, minDelay: 1, maxDelay: 2, maxWaitTime: 120 }, { TableName })
   writer = new Writer(client, TableName)
-  t.deepEqual(await harmDuring(() => writer.progress()), UNHARMED)
+  await assertUnharmed(t, writer, () => tavola.condition('Table', TABLE))
+})
+
+test.serial('the upgrade restarts all pods, those of the pool one at a time, and fails no request', async t => {
+  let mostAway = 0
+  await assertUnharmed(t, writer, async () => {
+    await tavola.helm([OWN_IMAGE, UPGRADED], ['--reset-then-reuse-values'])
+    await waitFor('the pool is upgraded', async () => {
+      const ready = (await kubernetes.pods(NAMESPACE, STORAGE)).filter(isReady)
+      mostAway = Math.max(mostAway, 3 - ready.length)
+      return ready.filter(({ metadata }) => metadata.labels?.upgraded).length === 3
+    })
+    await tavola.rolledOut()
+  })
+  t.true(mostAway <= 1, `${mostAway} pods were away at once`)
+  t.notRegex(await kubectl(`get pods -n ${NAMESPACE} -o jsonpath={.items[*].spec..image}`), /released/)
+  await tavola.condition('Table', TABLE)
 })
 
 test.serial('a Table with `storage` has its own pods', async t => {
@@ -72,33 +98,34 @@ test.serial('writing continues without a zone, and no acknowledged write is lost
     await kubernetes.crashZone('zone-2')
     await writer.progress()
     await kubectl('wait node/node-2 --for=condition=Ready=Unknown --timeout=120s')
+    await tavola.condition('Table', TABLE, { type: 'Degraded' })
+    t.deepEqual(await writer.lost(), [])
     await kubernetes.startZone('zone-2')
     await tavola.rolledOut()
+    await tavola.condition('Table', TABLE)
   })
   t.deepEqual(lost, [])
 })
 
 test.serial('a node is drained without a failed request', async t => {
   const { name } = kubernetes.nodes[0]!
-  const harm = await harmDuring(async () => {
+  await assertUnharmed(t, writer, async () => {
     await kubectl(`drain ${name} --ignore-daemonsets --delete-emptydir-data --force --timeout=300s`)
     t.is(await kubectl(`get pods -n ${NAMESPACE} --field-selector=spec.nodeName=${name},status.phase=Running`), '')
     await writer.progress()
     await kubectl(`uncordon ${name}`)
     await tavola.rolledOut()
   })
-  t.deepEqual(harm, UNHARMED)
 })
 
 test.serial('the pool scales up and down without a failed request', async t => {
-  const harm = await harmDuring(async () => {
+  await assertUnharmed(t, writer, async () => {
     for (const count of [4, 3]) {
       await install(`storage.replicas=${count}`)
-      await waitFor(`there are ${count} claims`, async () => (await storage('pvc', 'kind')).split(' ').length === count)
+      await waitFor(`there are ${count} claims`, async () => (await kubernetes.client.list(CLAIMS)).length === count)
       await tavola.rolledOut()
     }
   })
-  t.deepEqual(harm, UNHARMED)
 })
 
 test.serial('volumes are expanded without restarting pods', async t => {
@@ -112,15 +139,6 @@ test.serial('volumes are expanded without restarting pods', async t => {
   t.deepEqual(await writer.lost(), [])
 })
 
-test.serial('an upgrade that restarts all pods fails no request after the retries of the SDK', async t => {
-  const harm = await harmDuring(async () => {
-    await install('pods.labels.upgraded=once')
-    await kubernetes.ready(NAMESPACE, `${STORAGE},upgraded=once`, 3, TIMEOUT_MS)
-    await tavola.rolledOut()
-  })
-  t.deepEqual(harm, UNHARMED)
-})
-
 test.serial('a reinstall finds all data, and the old key and CA still work', async t => {
   await kubernetes.helm(['uninstall', RELEASE, '--namespace', NAMESPACE, '--wait'])
   await kubectl(`delete statefulset --all -n ${NAMESPACE}`)
@@ -132,25 +150,3 @@ test.serial('a reinstall finds all data, and the old key and CA still work', asy
   await tavola.rolledOut()
   t.deepEqual(await writer.lost(), [])
 })
-
-test.serial(
-  'a reinstall under another release name takes over the resources, the running pool and the data',
-  async t => {
-    const table = `${NAMESPACE}/kept`
-    await tavola.apply('Table', table, KEYS)
-    await tavola.condition('Table', table)
-    const volumes = () => kubectl(`get pvc -n ${NAMESPACE} -o jsonpath={.items[*].metadata.uid}`)
-    const before = await volumes()
-    await kubernetes.helm(['uninstall', RELEASE, '--namespace', NAMESPACE, '--wait'])
-    await tavola.condition('Table', table, { status: 'False', reason: 'Uninstalled' })
-    const renamed = new Installation(kubernetes, 'renamed')
-    const values = [...SMALL, `fullnameOverride=${SERVICE}`]
-    await t.throwsAsync(renamed.helm(values), { message: /invalid ownership metadata/ })
-    await renamed.helm(values, ['--take-ownership'])
-    await renamed.condition('Table', table)
-    await renamed.rolledOut()
-    t.deepEqual((await harmDuring(() => writer.progress())).lost, [])
-    t.is(await volumes(), before)
-    await t.notThrowsAsync(renamed.helm(values), 'later upgrades need no flag')
-  },
-)

@@ -40,6 +40,12 @@ export class Installation {
     this.kubernetes = kubernetes
   }
 
+  /** Creates the release's namespace with the strictest pod security standard. */
+  async createRestrictedNamespace(): Promise<void> {
+    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' }
+    await this.kubernetes.client.create('/api/v1/namespaces', { metadata: { name: NAMESPACE, labels } })
+  }
+
   /** Installs or upgrades the release, and returns Helm's output with the notes. */
   async helm(values: string[], flags: string[] = [], chart = CHART): Promise<string> {
     const command = [

@@ -22,7 +22,6 @@ test.before(async () => {
   await tavola.kubernetes.kubectl(['apply', '--server-side', '-f', join(CHECKOUT, 'crds')])
   const tracing = 'extraEnv[0].name=OTEL_SERVICE_NAME,extraEnv[0].value=shop'
   await tavola.helm([...SMALL, tracing, 'crds.install=false', 'storage.namespaces={trusted}', 'console.enabled=true'])
-  await tavola.rolledOut()
 })
 
 test.after.always(() => tavola?.kubernetes.stop())

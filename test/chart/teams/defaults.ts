@@ -9,8 +9,19 @@ import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE } from '../install
 import { runAsServer, runInPod } from '../script-pod.ts'
 
 export function testDefaults(tavola: () => Installation): void {
+  test.serial('the first two steps of the notes run without a pause, and write and read an item', async t => {
+    const { kubernetes } = tavola()
+    const { stdout: notes } = await kubernetes.helm(['get', 'notes', RELEASE, '--namespace', NAMESPACE])
+    const steps = [...notes.split(/^3\. /m)[0]!.matchAll(/^ +(kubectl|helm) (.*)$/gm)]
+    t.is(steps.length, 4)
+    t.regex(steps.at(-1)![0], /helm .* test /)
+    for (const [, program, line] of steps)
+      await kubernetes[program as 'kubectl' | 'helm'](line!.replaceAll("'", '').split(' '))
+    await tavola().rolledOut()
+  })
+
   test.serial('the first key works over HTTPS, and other keys do not', async t => {
-    await tavola().kubernetes.helm(['test', RELEASE, '--namespace', NAMESPACE])
+    await t.notThrowsAsync(new DynamoDB(await tavola().clientConfig()).listTables())
     const db = new DynamoDB(await tavola().clientConfig({ ...(await tavola().key()), secretAccessKey: 'wrong' }))
     await t.throwsAsync(db.listTables(), { name: 'InvalidSignatureException' })
   })

@@ -1,24 +1,20 @@
 /**
- * Upgrades the released chart and image, then turns on each protection under load. Run it with
+ * Upgrades the chart and image of 0.1, then turns on each protection under load. Run it with
  * `npm run suite -- chart`.
  */
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
+
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { run } from '../../../scripts/cache.ts'
+import { RELEASED } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, REGION, SERVICE, SMALL } from '../../chart/installation.ts'
+import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
 import { clientOf } from '../../helpers/clients.ts'
-import { makeTempFolder } from '../../helpers/temp.ts'
-import { CHECKOUT } from '../../image/dockerfile.ts'
-import { type Image, tavolaImage } from '../../kubernetes/kubelet/images.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
-const RELEASED = '58eddbf'
 const ANY_KEY = { accessKeyId: 'any', secretAccessKey: 'any' }
 
-let released: Awaited<ReturnType<typeof makeTempFolder>>
+let released: Release
 let tavola: Installation
 let writer: Writer
 
@@ -27,21 +23,18 @@ const upgrade = (...values: string[]) => tavola.helm(values, ['--reuse-values'])
 /** Upgrades while writing, asserts that no write fails or is lost, and returns the notes. */
 async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promise<string> {
   let notes = ''
-  const { failures, lost, writes, slowestMs } = await writer.during(async () => {
+  await assertUnharmed(t, writer, async () => {
     notes = await upgrade(...values)
     await tavola.rolledOut()
   })
-  t.log(`${writes} writes, the slowest in ${slowestMs} ms`)
-  t.deepEqual({ failures, lost }, { failures: [], lost: [] })
   return notes
 }
 
 test.before(async () => {
-  released = await makeTempFolder()
-  const images = { released: await extractRelease(released.path) }
-  tavola = new Installation(await startKubernetes({ images, networkPolicies: true }))
-  const values = [...SMALL, 'storage.replicas=2', 'tables.replicas=2', 'image.repository=released']
-  await tavola.helm(values, [], join(released.path, 'helm/tavola'))
+  released = await extractRelease(RELEASED)
+  tavola = new Installation(await startKubernetes({ images: released.images, networkPolicies: true }))
+  const values = [...SMALL, 'storage.replicas=2', 'tables.replicas=2', RELEASED_IMAGE]
+  await tavola.helm(values, [], released.chart)
   await tavola.rolledOut()
   const spec = { ...KEYS, replicas: 2, storage: { pool: 'default', nodes: 2 } }
   await tavola.apply('Table', `${NAMESPACE}/orders`, spec, 'v1alpha1')
@@ -63,7 +56,7 @@ test.serial('changes that would interrupt the installation are refused', async t
 })
 
 test.serial('after the upgrade, any key still works over plain HTTP, and the notes warn', async t => {
-  const notes = await upgradeUnderLoad(t, 'image.repository=tavola')
+  const notes = await upgradeUnderLoad(t, OWN_IMAGE)
   t.regex(notes, /WARNING.*auth.mode=permissive.*tls.mode=accept.*encryption.enabled.*capacity.enforce/s)
   await t.throwsAsync(tavola.secret(`${SERVICE}-encryption`), { message: /not found/ })
 })
@@ -86,15 +79,3 @@ test.serial('finally, unknown keys and plain connections are refused', async t =
   await t.throwsAsync(tavola.get(await tavola.kubernetes.reach(`${SERVICE}.${NAMESPACE}:8000`)))
   t.notRegex(await tavola.helm(SMALL, ['--dry-run=server']), /WARNING/, 'forgotten values do not open it again')
 })
-
-/** Extracts the released commit, and returns its image. It uses the packages of this checkout. */
-async function extractRelease(folder: string): Promise<Image> {
-  const archive = join(folder, 'released.tar')
-  await run('git', ['archive', '--output', archive, RELEASED], { cwd: CHECKOUT })
-  await run('tar', ['-xf', archive, '-C', folder])
-  await mkdir(join(folder, 'operator/node_modules'))
-  const image = tavolaImage()
-  for (const name of ['bin', 'server', 'operator']) image.files[`/app/${name}`] = join(folder, name)
-  image.files['/app/operator/node_modules'] = join(CHECKOUT, 'operator/node_modules')
-  return image
-}
