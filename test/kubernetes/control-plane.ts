@@ -22,6 +22,9 @@ export type ControlPlane = {
   programs: Record<'etcd' | 'apiserver' | 'controllers' | 'scheduler', Server>
 }
 
+/** Go programs collect garbage less often with this, because the tests lack cores rather than memory. */
+export const GO_ENVIRONMENT = { GOGC: '300' }
+
 const API_PORT = 6443
 /** The API server needs five CPU seconds to start, which can take minutes on a busy machine. */
 const PATIENCE_MS = 180_000
@@ -76,7 +79,14 @@ type Flags = Record<string, string | number | boolean>
 
 function program(name: string, binary: string, folder: string, flags: Flags, ready: () => Promise<boolean>): Server {
   const command = [binary, ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)]
-  return new Server({ name, command, log: join(folder, `${name}.log`), ready, patienceMs: PATIENCE_MS })
+  return new Server({
+    name,
+    command,
+    environment: GO_ENVIRONMENT,
+    log: join(folder, `${name}.log`),
+    ready,
+    patienceMs: PATIENCE_MS,
+  })
 }
 
 function etcdOf({ binaries, folder }: ControlPlaneOptions): Server {

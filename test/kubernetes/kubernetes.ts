@@ -9,7 +9,7 @@ import { helmBinaryHere, kubernetesBinariesHere } from '../../scripts/kubernetes
 import { launch } from '../../scripts/process.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
 import { type Access, Client } from './client.ts'
-import { kubeconfigOf } from './control-plane.ts'
+import { GO_ENVIRONMENT, kubeconfigOf } from './control-plane.ts'
 import { type Forward, forward } from './network/gateway.ts'
 import { isReady, type Pod } from './objects.ts'
 import { type Asked, GATEWAY, type InsideOptions } from './protocol.ts'
@@ -172,7 +172,7 @@ type RunOptions = { kubeconfig: string; folder: string; input?: string }
 
 function run(file: string, args: string[], { kubeconfig, folder, input }: RunOptions): Promise<Ran> {
   const homes = { HOME: folder, XDG_CACHE_HOME: undefined, XDG_CONFIG_HOME: undefined, XDG_DATA_HOME: undefined }
-  const env = { ...process.env, ...homes, KUBECONFIG: kubeconfig }
+  const env = { ...process.env, ...GO_ENVIRONMENT, ...homes, KUBECONFIG: kubeconfig }
   return new Promise((resolve, reject) => {
     const child = execFile(file, args, { env, maxBuffer: MAX_OUTPUT }, (error, stdout, stderr) => {
       if (error) reject(Object.assign(new Error(`${file} ${args.join(' ')}:\n${stderr}${stdout}`), { stdout, stderr }))

@@ -1,8 +1,9 @@
+/** Tests the tests' own Kubernetes, without Tavola. Run it with `npm run suite -- simulated-kubelet`. */
 import test from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
-import { isRefused } from './client.ts'
-import { type Kubernetes, startKubernetes } from './kubernetes.ts'
-import type { Claim, EndpointSlice, Pod } from './objects.ts'
+import { isRefused } from '../kubernetes/client.ts'
+import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
+import type { Claim, EndpointSlice, Pod } from '../kubernetes/objects.ts'
 
 const PORT = 8080
 const LABELS = { app: 'web' }
