@@ -59,6 +59,7 @@ const NEEDS: Record<string, Need[]> = {
   disks: [
     system('Linux with user namespaces', 'unshare --map-root-user --mount true'),
     debian('compiler', 'a C compiler'),
+    debian('attributes', 'chattr'),
   ],
   sandbox: [ROOT],
   clients: [AWS_CLI, debian('proxy', 'nginx')],

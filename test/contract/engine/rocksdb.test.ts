@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -12,7 +11,6 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { waitFor } from '../../../scripts/harness/wait.ts'
 import type { Database } from '../../../server/engine/store/engines/engine.ts'
 import { isDamage, isUnreadable } from '../../../server/engine/store/failure.ts'
 import { rocksEngine } from '../../helpers/stores.ts'
@@ -35,27 +33,6 @@ const refusal = (t: ExecutionContext, opening: Promise<unknown>) =>
   t.throwsAsync(opening, { any: true }) as Promise<Error>
 
 engineContract('rocksdb', opened)
-
-test('the table files of a large database are written synchronously where that is possible, but not its logs', async t => {
-  const { path, database, file } = await opened(t)
-  if (spawnSync('chattr', ['-S', path]).status !== 0 || spawnSync('lsattr', ['-d', path]).status !== 0)
-    return t.notThrowsAsync(put(database, 'key', 'This file system has no attributes.'))
-  const isSynchronous = (at: string) => /^\S*S/.test(spawnSync('lsattr', ['-d', at], { encoding: 'utf8' }).stdout)
-  await put(database, 'key', 'small')
-  t.false(isSynchronous(join(path, 'rows')))
-  for (let i = 0; i < 40; i++) await put(database, `large ${i}`, 'x'.repeat(2 ** 20))
-  const commitAndCheck = (isDone: () => boolean) => () => put(database, 'key', 'again').then(isDone)
-  await waitFor(
-    'the folder has the attribute',
-    commitAndCheck(() => isSynchronous(join(path, 'rows'))),
-  )
-  await database.compact(true)
-  t.true(isSynchronous(file(/\.sst$/)))
-  await waitFor(
-    'the new log has lost the attribute',
-    commitAndCheck(() => !isSynchronous(file(/\.log$/))),
-  )
-})
 
 test('a database is created with its first write, and returns its resident rows when it is opened', async t => {
   const { path, database, open } = await opened(t)

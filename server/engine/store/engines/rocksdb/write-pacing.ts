@@ -74,7 +74,7 @@ export class WritePacing {
 
   #giveUp(reason: string): void {
     if (this.#isAvailable)
-      this.#logger.info({ reason }, 'compactions cannot be paced, so they may delay requests on a slow disk')
+      this.#logger.warn({ reason }, 'compactions cannot be paced, so they may delay requests on a slow disk')
     this.#isAvailable = false
   }
 }
