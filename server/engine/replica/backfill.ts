@@ -20,7 +20,7 @@ import type { AppendPipeline } from './pipeline.ts'
 import { shareBefore } from './statistics.ts'
 
 /** A row is logged twice, and handled by all replicas of two partitions. */
-const COST = 8
+export const BACKFILL_COST = 8
 
 export type BackfillDeps = {
   partition: string
@@ -70,5 +70,5 @@ export async function backfill(work: Backfill, deps: BackfillDeps): Promise<void
     return { more: entry.cursor !== undefined, bytes: read.bytes, progress }
   }
 
-  await scheduler.run({ name, priority: 'high', cost: COST }, { partition, step, isUrgent: () => race.isBehind })
+  await scheduler.run({ name, priority: 'high', cost: BACKFILL_COST }, { partition, step, isUrgent: () => race.isBehind })
 }

@@ -1,6 +1,7 @@
 /** A job that reads a whole partition yields to requests, and still finishes. */
 import test from 'ava'
 import { Policy } from '../../../server/base/scheduler/policy.ts'
+import { BACKFILL_COST } from '../../../server/engine/replica/backfill.ts'
 import { GrowthRace } from '../../../server/engine/replica/growth-race.ts'
 import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
 import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
@@ -16,7 +17,7 @@ function backfill(newItemsPerMs: number) {
   let [steps, urgent] = [0, 0]
   for (let [now, done] = [0, 0]; done < 1 && size.items < 10 * FIRST_ITEMS; now++) {
     size.items = FIRST_ITEMS + newItemsPerMs * now
-    const candidate = { name: 'a', priority: 'high', cost: 5, isUrgent: race.isBehind } as const
+    const candidate = { name: 'a', priority: 'high', cost: BACKFILL_COST, isUrgent: race.isBehind } as const
     const decision = policy.decide({ now, busyMs: now, hasRequests: true }, [candidate])
     if (decision.kind === 'wait') continue
     steps += 1
@@ -28,7 +29,7 @@ function backfill(newItemsPerMs: number) {
   return { items: size.items, urgentShare: urgent / steps }
 }
 
-test('a backfill overtakes a partition that grows five times as fast as its lowest rate', t => {
+test('a backfill overtakes a partition that grows seven times as fast as its lowest rate', t => {
   const { items } = backfill(3)
   t.true(items < 1.7 * FIRST_ITEMS, `${items} items`)
 })
