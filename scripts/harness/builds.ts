@@ -7,8 +7,9 @@ import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
-/** The commits of the first released version, of the last with SQLite files, and of the first with RocksDB. */
+/** The commits of the earlier releases. Version 0.3 is the last with SQLite files. */
 export const RELEASED = '58eddbf'
+export const VERSION_0_2 = 'b98f5b0'
 export const VERSION_0_3 = 'edcc1d84'
 export const VERSION_0_4 = '6341913f'
 

@@ -1,19 +1,20 @@
 /**
  * `npm run campaign -- upgrade --from COMMIT --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three
- * builds. `--short` leaves out the faults during the upgrade and the third build, and uses a lighter load.
+ * builds, by default from the last release.
+ * `--short` leaves out the faults during the upgrade and the third build, and uses a lighter load.
  */
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { ofCommit, own, VERSION_0_3, VERSION_0_4 } from '../../scripts/harness/builds.ts'
+import { LAST_RELEASE, ofCommit, own, VERSION_0_3 } from '../../scripts/harness/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
-import { next } from './upgrade/next-build.ts'
+import { formatOf, next } from './upgrade/formats.ts'
 
 const PORTS = 60
 
 const { values } = parseArgs({
   options: {
-    from: { type: 'string', default: VERSION_0_3 },
+    from: { type: 'string', default: LAST_RELEASE.commit },
     seed: { type: 'string', default: String(Date.now() % 100_000) },
     log: { type: 'string', default: 'jetstream' },
     short: { type: 'boolean', default: false },
@@ -36,7 +37,7 @@ const isRight = await runUpgrades({
   isShort: values.short,
   before,
   isVersion03,
-  isVersion04: values.from.startsWith(VERSION_0_4.slice(0, 7)),
+  format: formatOf(before),
   now: own,
   next: following,
   report,

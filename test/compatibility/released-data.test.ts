@@ -1,14 +1,13 @@
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
-import { type Build, ofCommit, own, RELEASED } from '../../scripts/harness/builds.ts'
+import { type Build, LAST_RELEASE, ofCommit, own, RELEASED } from '../../scripts/harness/builds.ts'
 import { spawnTavola } from '../../scripts/harness/process.ts'
 import { until } from '../../scripts/harness/wait.ts'
 import { clientConfig, RETRYING } from '../helpers/clients.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
 const TableName = 'orders'
-const released = await ofCommit(RELEASED)
 
 async function start(t: ExecutionContext, { main }: Build, folder: string) {
   const { endpoint, kill } = await spawnTavola(['--data-dir', folder, '--partitions', '2'], { main })
@@ -48,7 +47,8 @@ async function countRecords(streams: DynamoDBStreams, StreamArn: string) {
   return records
 }
 
-test('items, indexes, streams, tokens and backups survive an upgrade', async t => {
+async function surviveAnUpgrade(t: ExecutionContext, commit: string) {
+  const released = await ofCommit(commit)
   t.teardown(released.remove)
   const folder = await tempFolder(t)
   const before = await start(t, released, folder)
@@ -88,4 +88,7 @@ test('items, indexes, streams, tokens and backups survive an upgrade', async t =
   await crash()
 
   t.deepEqual(await counters((await start(t, own, folder)).db, TableName), Array(20).fill(3))
-})
+}
+
+for (const commit of [RELEASED, LAST_RELEASE.commit])
+  test(`items, indexes, streams, tokens and backups survive an upgrade from ${commit}`, surviveAnUpgrade, commit)

@@ -12,6 +12,7 @@ import { clusterMetadata } from '../../../scripts/harness/cluster-metadata.ts'
 import { randomOf } from '../../../scripts/harness/random.ts'
 import { until, waitFor } from '../../../scripts/harness/wait.ts'
 import { keepAliveClock } from '../../../server/base/clock.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import type { EtcdMetadata } from '../../../server/ports/metadata/etcd/etcd.ts'
 import { LOG_CLAIMS } from '../../../server/ports/metadata/keys.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
@@ -32,13 +33,15 @@ export type UpgradeOptions = {
   before: Build
   /** Whether `before` has bypasses and shared streams, so that no log is moved. */
   isVersion03: boolean
-  /** Whether `before` has the files of `now`, so that nothing is converted. Partitions are then split in every step. */
-  isVersion04: boolean
+  /** The newest format of `before`. */
+  format: number
   now: Build
   next: Build
   report(line: string): void
 }
 
+/** From this format on, no file is converted. Partitions are then split in every step. */
+const ROCKSDB_FORMAT = 6
 const TELLERS = 2
 const LIGHT_PACE_MS = 150
 const PEACE_MS = 1500
@@ -127,18 +130,25 @@ async function migrate(roll: Roll, { before, now, isVersion03, isShort }: Upgrad
   await roll.step('and again to this build', [second], now)
 }
 
-/** Each process can return to the earlier version until all have been upgraded. */
-async function replace(roll: Roll, { before, now }: UpgradeOptions): Promise<void> {
+/** Each process can return to the earlier version until all have been upgraded, and later too if the format is the same. */
+async function replace(roll: Roll, { before, now, format, isShort }: UpgradeOptions): Promise<void> {
   const { storage, servers } = roll.cluster
-  await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
+  const isRaised = format < FORMAT
+  const rollBack = () => roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
+  if (!isShort) await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
   await roll.step('all storage nodes to this build', storage, now)
-  await roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
+  if (isRaised) await rollBack()
   roll.expectNone(NEWER)
   // A partition that was created while a node was down began with an older format, and has reported its upgrade.
   roll.forgetLogs()
   for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
-  await roll.stepUntil(() => roll.logged(RAISED), 'the new format', [])
-  await roll.step('a restart during forks', storage.slice(2), now)
+  if (isRaised) {
+    await roll.stepUntil(() => roll.logged(RAISED), 'the new format', [])
+    await roll.step('a restart during forks', storage.slice(2), now)
+  } else {
+    await rollBack()
+    await roll.step('one server back, and again', servers.slice(0, 1), before, now)
+  }
   for (const text of [CONVERTED, NEWER]) roll.expectNone(text)
 }
 
@@ -146,7 +156,7 @@ async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
   const { now, next } = options
   const { storage, servers } = roll.cluster
   const [first, second, third] = storage as [Server, Server, Server]
-  await (options.isVersion04 ? replace : migrate)(roll, options)
+  await (options.format >= ROCKSDB_FORMAT ? replace : migrate)(roll, options)
   roll.forgetLogs()
   if (options.isShort) return
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
@@ -199,7 +209,7 @@ class Roll {
     const clients = this.#judge.clients.filter(({ server }: Client) => !names.includes(server))
     const paceMs = this.#options.isShort ? LIGHT_PACE_MS : undefined
     const load = new Load({ prefix: `u${number}`, paceMs, seed: seed + number, clients, tellers: this.#judge.tellers })
-    const endSplits = this.#options.isVersion04 ? await this.#beginSplits() : undefined
+    const endSplits = this.#options.format >= ROCKSDB_FORMAT ? await this.#beginSplits() : undefined
     let splits: number | undefined
     try {
       await sleep(PEACE_MS)
