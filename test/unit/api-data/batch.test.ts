@@ -6,7 +6,9 @@ import { batchWriteItem } from '../../../server/services/dynamodb/items/BatchWri
 import { getItem } from '../../../server/services/dynamodb/items/GetItem.ts'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { handlersOn, type Json } from './handlers.ts'
+import { handlersOn, type Json, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 const PETS_ARN = 'arn:aws:dynamodb:us-east-1:123456789012:table/Pets'
 const shop = () =>

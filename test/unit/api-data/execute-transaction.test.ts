@@ -3,7 +3,9 @@ import type { DynamoError } from '../../../server/data/model/errors.ts'
 import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
 import { executeTransaction } from '../../../server/services/dynamodb/statements/ExecuteTransaction.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { type Handlers, handlersOn } from './handlers.ts'
+import { type Handlers, handlersOn, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 function given(): Handlers {
   return handlersOn(table('T', 'pk'), table('R', 'pk sk:N', { global: { byG: { key: 'g' } } }))

@@ -1,7 +1,6 @@
 /** Runs the handlers of item operations on a storage node in memory, without HTTP, so that faults can be injected. */
 
 import { randomUUID } from 'node:crypto'
-import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { Streams } from '../../../server/cluster/router/streams.ts'
@@ -32,11 +31,12 @@ export type Handlers = {
 }
 
 const teardowns: (() => unknown)[] = []
-test.after.always(async () => {
-  for (const teardown of teardowns.reverse()) await teardown()
-})
 
-/** Starts a node with these tables. It ends with the test file. */
+export async function stopHandlers(): Promise<void> {
+  for (const teardown of teardowns.splice(0).reverse()) await teardown()
+}
+
+/** Starts a node with these tables. The test file must end it with `stopHandlers`. */
 export function handlersOn(...records: TableRecord[]): Handlers {
   const faults = new Map<string, Error>()
   const ballast = { bytes: 0 }

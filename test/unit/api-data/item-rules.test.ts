@@ -17,7 +17,9 @@ import { transactWriteItems } from '../../../server/services/dynamodb/transactio
 import fc from '../../helpers/fast-check.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
 import { value } from '../model/arbitraries.ts'
-import { handlersOn } from './handlers.ts'
+import { handlersOn, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 const TableName = 'Users'
 const Key = { pk: S('k') }

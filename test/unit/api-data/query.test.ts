@@ -4,7 +4,9 @@ import { query as queryOperation } from '../../../server/services/dynamodb/items
 import { scan } from '../../../server/services/dynamodb/items/Scan.ts'
 import fc from '../../helpers/fast-check.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { type Handlers, handlersOn, type Json } from './handlers.ts'
+import { type Handlers, handlersOn, type Json, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 const INCLUDE = { ProjectionType: 'INCLUDE' as const, NonKeyAttributes: ['a'] }
 

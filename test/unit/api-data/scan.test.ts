@@ -2,7 +2,9 @@ import test from 'ava'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
 import { scan as scanOperation } from '../../../server/services/dynamodb/items/Scan.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { type Handlers, handlersOn, type Json } from './handlers.ts'
+import { type Handlers, handlersOn, type Json, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 const KEYS_ONLY = { ProjectionType: 'KEYS_ONLY' as const }
 const pets = () =>

@@ -4,7 +4,9 @@ import { getItem } from '../../../server/services/dynamodb/items/GetItem.ts'
 import { putItem } from '../../../server/services/dynamodb/items/PutItem.ts'
 import { updateItem } from '../../../server/services/dynamodb/items/UpdateItem.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { handlersOn, type Json } from './handlers.ts'
+import { handlersOn, type Json, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 const TABLE = { TableName: 'Users' }
 const users = () => handlersOn(table('Users', 'pk'))

@@ -4,7 +4,9 @@ import { Interrupted } from '../../../server/engine/replica/errors.ts'
 import { batchExecuteStatement } from '../../../server/services/dynamodb/statements/BatchExecuteStatement.ts'
 import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
-import { type Handlers, handlersOn, type Json } from './handlers.ts'
+import { type Handlers, handlersOn, type Json, stopHandlers } from './handlers.ts'
+
+test.after.always(stopHandlers)
 
 function given(): Handlers {
   return handlersOn(

@@ -18,6 +18,7 @@ import { RecentRequests } from '../../../server/engine/replica/recent-requests.t
 import { Cleanup } from '../../../server/engine/store/cleanup.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { ALL_ROWS, readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { BY_DATE, item, N, PLAIN, S } from '../partition/fixtures.ts'
@@ -67,7 +68,14 @@ async function site(t: ExecutionContext) {
       clones.push(...children.map(child => copy(join(folder, child), child)))
       await Promise.all(clones)
     }
-    const parent = new ForkParent({ partition, store, clones: { make, remove: async () => {} }, clock, logger: silent })
+    // With real time, a commit would stop waiting for the clones on a busy machine.
+    const parent = new ForkParent({
+      partition,
+      store,
+      clones: { make, remove: async () => {} },
+      clock: new ManualClock(),
+      logger: silent,
+    })
     applier.onFork = (schema, before) => parent.changed(schema, before)
     /** Applies the entries in one call, as a follower does. */
     function apply(...bodies: EntryBody[]): void {

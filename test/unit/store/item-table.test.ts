@@ -28,7 +28,9 @@ const LENGTHS = [
 const KEY = Buffer.from('key')
 
 // Every range goes to a thread, as on a slow disk.
+const isCold = Object.getOwnPropertyDescriptor(SlowReads.prototype, 'isCold')!
 Object.defineProperty(SlowReads.prototype, 'isCold', { value: true })
+test.after.always(() => Object.defineProperty(SlowReads.prototype, 'isCold', isCold))
 
 /** The characters of two bytes straddle the pieces. The size of an item can be a small part of its JSON. */
 function imageOf(length: number, name: number, share = 1): Image {
