@@ -1,5 +1,6 @@
 /** Zero bytes are escaped twice, so the longest binary keys take more than 18 KB in the store. */
 import test from 'ava'
+import { equalLarge } from '../helpers/equal.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { type Api, indexed, makeTable, type Plain, startOwnApi } from './api.ts'
 
@@ -40,7 +41,8 @@ test('the longest keys of zero bytes work in a table and both kinds of indexes, 
     await indexed(docs, TableName, 'global', items.length)
     for (let n = 0; n < COUNT; n++) {
       const { Item } = await docs.get({ TableName, Key: { pk: zeros(2048), sk: zeros(1024, n) } })
-      t.deepEqual(
+      equalLarge(
+        t,
         Item,
         items.find(item => item.n === n),
       )
@@ -51,7 +53,7 @@ test('the longest keys of zero bytes work in a table and both kinds of indexes, 
       ['global', 'g', 'l'],
     ] as const) {
       const sorted = IndexName ? items.toReversed() : items
-      t.deepEqual(await paged(more => docs.scan({ TableName, IndexName, ...more })), sorted)
+      equalLarge(t, await paged(more => docs.scan({ TableName, IndexName, ...more })), sorted)
       const conditions: [string, Plain, Plain[]][] = [
         [`begins_with(${range}, :a)`, { ':a': zeros(1023) }, sorted],
         [`${range} = :a`, { ':a': sorted[0]![range] }, sorted.slice(0, 1)],
@@ -65,7 +67,7 @@ test('the longest keys of zero bytes work in a table and both kinds of indexes, 
           const ExpressionAttributeValues = { ':hash': zeros(2048), ...values }
           const query = { TableName, IndexName, KeyConditionExpression, ExpressionAttributeValues, ScanIndexForward }
           const found = await paged(more => docs.query({ ...query, ...more }))
-          t.deepEqual(found, ScanIndexForward ? expected : expected.toReversed(), `${IndexName}: ${condition}`)
+          equalLarge(t, found, ScanIndexForward ? expected : expected.toReversed(), `${IndexName}: ${condition}`)
         }
     }
   }

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { eventually } from '../../scripts/harness/wait.ts'
+import { equalLarge } from '../helpers/equal.ts'
 import { invalid, makeTable, type Plain, sharedTable, startApi } from './api.ts'
 
 const { db, docs } = await startApi()
@@ -30,7 +31,7 @@ test('strings count as UTF-8', async t => {
 test('binary counts as it is, not as base64', async t => {
   const v = new Uint8Array(MAX - 'pk'.length - 'binary'.length - 'v'.length).fill(255)
   await docs.put({ TableName: T, Item: { pk: 'binary', v } })
-  t.deepEqual((await docs.get({ TableName: T, Key: { pk: 'binary' } })).Item!.v, v)
+  equalLarge(t, (await docs.get({ TableName: T, Key: { pk: 'binary' } })).Item!.v, v)
 })
 
 test('an update may not make an item too big', async t => {

@@ -1,6 +1,7 @@
 /** What every storage engine does. `reopen` is absent for an engine that keeps nothing. */
 import test, { type ExecutionContext } from 'ava'
 import type { Change, Database, Row, Span } from '../../../server/engine/store/engines/engine.ts'
+import { equalLarge } from '../../helpers/equal.ts'
 import fc from '../../helpers/fast-check.ts'
 
 export type Subject = { database: Database; reopen?(): Promise<{ database: Database; resident: Row[] }> }
@@ -48,8 +49,8 @@ export function engineContract(name: string, open: (t: ExecutionContext) => Prom
       }
       await database.resume()
       for (const key of keys) {
-        t.deepEqual(await database.fetch(key), model.get(key))
-        t.deepEqual(database.get(key), model.get(key))
+        equalLarge(t, await database.fetch(key), model.get(key))
+        equalLarge(t, database.get(key), model.get(key))
       }
       for (const span of [ALL, ...spans]) t.deepEqual(shown(database.range(span)), shown(within(span)))
     }
