@@ -10,9 +10,10 @@ export default {
   timeout: '5m',
   // Many tests wait for timers or other processes, so one more file than there are cores keeps them busy.
   concurrency: availableParallelism() + 1,
-  // The simulations take longest. Started last, they would leave the other cores idle.
-  sortTestFiles: (a, b) => b.includes('/test/simulation/') - a.includes('/test/simulation/'),
+  // test/runner/run.ts numbers its groups in the order in which they should start.
+  sortTestFiles: (a, b) => a.localeCompare(b, 'en', { numeric: true }),
+  require: ['./test/runner/file-time.ts'],
   workerThreads: false,
-  // Each test file runs in its own process. The cache lets them share compiled code.
+  // The cache lets the processes share compiled code.
   environmentVariables: { NODE_COMPILE_CACHE: fileURLToPath(new URL('node_modules/.cache/node', import.meta.url)) },
 }

@@ -1,9 +1,12 @@
 /** The choices of `npm run suite`. Folders select the tests, and each suite first fetches the programs that it needs. */
+import { availableParallelism } from 'node:os'
 import type { Choices } from './choice.ts'
 
 const fetching = (needs: string, command: string) => `sh scripts/fetch ${needs} && ${command}`
 const folders = (...names: string[]) => names.map(name => `'test/${name}/**'`).join(' ')
 const ava = (args: string) => `npm run ava -- ${args}`
+/** Several files share each process. They must undo their changes to modules and globals. */
+const grouped = (args: string) => `npm run ava:groups -- ${args}`
 /** The suite consists of the stages that `../suites/plans.ts` lists under its name. */
 const plan = (name: string) => `node scripts/suites/run.ts ${name}`
 /** Three clusters at a time are too many for two cores: etcd stalls, and leases expire. */
@@ -11,7 +14,8 @@ const onKubernetes = (args: string) => fetching('kubernetes', ava(`--timeout=15m
 const onKubelets = (needs: string, files: string) =>
   fetching(`kubectl kubelet ${needs}`.trim(), ava(`--timeout=30m --concurrency=1 --fail-fast ${files}`))
 
-const LOCAL = `${folders('unit', 'api', 'contract', 'linearizability', 'simulation/regions')} 'test/simulation/*.test.ts'`
+/** The groups start in this order. The longest come first, so that no core is idle at the end. */
+const LOCAL = `'test/simulation/*.test.ts' ${folders('simulation/regions', 'api', 'contract', 'unit', 'linearizability')}`
 const NODES = folders('cluster', 'compatibility', 'encryption', 'growth', 'regions')
 const SIMULATION = folders('simulation/extended', 'simulation/jetstream')
 
@@ -20,24 +24,25 @@ const apiTests = (...names: string[]) => names.map(name => `test/api/${name}.tes
 const ROUTED = apiTests(
   ...`accounts backup-transactions backups batch bulk-put capacity conditions deliveries export-import global-indexes
   history index-building index-lag insights items local-indexes partiql partiql-transaction query recovery scan streams
-  streams-life table-life traces transactions transactions-life triggers vector-indexes vector-search`.split(/\s+/),
+  streams-life table-life transactions transactions-life triggers vector-indexes vector-search`.split(/\s+/),
 )
 /** These API tests use state that the processes behind one port share. */
 const SHARED = apiTests(
-  ...`access audit backups history insights metrics operations-view scaling table-life throttling traces transactions
+  ...`access audit backups history insights metrics operations-view scaling table-life throttling transactions
   triggers vector-search wire`.split(/\s+/),
 )
-const PROCESSES = `TAVOLA_PROCESSES=3 ${ava(`${SHARED} test/campaigns/crash.test.ts`)}`
+const PROCESSES = `TAVOLA_PROCESSES=3 ${grouped(`${SHARED} test/program/traces.test.ts test/campaigns/crash.test.ts`)}`
 
 /** CI runs these suites after `npm test`. */
 export const MAIN_SUITES: Choices = {
+  program: [grouped(folders('program', 'scripts')), 'The tavola command and the scripts, as real processes.'],
   cluster: [fetching('cluster s3 disks', plan('cluster')), 'Several nodes, real etcd, NATS and S3, and released data.'],
   clients: [
     fetching('clients', plan('clients')),
     "Other people's clients, the commands for moving data, and the package.",
   ],
   console: [fetching('browser', ava(folders('console'))), 'The web console in Chromium.'],
-  kubernetes: [onKubernetes(folders('chart', 'operator', 'kubernetes', 'image')), 'The operator and the chart.'],
+  kubernetes: [onKubernetes(folders('chart', 'operator', 'image')), 'The operator and the chart.'],
   kubelet: [onKubelets('', folders('kubelet')), 'The image and the chart on one real kubelet.'],
   campaigns: [fetching('cluster', ava("'test/campaigns/*.test.ts'")), 'Short runs of the campaigns.'],
   // Two clusters under load starve each other on two cores, which adds faults that no test has asked for.
@@ -46,11 +51,14 @@ export const MAIN_SUITES: Choices = {
     'A fault of each kind, the loss of etcd and of NATS, and a rolling upgrade.',
   ],
   // Simulated time does not depend on the machine, so this suite yields the cores to those that run beside it.
-  simulation: [`nice ${ava(`--timeout=30m --concurrency=1 ${SIMULATION}`)}`, '200 seeds, and all planted bugs.'],
+  simulation: [`nice ${ava(`--timeout=45m --concurrency=1 ${SIMULATION}`)}`, 'About 250 seeds, and all planted bugs.'],
 }
 
 const PARTS: Choices = {
-  local: [ava(LOCAL), 'Part of npm test: all but types and lint.'],
+  local: [
+    grouped(`--concurrency=${2 * availableParallelism() + 1} ${LOCAL}`),
+    'Part of npm test: all but types and lint.',
+  ],
   nodes: [
     fetching('cluster s3', ava(`--timeout=11m --concurrency=4 ${NODES}`)),
     'Part of cluster: failover, adapters, regions and released data.',
@@ -61,7 +69,7 @@ const PARTS: Choices = {
   ],
   setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],
   roles: [
-    `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4 ${ava(ROUTED)}`,
+    `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4 ${grouped(ROUTED)}`,
     'Part of cluster: API tests with separate servers and nodes, and four partitions.',
   ],
   processes: [PROCESSES, 'Part of cluster: API tests and the crash campaign with three processes.'],
@@ -73,18 +81,23 @@ const PARTS: Choices = {
   operator: [onKubernetes(folders('operator')), 'Part of kubernetes: only the operator.'],
 }
 
-/** These suites run on a schedule. */
+/** These suites run before a release, and not in CI. */
 export const LONG_SUITES: Choices = {
   partitions: [
-    `TAVOLA_TEST_PARTITIONS=4 ${ava(`${ROUTED} ${apiTests('metrics', 'operations-view', 'restart', 'time-to-live')}`)}`,
+    `TAVOLA_TEST_PARTITIONS=4 ${grouped(`${ROUTED} ${apiTests('metrics', 'operations-view', 'restart', 'time-to-live')}`)}`,
     'API tests with four partitions on one node.',
   ],
   'oldest-kubernetes': [
-    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
+    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts test/long/oldest-kubernetes.test.ts'),
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
   chart: [onKubernetes(folders('chart', 'long/chart')), 'The chart, also with upgrades and accidents.'],
   platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
+  'operator-crashes': [onKubernetes(folders('long/operator')), 'The operator is killed at every step of a Table.'],
+  'simulated-kubelet': [
+    onKubernetes('test/long/simulated-kubelet.test.ts'),
+    "The tests' own Kubernetes, without Tavola.",
+  ],
   'growing-processes': [
     'TAVOLA_PROCESSES=3 npm run campaign -- growth --partitions 8 --quiet 5',
     'A table grows and shrinks under load, with three processes.',
@@ -98,6 +111,10 @@ export const LONG_SUITES: Choices = {
     'The defaults on three real kubelets, with NetworkPolicies, a drain and recoveries.',
   ],
   limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
+  examples: [
+    fetching('clients', 'sh scripts/packages && node test/package/examples.ts'),
+    'The examples for Vitest, Jest and pytest.',
+  ],
   'many-tables': [onKubernetes('test/long/many-tables.test.ts'), 'One pool with 1,000 Tables.'],
   ramp: [fetching('kubernetes', 'sh scripts/packages && node test/long/ramp.ts'), 'Scaling under a load ramp.'],
 }

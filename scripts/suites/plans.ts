@@ -4,11 +4,20 @@
 export type Plan = string[][]
 
 export const PLANS: Record<string, Plan> = {
-  test: [['check'], ['local']],
+  test: [['check', 'local']],
   cluster: [['nodes'], ['disks', 'setups']],
   setups: [['roles'], ['processes']],
-  // Packing writes into the checkout, so nothing else that starts from there runs beside it.
-  clients: [['tools'], ['package']],
-  // CI runs this plan after `npm test`. The simulation uses the time in which the tests on Kubernetes wait.
-  ci: [['cluster'], ['clients'], ['console'], ['campaigns'], ['faults'], ['kubelet'], ['kubernetes', 'simulation']],
+  clients: [['tools', 'package']],
+  // Suites that depend on leases run alone, because busy cores would add faults that no test has asked for.
+  'real-time': [
+    ['cluster'],
+    ['clients'],
+    ['program'],
+    ['console', 'campaigns'],
+    ['faults'],
+    ['kubelet'],
+    ['kubernetes'],
+  ],
+  // CI runs this plan after `npm test`. The simulation uses the time in which the other suites wait.
+  ci: [['real-time', 'simulation']],
 }

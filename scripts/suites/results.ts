@@ -7,10 +7,22 @@ const FAILED_TEST = /^\s*[✘×] (?:\[fail\]: )?(.*)$/
 const PASSED_TEST = /^\s*[✔√] /
 const FAILED_COUNT =
   /^\s*(\d+) (?:(?:tests?|hooks?) failed|uncaught exceptions?|unhandled rejections?|tests? remained pending.*)$/
+/** A file of a group is one test for AVA. It is not counted, because the group prints the file's own tests. */
+const FILE_OF_GROUP = /^\s*[✔√] (?:group-\d+ › )?\S+\.test\.ts(?: \(.*\))?$/
+const FILE_TIME = /^\s*(\S+) took (\d+\.\d) s\.$/
+const SLOWEST_FILES = 5
 
 /** A failed suite is reported with its last lines, because a CI service may show only the end of the output. */
 const LAST_LINES = 60
 const LINE_CHARACTERS = 600
+
+export const timeLine = (file: string, seconds: number): string => `  ${file} took ${seconds.toFixed(1)} s.`
+
+/** Returns whether a line reports only progress. */
+export function isProgress(output: string): boolean {
+  const line = stripVTControlCharacters(output)
+  return PASSED_TEST.test(line) || FILE_TIME.test(line)
+}
 
 export class Results {
   passed = 0
@@ -18,11 +30,15 @@ export class Results {
   readonly skips: string[] = []
   readonly failures: string[] = []
   readonly lastLines: string[] = []
+  readonly files: { file: string; seconds: number }[] = []
 
   read(output: string): void {
     const line = stripVTControlCharacters(output)
-    if (line.trim() && this.lastLines.push(line.slice(0, LINE_CHARACTERS)) > LAST_LINES) this.lastLines.shift()
-    if (PASSED_TEST.test(line)) this.passed += 1
+    if (line.trim() && !isProgress(line) && this.lastLines.push(line.slice(0, LINE_CHARACTERS)) > LAST_LINES)
+      this.lastLines.shift()
+    if (PASSED_TEST.test(line) && !FILE_OF_GROUP.test(line)) this.passed += 1
+    const [, file, seconds] = FILE_TIME.exec(line) ?? []
+    if (file !== undefined) this.files.push({ file, seconds: Number(seconds) })
     this.failed += Number(FAILED_COUNT.exec(line)?.[1] ?? 0)
     const [, title] = SKIPPED_TEST.exec(line) ?? []
     if (title !== undefined) this.skips.push(title)
@@ -33,7 +49,7 @@ export class Results {
 
 export type Outcome = { name: string; seconds: number; succeeded: boolean; results: Omit<Results, 'read'> }
 
-/** Returns the closing lines of a run: the time of each suite, the skipped and failed tests, and the totals. */
+/** Returns the closing lines of a run: the times of files and suites, the skipped and failed tests, and the totals. */
 export function summary(outcomes: Outcome[]): string[] {
   const width = Math.max(...outcomes.map(({ name }) => name.length))
   const suites = outcomes.map(outcome => {
@@ -48,6 +64,10 @@ export function summary(outcomes: Outcome[]): string[] {
         results.lastLines.map(line => `  | ${line}`),
       ),
     ),
+    ...section(
+      'Slowest files:',
+      outcomes.flatMap(outcome => slowestOf(outcome, width)),
+    ),
     ...section('Suites:', suites),
     ...section(
       'Skipped:',
@@ -61,6 +81,13 @@ export function summary(outcomes: Outcome[]): string[] {
 export function duration(seconds: number): string {
   const whole = Math.round(seconds)
   return `${Math.floor(whole / 60)} min ${String(whole % 60).padStart(2, '0')} s`
+}
+
+function slowestOf({ name, results }: Outcome, width: number): string[] {
+  return results.files
+    .toSorted((a, b) => b.seconds - a.seconds)
+    .slice(0, SLOWEST_FILES)
+    .map(({ file, seconds }) => `  ${name.padEnd(width)}  ${duration(seconds).padStart(11)}  ${file}`)
 }
 
 function failuresOf({ name, succeeded, results: { failures } }: Outcome): string[] {

@@ -1,4 +1,7 @@
-/** Runs every suite of a plan, also after a failure, and prints a summary. Usage: run.ts PLAN */
+/**
+ * Runs every suite of a plan, also after a failure, and prints a summary. Usage: run.ts PLAN [--quiet]
+ * With `--quiet`, only suites that fail print their output, without the tests that passed.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -6,7 +9,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SUITES } from '../choices/suites.ts'
 import { PLANS, type Plan } from './plans.ts'
-import { duration, type Outcome, Results, summary } from './results.ts'
+import { duration, isProgress, type Outcome, Results, summary } from './results.ts'
 
 /** A process that a suite leaves behind may keep the output open, so the wait for its end is limited. */
 const OUTPUT_GRACE_MS = 10_000
@@ -14,23 +17,30 @@ const OUTPUT_GRACE_MS = 10_000
 /** This file collects the outcomes of several runs. The suites must not inherit it, because one tests this runner. */
 const { TAVOLA_RESULTS: resultsFile, ...env } = process.env
 
+const [name = '', ...options] = process.argv.slice(2)
+const isQuiet = options.includes('--quiet')
+
 const secondsSince = (time: number) => (performance.now() - time) / 1000
 
 async function runSuite(name: string, prefix: string): Promise<Outcome> {
   const began = performance.now()
   const results = new Results()
   const script = name in SUITES ? ['suite', '--', name] : [name]
+  const withheld: string[] = []
+  if (isQuiet) console.log(`Running npm run ${script.join(' ')}`)
   const child = spawn('npm', ['run', ...script], { env, stdio: ['ignore', 'pipe', 'pipe'] })
   const outputs = [child.stdout, child.stderr]
   for (const input of outputs)
     createInterface({ input }).on('line', line => {
       results.read(line)
-      console.log(prefix + line)
+      if (!isQuiet) console.log(prefix + line)
+      else if (!isProgress(line)) withheld.push(line)
     })
   const closed = new Promise(resolve => child.once('close', resolve))
   const [code] = await once(child, 'exit')
   await Promise.race([closed, sleep(OUTPUT_GRACE_MS, undefined, { ref: false })])
   for (const output of outputs) output.destroy()
+  if (code !== 0) for (const line of withheld) console.log(line)
   return { name, seconds: secondsSince(began), succeeded: code === 0, results }
 }
 
@@ -46,9 +56,8 @@ async function runPlan(plan: Plan, isBesideOthers = false): Promise<Outcome[]> {
   return outcomes
 }
 
-const [name = '', ...rest] = process.argv.slice(2)
 const plan = PLANS[name]
-if (!plan || rest.length > 0) {
+if (!plan || options.some(option => option !== '--quiet')) {
   console.error(`Usage: run.ts ${Object.keys(PLANS).join('|')}. To run single files, use \`npm run ava -- FILE\`.`)
   process.exit(2)
 }

@@ -1,9 +1,14 @@
-/** A fixed number of seeds. `npm run suite -- simulation` runs 300 others, and all planted bugs. */
+/** A few seeds. `npm run suite -- simulation` runs many others, and all planted bugs. */
 import test from 'ava'
-import { catchPlant, passSeeds } from './assertions.ts'
+import { catchPlant } from './assertions.ts'
+import { drawScript } from './draw.ts'
+import { runSoon } from './run.ts'
 
-test.serial('8 long seeds pass', t => passSeeds(t, 'long', 1, 8))
-
-test.serial('40 short seeds pass', t => passSeeds(t, 'short', 1000, 40))
+test.serial('8 short seeds pass', async t => {
+  for (let seed = 1000; seed < 1008; seed++) {
+    const { failures } = await runSoon(drawScript(seed, { size: 'short' }))
+    t.deepEqual(failures, [], `npm run simulate -- --seed ${seed} --short`)
+  }
+})
 
 test.serial('a planted bug is caught', t => catchPlant(t, 'long', 'answer-before-durable'))

@@ -2,3 +2,9 @@ import test from 'ava'
 import { passSeeds } from '../assertions.ts'
 
 for (const from of [101, 201]) test.serial(`100 seeds from ${from} pass`, t => passSeeds(t, 'long', from, 100))
+
+test.serial('8 seeds from 1 pass', t => passSeeds(t, 'long', 1, 8))
+
+test.serial('32 short seeds pass', t => passSeeds(t, 'short', 1008, 32))
+
+test.serial('three regions converge in one run of each theme', t => passSeeds(t, 'regions', 1, 11))

@@ -4,14 +4,11 @@ import { possibleValues, type Write } from './model.ts'
 import { runRegions } from './run.ts'
 import { drawRegions } from './script.ts'
 
-test.serial('three regions converge in one run of each theme', async t => {
-  for (let seed = 1; seed <= 11; seed++)
-    t.deepEqual((await runRegions(drawRegions(seed))).failures, [], `npm run simulate -- --regions --seed ${seed}`)
-})
-
-test.serial('the same seed is the same run', async t => {
+test.serial('three regions converge, and the same seed is the same run', async t => {
   const script = drawRegions(11)
-  t.is((await runRegions(script)).hash, (await runRegions(script)).hash)
+  const { failures, hash } = await runRegions(script)
+  t.deepEqual(failures, [], 'npm run simulate -- --regions --seed 11')
+  t.is((await runRegions(script)).hash, hash)
 })
 
 test('the model prefers the later clock, unless the other write has seen its version', t => {

@@ -3,28 +3,30 @@ import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { SUITES } from '../../../scripts/choices/suites.ts'
-import { run } from '../../../scripts/process.ts'
-import { PLANS } from '../../../scripts/suites/plans.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { SUITES } from '../../scripts/choices/suites.ts'
+import { run } from '../../scripts/process.ts'
+import { PLANS } from '../../scripts/suites/plans.ts'
+import { tempFolder } from '../helpers/temp.ts'
 
-const pathOf = (relative: string) => fileURLToPath(new URL(`../../../${relative}`, import.meta.url))
+const pathOf = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url))
 
 const TESTS = `
   import test from 'ava'
+  console.log('  slow.js took 61.0 s.')
   test('passes', t => t.is(1, 1))
   test('depends', t => t.falsy(process.env.FAILS))
   test.skip('is left out', t => t.fail())`
 
 async function npmTest(t: ExecutionContext, check: string, env: NodeJS.ProcessEnv) {
   const folder = await tempFolder(t)
-  const scripts = { check, suite: 'sh -c ava', test: `node ${pathOf('scripts/suites/run.ts')} test` }
+  const scripts = { check, suite: 'sh -c ava', test: `node ${pathOf('scripts/suites/run.ts')} test --quiet` }
   await writeFile(join(folder, 'package.json'), JSON.stringify({ type: 'module', scripts }))
   await writeFile(join(folder, 'test.js'), TESTS)
   await symlink(pathOf('test/node_modules'), join(folder, 'node_modules'))
   const { code, stdout } = await run('npm', ['--prefix', folder, 'test'], { ...process.env, ...env })
   return {
     code,
+    stdout,
     summary: stdout.slice(stdout.indexOf('The suites took')),
     ending: stdout.slice(stdout.indexOf('Suites:')),
   }
@@ -35,6 +37,8 @@ test('the last lines name failures and skips, and have the totals of all runs', 
   await writeFile(TAVOLA_RESULTS, '')
   const first = await npmTest(t, 'true', { TAVOLA_RESULTS })
   t.is(first.code, 0)
+  t.notRegex(first.stdout, /passes/)
+  t.regex(first.summary, /Slowest files:\n +local +1 min 01 s {2}slow\.js\n/)
   t.regex(first.ending, /local +ok +\d+ min \d\d s {2}2 passed, 0 failed, 1 skipped\n/)
   t.regex(first.ending, /\n {2}local: is left out\n\n2 passed, 0 failed, 1 skipped\n$/)
 
@@ -47,7 +51,7 @@ test('the last lines name failures and skips, and have the totals of all runs', 
   t.regex(ending, /\n3 passed, 2 failed, 2 skipped\n$/)
 })
 
-test('every planned suite is a script or a choice of `npm run suite`', async t => {
+test('every planned suite is a plan, a script or a choice of `npm run suite`', async t => {
   const { scripts } = JSON.parse(await readFile(pathOf('package.json'), 'utf8'))
-  for (const suite of Object.values(PLANS).flat(2)) t.truthy(SUITES[suite] ?? scripts[suite], suite)
+  for (const suite of Object.values(PLANS).flat(2)) t.truthy(PLANS[suite] ?? SUITES[suite] ?? scripts[suite], suite)
 })

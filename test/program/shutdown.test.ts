@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
 
-const urlOf = (file: string) => JSON.stringify(new URL(`../../../server/${file}`, import.meta.url))
+const urlOf = (file: string) => JSON.stringify(new URL(`../../server/${file}`, import.meta.url))
 
 test('a start that waits only for a timer is not cut short, and the process can end afterwards', async t => {
   const program = `

@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import test from 'ava'
-import { spawnTavola } from '../../../scripts/harness/process.ts'
+import { spawnTavola } from '../../scripts/harness/process.ts'
 
 test('the process continues if its log cannot be written', async t => {
   const errors = openSync('/dev/full', 'w')

@@ -7,10 +7,10 @@ import { DatabaseSync } from 'node:sqlite'
 import { crc32 } from 'node:zlib'
 import { CreateTableCommand, GetItemCommand, PutItemCommand, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { launchTavola, spawnTavola } from '../../../scripts/harness/process.ts'
-import { ROCKSDB_FORMAT } from '../../../server/engine/store/format.ts'
-import { startTestNode } from '../../helpers/node.ts'
-import { replaceFolder, tempFolder } from '../../helpers/temp.ts'
+import { launchTavola, spawnTavola } from '../../scripts/harness/process.ts'
+import { ROCKSDB_FORMAT } from '../../server/engine/store/format.ts'
+import { startTestNode } from '../helpers/node.ts'
+import { replaceFolder, tempFolder } from '../helpers/temp.ts'
 
 const PARTITION = /^[0-9a-f-]{36}$/
 

@@ -2,10 +2,10 @@ import { writeFile } from 'node:fs/promises'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { launchTavola } from '../../../scripts/harness/process.ts'
-import { type Config, readConfig } from '../../../server/main/cli/config.ts'
-import { firstRequest } from '../../../server/main/cli/first-request.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { launchTavola } from '../../scripts/harness/process.ts'
+import { type Config, readConfig } from '../../server/main/cli/config.ts'
+import { firstRequest } from '../../server/main/cli/first-request.ts'
+import { tempFolder } from '../helpers/temp.ts'
 
 const read = (...args: string[]) => readConfig(['node', 'tavola', ...args])
 

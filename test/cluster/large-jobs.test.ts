@@ -8,9 +8,9 @@ import { marshall, unmarshall } from '@aws-sdk/util-dynamodb'
 import test from 'ava'
 import { eventually, until } from '../../scripts/harness/wait.ts'
 import { silent } from '../../server/base/logger.ts'
+import { active, fill, makeTable, type Plain, startApi, type TableSpec, tableRequest } from '../api/api.ts'
+import { backedUp, itemsOf, protect, sorted } from '../api/backups.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
-import { active, fill, makeTable, type Plain, startApi, type TableSpec, tableRequest } from './api.ts'
-import { backedUp, itemsOf, protect, sorted } from './backups.ts'
 
 const complaints: string[] = []
 const complain = (fields: object, message: string) =>

@@ -1,13 +1,13 @@
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { launch } from '../../../scripts/process.ts'
-import { keyOf, SHOP, tableOf, writeCredentials } from '../../api/access.ts'
-import { create } from '../../api/api.ts'
-import { clientOf, RETRYING } from '../../helpers/clients.ts'
-import { startTestNode, type TestNodeOptions } from '../../helpers/node.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { launch } from '../../scripts/process.ts'
+import { keyOf, SHOP, tableOf, writeCredentials } from '../api/access.ts'
+import { create } from '../api/api.ts'
+import { clientOf, RETRYING } from '../helpers/clients.ts'
+import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
+import { tempFolder } from '../helpers/temp.ts'
 
-const MAIN = fileURLToPath(new URL('../../../bin/tavola.js', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../bin/tavola.js', import.meta.url))
 
 /** Returns the output of a command that succeeds, and otherwise its exit code and error output. */
 async function tavola(args: string[], variables: NodeJS.ProcessEnv = {}, input = ''): Promise<string> {

@@ -1,17 +1,12 @@
 /** Several processes behind one port, and the policy that chooses their number. */
 import test from 'ava'
-import { scrape } from '../../../scripts/harness/metrics.ts'
-import { spawnTavola } from '../../../scripts/harness/process.ts'
-import { eventually } from '../../../scripts/harness/wait.ts'
-import { idleSeconds, type Load } from '../../../server/main/workers/load.ts'
-import {
-  excessConnections,
-  nextMainWeight,
-  requestDemand,
-  ScalingPolicy,
-} from '../../../server/main/workers/scaling.ts'
-import { connect, drop, makeTable } from '../../api/api.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { scrape } from '../../scripts/harness/metrics.ts'
+import { spawnTavola } from '../../scripts/harness/process.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
+import { idleSeconds, type Load } from '../../server/main/workers/load.ts'
+import { excessConnections, nextMainWeight, requestDemand, ScalingPolicy } from '../../server/main/workers/scaling.ts'
+import { connect, drop, makeTable } from '../api/api.ts'
+import { tempFolder } from '../helpers/temp.ts'
 
 test('three processes act as one server, replace a crashed process and stop on one Ctrl-C', async t => {
   const args = ['--processes=3', '--log-level=debug', '--data-dir', await tempFolder(t)]

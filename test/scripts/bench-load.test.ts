@@ -4,10 +4,10 @@ import type { AddressInfo } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import type { LoadResult, RunTask } from '../../../bench/load.ts'
-import { tableOf } from '../../../bench/workload.ts'
+import type { LoadResult, RunTask } from '../../bench/load.ts'
+import { tableOf } from '../../bench/workload.ts'
 
-const LOAD = fileURLToPath(new URL('../../../bench/load.ts', import.meta.url))
+const LOAD = fileURLToPath(new URL('../../bench/load.ts', import.meta.url))
 
 /**
  * Runs the load generator against a server that cycles through the given responses. If a busy machine lets it complete
