@@ -11,8 +11,11 @@ jobs:
   test:
     uses: ./.github/workflows/test.yaml
 
+  campaigns:
+    uses: ./.github/workflows/campaigns.yaml
+
   release:
-    needs: test
+    needs: [test, campaigns]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -26,6 +29,9 @@ jobs:
         with: { node-version: 24 }
       - name: Check that the tag matches the package version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - name: Collect the records of the parts, which scripts/release requires
+        uses: actions/download-artifact@v4
+        with: { pattern: 'passed-*', path: .release-check, merge-multiple: true }
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: azure/setup-helm@v4

@@ -10,43 +10,9 @@ permissions:
   contents: read
 
 jobs:
-  test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with: { node-version: 24 }
-      - run: npm install && npm test
-
-  run:
-    name: ${{ matrix.command }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        command:
-          - suite -- cluster
-          - suite -- clients
-          - suite -- console
-          - suite -- kubernetes
-          - suite -- kubelet
-          - suite -- campaigns
-          - suite -- faults
-          - suite -- simulation
-    steps:
-      # Tests of upgrades run released versions from the history.
-      - uses: actions/checkout@v4
-        with: { fetch-depth: 0 }
-      - name: Use the runner's AWS CLI, because Ubuntu has no package of it
-        if: matrix.command == 'suite -- clients'
-        run: |
-          sudo ln -s "$(command -v aws)" /usr/bin/aws
-          sudo apt-get update && sudo apt-get install -y python3-boto3
-      - uses: ./.github/actions/run
-        with:
-          command: ${{ matrix.command }}
+  parts:
+    uses: ./.github/workflows/parts.yaml
+    with: { parts: ci }
 
   kind:
     runs-on: ubuntu-24.04

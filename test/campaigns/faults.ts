@@ -5,7 +5,7 @@
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { runFaultCampaign } from './faults/campaign.ts'
-import { FAULTS } from './faults/faults.ts'
+import { FAULT_KINDS, FAULTS } from './faults/faults.ts'
 import { BUGS, plant } from './faults/planted.ts'
 import { etcdAway } from './faults/quorums.ts'
 import { inBox, isInBox } from './faults/sandbox.ts'
@@ -20,6 +20,8 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(Date.now() % 100_000) },
     log: { type: 'string', default: 'jetstream' },
     faults: { type: 'string' },
+    /** Without `faults`, all faults of these kinds run. */
+    kinds: { type: 'string', default: Object.keys(FAULT_KINDS).join() },
     /** The length of the etcd outage in seconds. */
     'etcd-away': { type: 'string', default: '20' },
     /** The pause between the requests of each client, in milliseconds. */
@@ -40,7 +42,7 @@ process.exit((await (values.plant ? catchPlanted(values.plant) : play())) ? 0 : 
 
 /** Returns whether all checks passed. */
 async function play(): Promise<boolean> {
-  const names = possible(values.faults?.split(',') ?? Object.keys(FAULTS))
+  const names = possible(values.faults?.split(',') ?? values.kinds.split(',').flatMap(faultsOf))
   const impossible = values.faults?.split(',').filter(name => !names.includes(name)) ?? []
   if (impossible.length > 0) throw new Error(`These faults cannot run here: ${impossible.join(', ')}`)
   report(`faults on ${log}: ${rounds} rounds of ${names.join(', ')}, seed ${seed}`)
@@ -67,6 +69,12 @@ async function catchPlanted(which: string): Promise<boolean> {
     if (!caught) spared += 1
   }
   return spared === 0
+}
+
+function faultsOf(kind: string): string[] {
+  if (!Object.hasOwn(FAULT_KINDS, kind))
+    throw new Error(`"${kind}" is not a kind of fault. The kinds are ${Object.keys(FAULT_KINDS).join(', ')}.`)
+  return Object.keys(FAULT_KINDS[kind as keyof typeof FAULT_KINDS])
 }
 
 function possible(names: string[]): string[] {

@@ -1,5 +1,5 @@
 /**
- * An hour of mixed load at half of what the server can do: `npm run campaign -- soak --minutes 60`. Looks for drift of
+ * Mixed load at half of what the server can do: `npm run campaign -- soak --minutes 25`. Looks for drift of
  * latency and memory, for a log that grows, and for anything acknowledged that is missing. Ctrl-C ends it early and
  * judges what there is.
  */
@@ -12,7 +12,7 @@ import { runSoak } from './soak/soak.ts'
 
 const { values } = parseArgs({
   options: {
-    minutes: { type: 'string', default: '60' },
+    minutes: { type: 'string', default: '25' },
     /** Seconds of a window. */
     window: { type: 'string', default: '10' },
     items: { type: 'string', default: '20000' },

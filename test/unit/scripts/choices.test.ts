@@ -9,10 +9,15 @@ import { BENCHMARKS } from '../../../scripts/choices/benchmarks.ts'
 import { CAMPAIGNS } from '../../../scripts/choices/campaigns.ts'
 import { LONG_SUITES, MAIN_SUITES, SUITES } from '../../../scripts/choices/suites.ts'
 import { run } from '../../../scripts/process.ts'
+import { CI_PARTS, LONG_PARTS, PARTS } from '../../../scripts/release-check/parts.ts'
 import { PLANS } from '../../../scripts/suites/plans.ts'
+import { FAULT_KINDS } from '../../campaigns/faults/faults.ts'
+import { BUGS } from '../../campaigns/faults/planted.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const pathOf = (relative: string) => fileURLToPath(new URL(`../../../${relative}`, import.meta.url))
+
+const partsOf = (name: string): string[] => PLANS[name]?.flat().flatMap(partsOf) ?? [name]
 
 /** Runs a script with programs that print their arguments, one per line, and exit with 7. */
 async function dryRun(t: ExecutionContext, ...args: string[]) {
@@ -24,7 +29,7 @@ async function dryRun(t: ExecutionContext, ...args: string[]) {
 
 test('a choice gets the options unchanged, and sets the exit code', async t => {
   const { code, stdout } = await dryRun(t, 'suite', 'local', '--match', "a 'b' $c*")
-  t.regex(stdout, /^run\nava\n--\n(.*\n)*test\/unit\/\*\*\n(.*\n)*--match\na 'b' \$c\*\n$/)
+  t.regex(stdout, /^run\nava:groups\n--\n(.*\n)*test\/unit\/\*\*\n(.*\n)*--match\na 'b' \$c\*\n$/)
   t.is(code, 7)
 })
 
@@ -66,7 +71,6 @@ test('the name of a removed benchmark runs its successor', async t => {
 })
 
 test('CI runs every test file outside test/long, and a long suite runs each of the others', t => {
-  const partsOf = (name: string): string[] => PLANS[name]?.flat().flatMap(partsOf) ?? [name]
   const patternsOf = (names: string[]) => names.flatMap(name => SUITES[name]?.[0].match(/test\/[^ ']+/g) ?? [])
   const inCi = patternsOf(['test', 'ci'].flatMap(partsOf))
   const long = patternsOf(Object.keys(LONG_SUITES))
@@ -77,13 +81,24 @@ test('CI runs every test file outside test/long, and a long suite runs each of t
     )
 })
 
-test('the workflows run all suites and all campaigns', t => {
-  const commandsOf = (name: string): string[] =>
-    parse(readFileSync(pathOf(`.github/workflows/${name}.yaml`), 'utf8')).jobs.run.strategy.matrix.command
-  const commands = (script: string, choices: object) => Object.keys(choices).map(name => `${script} -- ${name}`)
-  t.deepEqual(commandsOf('test'), commands('suite', MAIN_SUITES))
-  t.deepEqual(PLANS.ci!.flat().sort(), Object.keys(MAIN_SUITES).sort())
-  const scheduled = commandsOf('campaigns')
-  for (const command of [...commands('campaign', CAMPAIGNS), ...commands('suite', LONG_SUITES)])
-    t.true(scheduled.includes(command), command)
+test('the release check has all suites, campaigns, kinds of faults and injected bugs', t => {
+  const commands = Object.values(PARTS)
+  const after = (words: string) =>
+    new Set(commands.flatMap(command => command.split(`${words} `)[1]?.split(' ')[0]?.split(',') ?? []))
+  for (const [words, choices] of Object.entries({
+    'suite --': { ...MAIN_SUITES, ...LONG_SUITES },
+    'campaign --': CAMPAIGNS,
+    'faults --kinds': FAULT_KINDS,
+    'etcd --kinds': FAULT_KINDS,
+    '--plant': BUGS,
+  }))
+    t.deepEqual(after(words), new Set(Object.keys(choices)), words)
+  t.is(commands.length, Object.keys(CI_PARTS).length + Object.keys(LONG_PARTS).length)
+})
+
+test('CI and the workflows run the parts of the release check', t => {
+  const jobsOf = (name: string) => parse(readFileSync(pathOf(`.github/workflows/${name}.yaml`), 'utf8')).jobs
+  t.deepEqual(['test', 'ci'].flatMap(partsOf).sort(), Object.keys(CI_PARTS).flatMap(partsOf).sort())
+  t.deepEqual([jobsOf('test').parts.with, jobsOf('campaigns').parts.with], [{ parts: 'ci' }, { parts: 'long' }])
+  t.deepEqual(jobsOf('release').release.needs, ['test', 'campaigns'])
 })

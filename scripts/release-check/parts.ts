@@ -1,0 +1,64 @@
+/** Everything that must pass before a release. Each part has a name and the arguments of `npm run`. */
+import { CAMPAIGNS } from '../choices/campaigns.ts'
+import { LONG_SUITES, MAIN_SUITES } from '../choices/suites.ts'
+import { RELEASED, VERSION_0_2, VERSION_0_3, VERSION_0_4 } from '../harness/builds.ts'
+
+export type Parts = Record<string, string>
+
+/** A part that takes longer fails. Divide it instead of raising this limit. */
+export const PART_MINUTES = 30
+
+const FAULTS_OF_NODES = '--kinds nodes,resharding,network'
+const FAULTS_OF_STORES = '--kinds quorums,machines,damage'
+
+/** A campaign runs once for each of its entries here, and otherwise once with its defaults. */
+const VARIANTS: Record<string, Record<string, string>> = {
+  triggers: { alone: '', cluster: '--cluster' },
+  backups: { folder: '', s3: '--s3' },
+  bulk: { alone: '', cluster: '--cluster' },
+  faults: {
+    nodes: FAULTS_OF_NODES,
+    stores: FAULTS_OF_STORES,
+    'etcd-log-nodes': `--log etcd ${FAULTS_OF_NODES}`,
+    'etcd-log-stores': `--log etcd ${FAULTS_OF_STORES}`,
+    'no-fence': '--plant no-fence',
+    'early-answer': '--plant early-answer',
+    'no-lease': '--plant no-lease',
+  },
+  disasters: { losses: '', rollbacks: '--rollbacks' },
+  upgrade: {
+    last: '',
+    '0.4': `--from ${VERSION_0_4}`,
+    '0.3': `--from ${VERSION_0_3}`,
+    '0.2': `--from ${VERSION_0_2}`,
+    '0.1': `--from ${RELEASED}`,
+  },
+}
+
+function suites(choices: object): Parts {
+  return Object.fromEntries(Object.keys(choices).map(name => [name, `suite -- ${name}`]))
+}
+
+function campaign(name: string): [string, string][] {
+  const [command, variants] = [`campaign -- ${name}`, VARIANTS[name]]
+  if (!variants) return [[name, command]]
+  return Object.entries(variants).map(([variant, options]) => [`${name}-${variant}`, `${command} ${options}`.trim()])
+}
+
+/** Each run of the simulation draws new seeds. */
+function simulations(name: string, count: number, options: string): Parts {
+  return Object.fromEntries(Array.from({ length: count }, (_, i) => [`${name}-${i + 1}`, `simulate -- ${options}`]))
+}
+
+/** `.ci/run` and the workflow `test.yaml` run these parts. */
+export const CI_PARTS: Parts = { test: 'test', ...suites(MAIN_SUITES) }
+
+/** The workflow `campaigns.yaml` runs these parts. */
+export const LONG_PARTS: Parts = {
+  ...suites(LONG_SUITES),
+  ...Object.fromEntries(Object.keys(CAMPAIGNS).flatMap(campaign)),
+  ...simulations('seeds', 5, '--seeds 2000 --jobs 2'),
+  ...simulations('region-seeds', 2, '--regions --seeds 1000 --jobs 2'),
+}
+
+export const PARTS: Parts = { ...CI_PARTS, ...LONG_PARTS }
