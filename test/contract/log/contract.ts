@@ -254,6 +254,8 @@ export function logContract(
     await readAll(followed)
     t.is(former.size(), 300)
     const waiting = t.throwsAsync(followed.wait(3), { instanceOf: LogUnavailable })
+    // A wait begins with a poll, whose late answer could still report the next entry.
+    await followed.refresh()
     await former.release?.(partition)
     t.is(former.size(), 0)
     await waiting
