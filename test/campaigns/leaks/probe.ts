@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises'
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 
 /**
- * All figures are bytes. `heapPages` is the resident heap with its free space. `allocated` is all that the allocator has
+ * All figures are bytes. `heapPages` is the largest size of the heap with its free space. `allocated` is all that the allocator has
  * handed out, which includes the buffers.
  */
 export type Memory = { heap: number; heapPages: number; buffers: number; allocated: number }
@@ -24,7 +24,11 @@ threads.unref()
 // The caches get the sizes that they have in the smallest pod.
 process.constrainedMemory = () => 512 * 2 ** 20
 
+let heapPages = 0
+
 async function measure(): Promise<Memory> {
+  // V8 keeps the pages of a heap that shrinks, but no longer reports them.
+  heapPages = Math.max(heapPages, getHeapStatistics().total_physical_size)
   threads.postMessage(null)
   gc!()
   // Native objects are freed after the collection that finds them, and may hold further objects.
@@ -33,7 +37,6 @@ async function measure(): Promise<Memory> {
   // These spaces hold compiled code, which comes and goes for a long time.
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !/code|trusted/.test(space_name))
   const heap = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0)
-  const heapPages = getHeapStatistics().total_physical_size
   return { heap, heapPages, buffers: process.memoryUsage().arrayBuffers, allocated: allocated() }
 }
 
