@@ -88,7 +88,7 @@ export const LONG_SUITES: Choices = {
     'API tests with four partitions on one node.',
   ],
   'oldest-kubernetes': [
-    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts test/long/oldest-kubernetes.test.ts'),
+    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
   chart: [onKubernetes(folders('chart', 'long/chart')), 'The chart, also with upgrades and accidents.'],

@@ -73,7 +73,8 @@ test('the name of a removed benchmark runs its successor', async t => {
 test('CI runs every test file outside test/long, and a long suite runs each of the others', t => {
   const patternsOf = (names: string[]) => names.flatMap(name => SUITES[name]?.[0].match(/test\/[^ ']+/g) ?? [])
   const inCi = patternsOf(['test', 'ci'].flatMap(partsOf))
-  const long = patternsOf(Object.keys(LONG_SUITES))
+  const oldest = readFileSync(pathOf('scripts/kubernetes/oldest.ts'), 'utf8').match(/test\/long\/[^']+/g) ?? []
+  const long = [...patternsOf(Object.keys(LONG_SUITES)), ...oldest]
   for (const file of globSync('test/**/*.test.ts', { cwd: pathOf(''), exclude: ['test/node_modules'] }))
     t.true(
       (file.startsWith('test/long/') ? long : inCi).some(pattern => matchesGlob(file, pattern)),
