@@ -1,4 +1,4 @@
-/** Templates become Table resources and tables. operator/resources.test.ts gives the resources to Kubernetes. */
+/** Templates become Table resources and tables. operator/scenarios/resources.ts gives the resources to Kubernetes. */
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
