@@ -70,5 +70,8 @@ export async function backfill(work: Backfill, deps: BackfillDeps): Promise<void
     return { more: entry.cursor !== undefined, bytes: read.bytes, progress }
   }
 
-  await scheduler.run({ name, priority: 'high', cost: BACKFILL_COST }, { partition, step, isUrgent: () => race.isBehind })
+  await scheduler.run(
+    { name, priority: 'high', cost: BACKFILL_COST },
+    { partition, step, isUrgent: () => race.isBehind },
+  )
 }
