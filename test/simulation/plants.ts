@@ -102,7 +102,7 @@ export const PLANTS: Record<string, Plant> = {
   'read-beyond-the-lease': {
     does: 'a leader reads for as long as it believes to lead (INV-R7)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 5,
+    firstSeed: 13,
     often: 'deposed while asked',
     plant: () => instead(LeaderLease.prototype, 'holds', () => () => true),
   },
@@ -138,7 +138,7 @@ export const PLANTS: Record<string, Plant> = {
   'ask-again': {
     does: 'a write of unknown outcome is asked again',
     caughtBy: APPLIED_TWICE,
-    firstSeed: 26,
+    firstSeed: 54,
     plant() {
       const value = (error: unknown) => error instanceof LeaderError
       Object.defineProperty(NotLeading, Symbol.hasInstance, { value, configurable: true })
