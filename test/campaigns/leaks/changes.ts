@@ -29,10 +29,10 @@ const STEADY_THREADS: Changes = [
   {
     file: RANGE_THREADS,
     from: 'this.#idleMs = idleMs',
-    to: 'this.#idleMs = idleMs; return (globalThis.ranges ??= this)',
+    to: "this.#idleMs = idleMs; void (globalThis.ranges ??= this).#choose(0).call('detach', 0); return ranges",
   },
   { file: RANGE_THREADS, from: 'IDLE_MS = 30_000', to: 'IDLE_MS = 86_400_000' },
-  // The threads of compactions and of the lease run from the start.
+  // The threads of compactions and of the lease also run from the start.
   { file: `${ENGINE}/threads.ts`, from: 'THREAD_MS = 2000', to: 'THREAD_MS = 86_400_000' },
   {
     file: `${ENGINE}/threads.ts`,
