@@ -1,4 +1,5 @@
 /** Keeps a table's scalable targets and the auto scaling settings of its group alike, in both directions. */
+import { isDeepStrictEqual } from 'node:util'
 import { accountOf } from '../../../data/model/account.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import { overrideOf, withSettings } from '../../../data/model/replication-group.ts'
@@ -39,16 +40,21 @@ export async function shareScaling(deps: RunDeps, seen: Record<string, string>):
       const own = settingOfTarget((await store.targets([digestOf(id)]))[0])
       const shared = JSON.stringify(checkedSetting(group, name, scaling) ?? null)
       const isKnown = Object.hasOwn(group.settings, name)
-      const isChangedHere = own !== (getOwn(seen, name) ?? (isKnown ? own : 'null'))
-      if (own !== shared && isChangedHere) {
+      const isChangedHere = differ(own, getOwn(seen, name) ?? (isKnown ? own : 'null'))
+      if (differ(own, shared) && isChangedHere) {
         const changed = access === 'read' && isKnown ? overrideOf(name, group.self) : name
         await deps.change(current => ({
           ...current,
           group: withSettings(current.group, [[changed, JSON.parse(own)]], deps.clock.now()),
         }))
-      } else if (own !== shared) await store.change(id, target => targetOf(deps, id, target, JSON.parse(shared)))
+      } else if (differ(own, shared)) await store.change(id, target => targetOf(deps, id, target, JSON.parse(shared)))
       seen[name] = isChangedHere ? own : shared
     }
+}
+
+/** The order of members must not count. A setting that is passed on without need can overrule a user's later change. */
+function differ(json: string, other: string): boolean {
+  return !isDeepStrictEqual(JSON.parse(json), JSON.parse(other))
 }
 
 function settingOfTarget(target: ScalableTarget | undefined): string {
