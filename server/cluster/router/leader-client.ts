@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import { networkTimeouts } from '../../base/network-timeouts.ts'
-import { Retries } from '../../base/retry.ts'
+import { poll, Retries } from '../../base/retry.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError, resourceNotFound, validation } from '../../data/model/errors.ts'
@@ -11,12 +11,14 @@ import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionLeader } from '../state/leaders.ts'
+import { isSealing } from '../state/table-partitions.ts'
 
 /** By default, a request waits this long for a partition that has no leader. */
 const LEADER_WAIT_MS = networkTimeouts({}).leaderWaitMs
 const LEADER_CHECK_MS = 20
 
 export const NO_LEADER = 'A partition has no leader. Its storage nodes may be starting or down; retry the request.'
+const NOT_REPLACED = 'A partition is being split or merged; retry the request.'
 
 /** The partition was replaced by a split or merge. The call had no effect. */
 export class Moved extends Error {
@@ -92,6 +94,17 @@ export class LeaderClient {
     const index = target && 'globalIndex' in target ? target.globalIndex.id : undefined
     const { partitions } = index === undefined ? current : (indexOf(current, index) ?? { partitions: [] })
     return partitions.some(({ id }) => id === partition) ? undefined : new Moved(partition)
+  }
+
+  isSealing(partition: string, table: TableRecord): boolean {
+    return isSealing(this.latest(table), partition)
+  }
+
+  /** Waits until a sealing partition has been replaced. Errors: InternalServerError, or the error of `gone`. */
+  async untilReplaced(partition: string, table: TableRecord): Promise<void> {
+    const schedule = { pauseMs: LEADER_CHECK_MS, limitMs: this.#leaders.waitMs ?? LEADER_WAIT_MS }
+    const outcome = await poll(this.#clock, schedule, () => this.gone(table) ?? !this.isSealing(partition, table))
+    if (outcome !== true) throw outcome || internalServerError(NOT_REPLACED)
   }
 
   /** Returns DynamoDB's error if the table or index was deleted during the request. */

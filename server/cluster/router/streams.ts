@@ -1,10 +1,12 @@
 /** Gives access to the streams of all tables, including tables deleted in the last 24 hours. */
+
 import type { Clock } from '../../base/clock.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../engine/partition/command.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import { allRecords, type Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
+import { isSealing } from '../state/table-partitions.ts'
 import { type StreamRecord, streamsOf } from '../state/table-streams.ts'
 import { callLeader } from './leader-client.ts'
 
@@ -72,9 +74,8 @@ export class ClusterStreams implements Streams {
  * INV-S8: the children of a split open their shards a moment after the table record names them, and must not be
  * reported as missing meanwhile. A partition that was already sealed when the stream was enabled never has a shard.
  */
-function isDue({ status, table: { partitions, resharding } }: StreamRecord, partition: string): boolean {
-  const isSealed = resharding?.phase === 'sealing' && resharding.parents.includes(partition)
-  return status === 'ENABLED' && !isSealed && partitions.some(({ id }) => id === partition)
+function isDue({ status, table }: StreamRecord, partition: string): boolean {
+  return status === 'ENABLED' && !isSealing(table, partition) && table.partitions.some(({ id }) => id === partition)
 }
 
 /** Returns the part of the ARN that determines its order. */

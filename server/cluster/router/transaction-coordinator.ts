@@ -58,6 +58,16 @@ type Distributed = { transaction: string; began: number; parts: WritePart[]; tok
 /** The results of the first phase: the deciding partition's check and the participants' votes. */
 type Prepared = { checked: CheckAnswer; votes: Vote[] }
 
+/** The transaction was aborted, because one of its partitions is being sealed. */
+class Sealing extends Error {
+  readonly part: WritePart
+
+  constructor(part: WritePart) {
+    super(`other partitions are taking over from ${part.partition}`)
+    this.part = part
+  }
+}
+
 export class TransactionCoordinator implements Transactions {
   readonly #deps: CoordinatorDeps
 
@@ -74,8 +84,9 @@ export class TransactionCoordinator implements Transactions {
     try {
       return await this.#write(actions, token && (await this.#ofCaller(token, actions[0]!.table)))
     } catch (error) {
-      if (!(error instanceof Moved)) throw error
       const { routes } = this.#deps
+      if (error instanceof Sealing) await routes.untilReplaced(error.part.partition, error.part.table)
+      else if (!(error instanceof Moved)) throw error
       return this.write(
         actions.map(action => ({ ...action, table: routes.latest(action.table) })),
         token,
@@ -151,9 +162,11 @@ export class TransactionCoordinator implements Transactions {
     const [home, ...others] = parts as [WritePart, ...WritePart[]]
     const actionsOf = ({ elements }: WritePart) => elements.map(({ command }) => command)
     const [checked, ...votes] = await Promise.allSettled([
-      this.#call(home, leader => leader.check({ transaction, actions: actionsOf(home), token })),
+      this.#callWithLocks(home, leader => leader.check({ transaction, actions: actionsOf(home), token })),
       ...others.map(part =>
-        this.#call(part, leader => leader.prepare({ transaction, home: home.partition, actions: actionsOf(part) })),
+        this.#callWithLocks(part, leader =>
+          leader.prepare({ transaction, home: home.partition, actions: actionsOf(part) }),
+        ),
       ),
     ])
     const failed = [checked, ...votes].find(answer => answer.status === 'rejected')
@@ -189,17 +202,21 @@ export class TransactionCoordinator implements Transactions {
     return { outcomes: inOrder(parts, outcomes), replayed: false }
   }
 
-  /** Returns an error if the deciding partition was deleted, split or merged. */
-  #lost({ partition, table }: WritePart): Error | undefined {
+  /** Returns an error if the deciding partition was deleted, or is being replaced. */
+  #lost(part: WritePart): Error | undefined {
     const { routes } = this.#deps
-    return routes.gone(table) ?? routes.moved(partition, table)
+    return routes.gone(part.table) ?? routes.moved(part.partition, part.table) ?? this.#sealing(part)
+  }
+
+  #sealing(part: WritePart): Sealing | undefined {
+    return this.#deps.routes.isSealing(part.partition, part.table) ? new Sealing(part) : undefined
   }
 
   /** Requests the commit. If it rejects, the result is unknown, and the participants will ask for it themselves. */
   async #decide(home: WritePart, request: CommitRequest): Promise<CommitAnswer> {
     let mayHaveCommitted = false
     try {
-      return await this.#call(home, leader =>
+      return await this.#callWithLocks(home, leader =>
         leader.commit(request).catch(error => {
           mayHaveCommitted = !(error instanceof NotLeading)
           throw error
@@ -268,6 +285,18 @@ export class TransactionCoordinator implements Transactions {
     const policy = { pauseMs: RETRY_MS, limitMs: RESOLVE_MS, retryIf: () => !routes.gone(part.table) }
     // A participant that is not told asks the deciding partition for the result.
     await retry(clock, policy, () => this.#call(part, notify)).catch(() => {})
+  }
+
+  /**
+   * Works like `#call`, but does not wait for the successors of a sealed partition. The child of a merge takes over only
+   * when the other parent is sealed too, and that one may be waiting for this transaction's locks. Errors: also Sealing.
+   */
+  #callWithLocks<T>(part: WritePart, ask: (leader: TransactionLeader) => Promise<T>): Promise<T> {
+    return this.#call(part, leader =>
+      ask(leader).catch(error => {
+        throw (error instanceof NotLeading && this.#sealing(part)) || error
+      }),
+    )
   }
 
   #call<T>({ partition, table }: WritePart, ask: (leader: TransactionLeader) => T | Promise<T>): Promise<T> {

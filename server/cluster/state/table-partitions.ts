@@ -52,6 +52,11 @@ export function isFork(resharding: Resharding | undefined): boolean {
   return resharding?.forksUntil !== undefined
 }
 
+/** Whether the partition is a parent that is sealed or about to be. It never serves again once it has stopped. */
+export function isSealing({ resharding }: TableRecord, partition: string): boolean {
+  return resharding?.phase === 'sealing' && resharding.parents.includes(partition)
+}
+
 export function overlaps(a: PartitionSlice, b: PartitionSlice): boolean {
   return a.from < b.to && b.from < a.to
 }

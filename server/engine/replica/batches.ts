@@ -139,15 +139,6 @@ export class Batches {
     for (const batch of this.#queue.splice(0)) this.#fail(batch, new NotLeading(this.#reason))
   }
 
-  /** Refuses new changes until `resume` or the next schema. Running ones continue. */
-  suspend(): void {
-    this.#reason = 'other partitions are taking over'
-  }
-
-  resume(): void {
-    if (!this.#closed) this.#reason = reasonOf(this.#schema)
-  }
-
   get acceptsChanges(): boolean {
     return this.#reason === undefined
   }

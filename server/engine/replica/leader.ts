@@ -32,7 +32,7 @@ import { AppendPipeline } from './pipeline.ts'
 import { checkServing, LeaderLease } from './read-guard.ts'
 import { RecentRequests } from './recent-requests.ts'
 import { Replication } from './regions/replication.ts'
-import { type HandedOver, handedOver, type SealDeps, seal } from './seal.ts'
+import { type HandedOver, handedOver, type SealDeps, seal, untilSealable } from './seal.ts'
 import { type PartitionStatistics, type Resources, shareBefore, statisticsOf } from './statistics.ts'
 import { Changes } from './streams/changes.ts'
 import { Expiries } from './streams/ttl.ts'
@@ -362,8 +362,10 @@ export class Leader {
   }
 
   /** Runs the schema's backfills and resolves with their IDs when all rows are delivered. */
-  build(): Promise<string[]> {
-    return build(this.#buildDeps)
+  async build(): Promise<string[]> {
+    const built = await build(this.#buildDeps)
+    await untilSealable(this.#sealDeps)
+    return built
   }
 
   /** Resolves when a sealed partition has delivered all of its rows. */

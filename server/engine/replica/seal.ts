@@ -1,7 +1,8 @@
 /**
- * Seals a partition for a split or merge: new changes are refused, prepared transactions finish, and a schema entry
+ * Seals a partition for a split or merge: no new locks are taken, prepared transactions finish, and a schema entry
  * ends all service (INV-G1, INV-G2). The successors start when they have received all rows.
  */
+import { invariant } from '../../base/invariant.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import type { StoreReader } from '../store/reader.ts'
@@ -19,17 +20,30 @@ export type SealDeps = {
   senders: IndexSenders
 }
 
-/** The time for which sealing, and thus every write, waits for prepared transactions. */
+/** One attempt to seal waits this long for prepared transactions. The partition has other work between attempts. */
 const WAIT_MS = 1000
 
-/** Resolves when the sealing schema is applied. Errors: NotLeading; if locks were the cause, service resumes. */
+/**
+ * Resolves when the sealing schema is applied. The locks stay closed after a failed attempt, so their number only falls.
+ * All other requests are served until the seal, including the commits for which other parents' locks wait.
+ * Errors: NotLeading.
+ */
 export async function seal(schema: PartitionSchema, { batches, locks }: SealDeps): Promise<void> {
-  batches.suspend()
-  if (!(await locks.settled(WAIT_MS))) {
-    batches.resume()
+  locks.close()
+  if (!(await locks.settled(WAIT_MS)))
     throw new NotLeading('a transaction holds items, and its outcome is not known: the partition is not sealed yet')
-  }
+  invariant(locks.size === 0, 'INV-G1: a partition is sealed while a transaction holds its items')
   await batches.adopt(schema)
+}
+
+/**
+ * Resolves when the transactions that hold a parent's items now have ended. A seal cannot be taken back, so sealing
+ * must not begin while a transaction waits for a partition that is down.
+ */
+export async function untilSealable({ applier, locks }: SealDeps): Promise<void> {
+  const held = locks.all()
+  for (let isFree = false; !isFree && applier.schema?.handing !== undefined; )
+    isFree = await locks.settled(WAIT_MS, held)
 }
 
 /** The successors need the final position and, for an index partition, the received position of each source. */

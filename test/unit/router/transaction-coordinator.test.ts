@@ -1,10 +1,10 @@
-/** The answer to a transaction whose deciding table is deleted during the commit. */
+/** Transactions whose partitions are deleted or replaced while they run. */
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LeaderClient } from '../../../server/cluster/router/leader-client.ts'
 import { TransactionCoordinator } from '../../../server/cluster/router/transaction-coordinator.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
-import { table } from '../cluster/fixtures.ts'
+import { cut, table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
 
 function writeWhileDeleted(error: Error) {
@@ -39,3 +39,31 @@ test('a commit that was never begun is refused', async t => {
 test('an interrupted commit may have written to the other table, so its outcome is unknown', async t => {
   await t.throwsAsync(writeWhileDeleted(new Interrupted('closed')), { any: true, code: 'InternalServerError' })
 })
+
+for (const refused of ['check', 'commit'])
+  test(`a transaction releases its locks before it waits for a partition that is sealed at its ${refused}`, async t => {
+    const [partitions, children] = [[{ ...cut(1)[0]!, id: 'parent' }], cut(1)]
+    const resharding = { id: 'merge', phase: 'sealing' as const, parents: ['parent'], children, since: 0 }
+    const records = [table({ id: 'home', name: 'Home', partitions, resharding }), table({ id: 'other', name: 'Other' })]
+    const tables = new Map(records.map(record => [record.name, record]))
+    const verdicts = [{ outcome: { units: { table: 1, indexes: {} } } }]
+    const results: unknown[] = []
+    const serving = {
+      check: async () => ({ kind: 'checked', verdicts }),
+      prepare: async () => ({ verdicts, ticket: 1 }),
+      commit: async () => ({ kind: 'committed', time: 7 }),
+      abandon: async () => {},
+      // As in a merge, the child takes over only after the other partition's locks are gone.
+      async resolve(_: unknown, result: unknown) {
+        results.push(result)
+        clock.after(1, () => tables.set('Home', { ...records[0]!, partitions: children, resharding: undefined }))
+      },
+    }
+    const sealed = { ...serving, [refused]: () => Promise.reject(new NotLeading('sealed')) }
+    const leaders = { find: (id: string) => ({ transactions: id === 'parent' ? sealed : serving }) }
+    const routes = new LeaderClient({ find: name => tables.get(name) }, leaders as never, clock)
+    const peers = { outcome: async () => 'aborted' }
+    const coordinator = new TransactionCoordinator({ routes, peers, clock, random: systemRandom } as never)
+    await coordinator.write(records.map(table => ({ table, command: { key: Buffer.from('a key') } })) as never)
+    t.deepEqual(results, ['aborted', { committed: 7 }])
+  })

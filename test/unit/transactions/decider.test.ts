@@ -117,6 +117,36 @@ test('a sealed deciding partition aborts running transactions', async t => {
   t.is(await town.of('home').outcome('t1', participant), 'aborted')
 })
 
+test('a partition that waits to be sealed takes no new lock, but serves other writes', async t => {
+  const { town, other, prepared } = await begin(t)
+  const { ticket } = await prepared('t1', put(item('o', 1)))
+  town.away.add('home')
+  const seal = () => other.leader.adopt({ ...partitionSchema(PLAIN), version: 2, sealed: true })
+  const failing = t.throwsAsync(seal(), { message: /not sealed yet/ })
+  await other.leader.write(put(item('o', 2)))
+  await failing
+  await t.throwsAsync(prepared('t2', put(item('o', 3))), { name: 'NotLeading' })
+  await town.of('other').resolve({ transaction: 't1', ticket }, 'aborted')
+  await seal()
+  await t.throwsAsync(async () => other.leader.write(put(item('o', 4))), { name: 'NotLeading' })
+})
+
+test('a parent is not ready to be sealed while a transaction waits for a partition that is down', async t => {
+  const { town, other, prepared } = await begin(t)
+  const { ticket } = await prepared('t1', put(item('o', 1)))
+  town.away.add('home')
+  await other.leader.adopt({ ...partitionSchema(PLAIN), version: 2, handing: 'merge' })
+  let isReady = false
+  const building = other.leader.build().then(() => (isReady = true))
+  await prepared('t2', put(item('o', 2))).then(held =>
+    town.of('other').resolve({ transaction: 't2', ...held }, 'aborted'),
+  )
+  await settled()
+  t.false(isReady)
+  await town.of('other').resolve({ transaction: 't1', ticket }, 'aborted')
+  t.true(await building)
+})
+
 test('a refused commit stays refused after its participants are released', async t => {
   const { town, home, prepared, began } = await begin(t)
   const participants = [await prepared('t1', put(item('o', 1)))]

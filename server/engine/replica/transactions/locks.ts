@@ -7,6 +7,7 @@
 import type { Clock } from '../../../base/clock.ts'
 import { untilWoken } from '../../../base/timeout.ts'
 import type { PreparedRow } from '../../store/rows.ts'
+import { NotLeading } from '../errors.ts'
 
 /** DynamoDB's message for a write to a locked item. */
 export const CONFLICT = 'Transaction is ongoing for the item'
@@ -23,6 +24,7 @@ export class Locks {
   readonly #clock: Clock
   readonly #byKey = new Map<string, Prepared>()
   readonly #byTransaction = new Map<string, Prepared>()
+  #isClosed = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -45,7 +47,14 @@ export class Locks {
     return [...this.#byTransaction.values()]
   }
 
+  /** Refuses all further locks, because the partition is about to be sealed. */
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** Errors: NotLeading. */
   take(row: PreparedRow, since = this.#clock.monotonic()): void {
+    if (this.#isClosed) throw new NotLeading('other partitions are taking over')
     const prepared: Prepared = { ...row, since, waiting: new Set() }
     this.#byTransaction.set(row.transaction, prepared)
     for (const { key } of row.locks) this.#byKey.set((key as Buffer).toString('latin1'), prepared)
@@ -69,10 +78,10 @@ export class Locks {
     }
   }
 
-  /** Waits up to `ms` for all current locks to be released, and returns whether they are. */
-  async settled(ms: number): Promise<boolean> {
+  /** Waits up to `ms` for the locks of `held` to be released, and returns whether they are. */
+  async settled(ms: number, held = this.all()): Promise<boolean> {
     const end = this.#clock.monotonic() + ms
-    for (const prepared of this.all()) {
+    for (const prepared of held) {
       while (this.find(prepared.transaction) === prepared) {
         const left = end - this.#clock.monotonic()
         if (left <= 0) return false
