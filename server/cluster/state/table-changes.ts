@@ -99,15 +99,25 @@ function versionsAfter(
   if (!before?.shared || commonVersion(table) !== commonVersion(before)) return {}
   const versions = Object.fromEntries(Object.entries(before.shared.versions).filter(([id]) => makers.has(id)))
   if (table.schemaVersion === before.schemaVersion) return versions
-  // Such a version is a step of a split or merge, which changes no schemas but those of its parents and children.
-  const involved = [before, table].flatMap(({ resharding }) =>
-    resharding ? [...resharding.parents, ...resharding.children.map(({ id }) => id)] : [],
-  )
-  for (const id of new Set(involved)) {
+  for (const id of affectedPartitions(before, table)) {
     const [make, old] = [makers.get(id), known.get(id)]
     if (make && !isKnown(make(), old && { schema: old() })) versions[id] = table.schemaVersion!
   }
   return versions
+}
+
+/**
+ * Within one common version, a partition's schema depends only on its own slice, and on the split or merge in which it
+ * takes part. Comparing the schemas of all partitions instead would make every step of a large table slow.
+ */
+function affectedPartitions(before: TableRecord, after: TableRecord): Set<string> {
+  const involved = [before, after].flatMap(({ resharding }) =>
+    resharding ? [...resharding.parents, ...resharding.children.map(({ id }) => id)] : [],
+  )
+  // Other slices change only in those steps, but a retired one also does when the archive has all of it.
+  const retired = new Map(before.retired?.map(slice => [slice.id, slice]))
+  const changed = (after.retired ?? []).filter(slice => !isDeepStrictEqual(slice, retired.get(slice.id)))
+  return new Set([...involved, ...changed.map(({ id }) => id)])
 }
 
 /**

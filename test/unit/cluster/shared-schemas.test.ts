@@ -11,7 +11,7 @@ import { TableLifecycle } from '../../../server/cluster/controller/table-lifecyc
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { deletedTableKey, nodeKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
-import { withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
 import { DerivedSchemas, hasBacklog } from '../../../server/cluster/state/shared-schemas.ts'
 import { type PartitionPlan, RECORDS_PER_COMMIT, tableChanges } from '../../../server/cluster/state/table-changes.ts'
 import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
@@ -92,6 +92,19 @@ test('a parent whose split is given up gets a newer schema, also on a node that 
   t.like(await schemaOf(parent!.id), { version: 3, fork: undefined })
   t.like(await schemaOf(other!.id), { version: 1 })
 })
+
+for (const shared of [undefined, { versions: {} }])
+  test(`a retired parent stops keeping its log when it is archived, in a ${shared ? 'large' : 'small'} table`, async t => {
+    const { store, schemaOf } = world()
+    const retired = { ...cut(1)[0]!, id: 'parent', heirs: [], since: 0 }
+    const before = await store(
+      table({ shared, retired: [retired], pointInTimeRecovery: { id: 'a', since: 0, days: 1 } }),
+    )
+    t.like(await schemaOf('parent'), { version: 1, archived: true })
+    await store(withVersionForAffected({ ...before, retired: [{ ...retired, archived: true }] }))
+    t.like(await schemaOf('parent'), { version: 2, archived: undefined })
+    t.like(await schemaOf(before.partitions[0]!.id), { version: 1 })
+  })
 
 test('a new controller writes the records that are left, on their chosen nodes and without those dropped since', async t => {
   const { metadata, stored, store, recordOf, lifecycle } = world()
