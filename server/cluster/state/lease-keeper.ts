@@ -66,6 +66,8 @@ export class LeaseKeeper {
     this.#lease = undefined
     this.#explainLoss(lease)
     this.#notify(undefined)
+    // The leaders have stepped down. If etcd has renewed the lease unnoticed, its keys would still block the elections.
+    void this.#revoke(lease)
     const signal = abortedWhen(() => this.#stopped || this.#lease !== undefined)
     const onError = (err: Error) => this.#logger.debug({ err }, 'cannot acquire a lease; retrying')
     const acquire = () =>

@@ -53,6 +53,8 @@ export type LogOptions = {
   logReplicas: number
   /** The `max_file_store` of the NATS servers, in MiB. */
   natsStoreMb?: number
+  /** The URLs of the NATS servers' monitoring ports. */
+  natsMonitors?: string[]
   dataDir: string
   logger: Logger
 }
@@ -98,12 +100,17 @@ async function readFiles(files: TlsFiles): Promise<Tls> {
 }
 
 /** Errors: UnreachableError; FatalError, if the certificates are refused. */
-export async function openMetadata(options: ClusterOptions, tls: Tls | undefined): Promise<Metadata> {
+export async function openMetadata(
+  options: ClusterOptions,
+  tls: Tls | undefined,
+  { leads = false } = {},
+): Promise<Metadata> {
   const { etcd: endpoints, prefix, leaseSeconds = networkTimeouts(options).leaseSeconds } = options
   const metadata = new EtcdMetadata({
     ...etcdOptions(options, tls),
     prefix: `${prefix}/`,
     leaseSeconds,
+    leads,
     clock: systemClock,
   })
   try {
@@ -194,7 +201,9 @@ function logServiceOf(options: ClusterOptions & LogOptions, tls: Tls | undefined
   const { log, logEtcd: etcd = options.etcd, nats: servers = [], prefix, roundTripMs } = options
   if (log === 'etcd')
     return isDeepStrictEqual(etcd, options.etcd) ? undefined : new EtcdClient(etcdOptions({ ...options, etcd }, tls))
-  const members = new NatsMembers({ servers, ...natsTls(servers, options.tls), roundTripMs }, `${prefix}.log.>`)
+  const { natsMonitors: monitors, logReplicas: replicas, logger } = options
+  const place = { servers, ...natsTls(servers, options.tls), roundTripMs, monitors, replicas, logger }
+  const members = new NatsMembers(place, `${prefix}.log.>`)
   return { quorum: recent(systemClock, QUORUM_CACHE_MS, () => members.read()), close: () => members.close() }
 }
 

@@ -58,7 +58,7 @@ export async function startStorageNode(options: Options): Promise<RunningStorage
 
 async function joinAndStart(options: Options): Promise<RunningStorage> {
   const tls = await readTls(options.tls, options.logger)
-  const etcd = await whenReachable(options, () => openMetadata(options, tls))
+  const etcd = await whenReachable(options, () => openMetadata(options, tls, { leads: true }))
   const encryption = await openTableKeys({ metadata: etcd, clock: systemClock, logger: options.logger }, options)
   const agent = new RecoveryAgent({ ...options, encryption, openLogs: () => openLogs(options, etcd, tls) })
   await agent.load()
@@ -121,7 +121,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
   lockFolderAsChild(options)
   const tls = await readTls(options.tls, logger)
   const metadata = new InstallationGuard(
-    { metadata: await openMetadata(options, tls), clock: systemClock, logger },
+    { metadata: await openMetadata(options, tls, { leads: true }), clock: systemClock, logger },
     { name: node, isStorage: true, identify: async () => installation },
   )
   await metadata.start()

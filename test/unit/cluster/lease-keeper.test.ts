@@ -53,8 +53,18 @@ for (const late of [
     await new Promise(resolve => setTimeout(resolve, 20))
     t.is(granted.length, late.length)
     t.deepEqual(told, ['lease-0', undefined, `lease-${last}`])
-    for (const lease of granted.slice(1, -1)) t.true(lease.isRevoked)
+    for (const lease of granted.slice(0, -1)) t.true(lease.isRevoked)
     t.false(granted[last]!.isRevoked)
     await leaseKeeper.stop()
     t.true(granted[last]!.isRevoked)
   })
+
+test('a lost lease is revoked only after its leaders have stepped down', async t => {
+  const { granted, leaseKeeper } = leases([])
+  await leaseKeeper.start()
+  let wasRevoked: boolean | undefined
+  leaseKeeper.watch(() => (wasRevoked ??= granted[0]!.isRevoked))
+  granted[0]!.end()
+  t.deepEqual([wasRevoked, granted[0]!.isRevoked], [false, true])
+  await leaseKeeper.stop()
+})

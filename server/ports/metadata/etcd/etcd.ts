@@ -36,6 +36,8 @@ export type EtcdMetadataOptions = EtcdOptions & {
   prefix: string
   /** How long a lease outlives its last renewal. */
   leaseSeconds: number
+  /** The process leads partitions, so it gets no lease before the standby thread can renew it. */
+  leads?: boolean
   clock: Clock
 }
 
@@ -121,6 +123,7 @@ export class EtcdMetadata implements Metadata {
   }
 
   async lease(): Promise<EtcdLease> {
+    if (this.#options.leads) await this.#standby.start()
     await this.#verifyFence()
     const deps = { client: this.#client, clock: this.#clock, standby: this.#standby }
     const lease = await available(EtcdLease.grant(deps, this.#options.leaseSeconds))

@@ -12,7 +12,7 @@ import { RENEWALS_PER_LIFE, Renewals } from './renewals.ts'
 import type { Standby } from './standby.ts'
 
 const RETRY_MS = 50
-/** The standby starts when a lease is this old, so that it neither slows a start nor burdens a short command. */
+/** Other processes than storage nodes start the standby when a lease is this old, so that it does not slow their start. */
 const STANDBY_AFTER_MS = 60_000
 /** It starts earlier if the event loop has been late by this share of a lease's life. */
 const LATE_SHARE = 0.25
@@ -48,7 +48,7 @@ export class EtcdLease implements Lease {
     this.id = id
     this.#deps = deps
     this.#lifeMs = lifeMs
-    this.#renewals = new Renewals(id, deps.client, deps.clock)
+    this.#renewals = new Renewals({ id, lifeMs, times: this.#times }, deps.client, deps.clock)
     this.#times.extend(requestedAt + lifeMs)
     this.#lost.signal.addEventListener('abort', () => this.#times.end())
   }
@@ -82,9 +82,7 @@ export class EtcdLease implements Lease {
   }
 
   async #renew(): Promise<void> {
-    const validUntil = await this.#renewals.renew()
-    if (validUntil === undefined) this.#lost.abort()
-    else this.#times.extend(validUntil)
+    if (!(await this.#renewals.renew())) this.#lost.abort()
   }
 
   /** Aborts `lost` on time, hurries a late renewal, and tells the standby that the event loop runs. */
@@ -94,14 +92,9 @@ export class EtcdLease implements Lease {
     const grantedAt = clock.monotonic()
     for (let due = grantedAt; !this.#lost.signal.aborted; ) {
       const now = clock.monotonic()
-      if (now - grantedAt > STANDBY_AFTER_MS || now - due > this.#lifeMs * LATE_SHARE) standby.start()
+      if (now - grantedAt > STANDBY_AFTER_MS || now - due > this.#lifeMs * LATE_SHARE) void standby.start()
       if (now >= this.#times.validUntil) return this.#lost.abort()
-      if (this.#times.validUntil - now < this.#lifeMs * URGENT_SHARE)
-        this.#renewals.renewAnywhere().then(
-          until => this.#times.extend(until),
-          // The next round tries again, and the holder reports the expiry if none succeeds.
-          () => {},
-        )
+      if (this.#times.validUntil - now < this.#lifeMs * URGENT_SHARE) this.#renewals.renewAnywhere()
       this.#times.noteHolder(now)
       standby.cover(task)
       due = Math.min(this.#times.validUntil, now + this.#lifeMs / RENEWALS_PER_LIFE)

@@ -4,63 +4,73 @@ import type { Etcd3 } from 'etcd3'
 import type { Clock } from '../../../base/clock.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
+import type { LeaseTimes } from './lease-times.ts'
 
 /** Frequent renewals leave nine tenths of the lease for retries when etcd loses its leader. */
 export const RENEWALS_PER_LIFE = 10
 
+/** A member may take this share of a long lease's life before the next one is asked. */
+const PATIENCE_SHARE = 0.2
+
+export type RenewedLease = { id: string; lifeMs: number; times: LeaseTimes }
+
 export class Renewals {
-  readonly #id: string
+  readonly #lease: RenewedLease
   readonly #client: EtcdClient
   readonly #clock: Clock
   #stream: RenewalStream | undefined
 
-  constructor(id: string, client: EtcdClient, clock: Clock) {
-    this.#id = id
+  constructor(lease: RenewedLease, client: EtcdClient, clock: Clock) {
+    this.#lease = lease
     this.#client = client
     this.#clock = clock
   }
 
-  /** Returns the monotonic time until which the lease is valid, or undefined if it has ended. Errors: EtcdUnavailable. */
-  async renew(): Promise<number | undefined> {
-    const before = this.#clock.monotonic()
-    const seconds = await this.#client.once(() => this.#request(), { provesHealth: false })
-    return seconds > 0 ? before + seconds * 1000 : undefined
+  /** Extends the lease's times, or returns false if it has ended. Errors: EtcdUnavailable. */
+  renew(): Promise<boolean> {
+    return this.#client.once(() => this.#request(), { provesHealth: false })
   }
 
   /**
-   * Asks all members at once, and returns the first extension. After the silent loss of etcd's leader, a renewal waits
-   * in vain at that member, and also at any other that has forwarded it there. Errors: no member has extended the lease.
+   * Asks all members at once. After the silent loss of etcd's leader, a renewal waits in vain at that member, and also
+   * at any other that has forwarded it there.
    */
-  renewAnywhere(): Promise<number> {
-    const before = this.#clock.monotonic()
-    const ask = async (member: Etcd3) => {
+  renewAnywhere(): void {
+    for (const member of this.#client.members) {
       const stream = new RenewalStream(member)
-      const renewed = withTimeout(this.#clock, this.#client.timeouts.leaseRenewalMs, stream.renew(this.#id))
-      const seconds = await renewed.finally(() => stream.close())
-      if (seconds <= 0) throw new Error('the lease has ended')
-      return before + seconds * 1000
+      stream.closeAfter(this.#extend(stream))
     }
-    return Promise.any(this.#client.members.map(ask))
   }
 
   close(): void {
     this.#stream?.close()
   }
 
-  /** Returns the remaining seconds of the lease. */
-  async #request(): Promise<number> {
+  async #request(): Promise<boolean> {
     const { member, timeouts } = this.#client
     if (this.#stream?.member !== member || this.#stream.isClosed) {
       this.#stream?.close()
       this.#stream = new RenewalStream(member)
     }
+    const extended = this.#extend(this.#stream)
+    const patienceMs = Math.max(timeouts.leaseRenewalMs, this.#lease.lifeMs * PATIENCE_SHARE)
     try {
-      return await withTimeout(this.#clock, timeouts.leaseRenewalMs, this.#stream.renew(this.#id))
+      return await withTimeout(this.#clock, patienceMs, extended)
     } catch (error) {
-      // A late answer must not be taken for the answer to the next request, which is counted from a later time.
-      this.#stream.close()
+      // A late answer still counts. The next request takes another stream, so that their answers cannot be confused.
+      this.#stream.closeAfter(extended)
+      this.#stream = undefined
       throw error
     }
+  }
+
+  /** An answer counts from the time of its own request, so it is of use until the lease's life has passed. */
+  async #extend(stream: RenewalStream): Promise<boolean> {
+    const { id, lifeMs, times } = this.#lease
+    const requestedAt = this.#clock.monotonic()
+    const seconds = await withTimeout(this.#clock, lifeMs, stream.renew(id))
+    if (seconds > 0) times.extend(requestedAt + seconds * 1000)
+    return seconds > 0
   }
 }
 
@@ -93,6 +103,12 @@ class RenewalStream {
     this.isClosed = true
     // A stream that never opened needs no cancelling, and `renew` has reported why.
     this.#opened.then(stream => stream.cancel()).catch(() => {})
+  }
+
+  /** A failed renewal extends nothing. Others follow, and the holder reports the expiry if none succeeds. */
+  closeAfter(renewal: Promise<unknown>): void {
+    const close = () => this.close()
+    renewal.then(close, close)
   }
 
   #ended(error: Error): void {

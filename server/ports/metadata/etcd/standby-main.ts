@@ -1,11 +1,12 @@
 /** The thread of `Standby`. It has a connection of its own to etcd. */
 
+import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { type Clock, sleep, systemClock } from '../../../base/clock.ts'
 import { EtcdClient } from '../../etcd/client.ts'
 import { LeaseTimes } from './lease-times.ts'
 import { RENEWALS_PER_LIFE, Renewals } from './renewals.ts'
-import { processMs, type StandbySetup, type StandbyTask } from './standby.ts'
+import { processMs, type StandbyMessage, type StandbySetup, type StandbyTask } from './standby.ts'
 
 /** An event loop that has not run for this long is taken to hang. Its lease expires, so that other processes lead. */
 const MAX_PAUSE_MS = 4000
@@ -14,19 +15,25 @@ const LOW_SHARE = 0.75
 
 const { options, originMs } = workerData as StandbySetup
 const clock: Clock = { ...systemClock, monotonic: () => processMs() - originMs }
-const client = new EtcdClient({ ...options, tls: options.tls && withBuffers(options.tls) })
+const tls = options.tls && withBuffers(options.tls)
+const client = new EtcdClient({ ...options, tls })
 
-parentPort!.on('message', cover)
+parentPort!.on('message', (message: StandbyMessage) => {
+  if ('task' in message) void cover(message.task)
+  else Object.assign(tls!, withBuffers(message.tls))
+})
+flushCompileCache()
+parentPort!.postMessage('ready')
 
 async function cover({ id, lifeMs, times: buffer }: StandbyTask): Promise<void> {
   const times = new LeaseTimes(buffer)
-  const renewals = new Renewals(id, client, clock)
+  const renewals = new Renewals({ id, lifeMs, times }, client, clock)
   // The first renewal opens the connection before it is needed.
   for (let isFirst = true; !times.hasEnded; isFirst = false) {
     const now = clock.monotonic()
     const isDue = isFirst || times.validUntil - now < lifeMs * LOW_SHARE
     // A failed renewal extends nothing. The next round tries again, and the holder reports an expiry.
-    if (isDue && now - times.holderSeenAt < MAX_PAUSE_MS) times.extend((await renewals.renew().catch(() => 0)) ?? 0)
+    if (isDue && now - times.holderSeenAt < MAX_PAUSE_MS) await renewals.renew().catch(() => false)
     await sleep(clock, lifeMs / RENEWALS_PER_LIFE)
   }
   renewals.close()

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { EtcdCluster } from '../../../../scripts/cluster/etcd.ts'
+import { routeOf, startDelayProxy } from '../../../../scripts/harness/delay-proxy.ts'
 import { until, waitFor, waitForSuccess } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
 import { EtcdClient, EtcdUnavailable } from '../../../../server/ports/etcd/client.ts'
@@ -14,8 +15,8 @@ const LEASE_MS = 5000
 
 let cluster: TestCluster<EtcdCluster>
 
-function connect(t: ExecutionContext, prefix: string, clock = systemClock): EtcdMetadata {
-  const options = { endpoints: cluster.urls, prefix, leaseSeconds: LEASE_MS / 1000, clock }
+function connect(t: ExecutionContext, prefix: string, clock = systemClock, more = {}): EtcdMetadata {
+  const options = { endpoints: cluster.urls, prefix, leaseSeconds: LEASE_MS / 1000, clock, ...more }
   const metadata = new EtcdMetadata(options)
   t.teardown(() => metadata.close())
   return metadata
@@ -133,6 +134,29 @@ test.serial('a lease outlives a late event loop, but not one that hangs', async 
   t.true(lease.validUntil() < performance.now(), 'the holder sees the lease end before etcd does')
   clock.resume()
   t.true(await until(() => lease.lost.aborted))
+})
+
+test.serial('the lease of a storage process is renewed during a pause in its first second', async t => {
+  const lease = await connect(t, `/${randomUUID()}/`, systemClock, { leads: true }).lease()
+  const before = lease.validUntil()
+  const blocker = new Int32Array(new SharedArrayBuffer(4))
+  while (lease.validUntil() === before && performance.now() < before) Atomics.wait(blocker, 0, 0, 20)
+  t.true(lease.validUntil() > before)
+})
+
+test.serial('an answer that comes late extends the lease from the time of its request', async t => {
+  const route = routeOf(0)
+  const proxy = await startDelayProxy({ target: { port: Number(new URL(cluster.urls[0]!).port) }, route })
+  t.teardown(() => proxy.close())
+  const lease = await connect(t, `/${randomUUID()}/`, systemClock, {
+    endpoints: [`http://127.0.0.1:${proxy.port}`],
+  }).lease()
+  const delayMs = 1200
+  route.back.carry = deliver => void setTimeout(deliver, delayMs)
+  const delayedAt = performance.now()
+  await until(() => lease.lost.aborted || lease.validUntil() > delayedAt + LEASE_MS + delayMs)
+  t.false(lease.lost.aborted)
+  t.true(lease.validUntil() < performance.now() + LEASE_MS - delayMs + 50)
 })
 
 test.serial('a client leaves a member after a failure, unless the member has answered a later request', async t => {
