@@ -108,7 +108,7 @@ function readComparison(cursor: Cursor): Term {
     cursor.at++
     return { condition: comparison(cursor, comparator, term, readUnit(cursor)) }
   }
-  if (term.operand === undefined) return term
+  if (term.operand === undefined) return { condition: readResultIn(cursor, term.condition) }
   const left = term.operand
   if (takeWord(cursor, 'IS')) return { condition: readIs(cursor, left, first) }
   const negated = takeWord(cursor, 'NOT')
@@ -140,6 +140,16 @@ function resultEquals(cursor: Cursor, test: CallSyntax, operand: OperandSyntax):
     return { kind: 'and', terms: [{ kind: 'compare', comparator: '=', left: operand, right }, BOOL ? test : not(test)] }
   }
   return { kind: 'or', terms: [branch(true), branch(false)] }
+}
+
+/** Reads the IN that may follow a call. Only a call may be compared; see `comparison`. */
+function readResultIn(cursor: Cursor, test: ConditionSyntax): ConditionSyntax {
+  if (test.kind !== 'call') return test
+  const negated = atWord(cursor, 'IN', 1) && takeWord(cursor, 'NOT')
+  if (!takeWord(cursor, 'IN')) return test
+  const terms = readChoices(cursor).map(choice => resultEquals(cursor, test, choice))
+  const condition: ConditionSyntax = terms.length === 1 ? terms[0]! : { kind: 'or', terms }
+  return negated ? not(condition) : condition
 }
 
 function readBetweenOrIn(cursor: Cursor, operand: OperandSyntax): ConditionSyntax | undefined {

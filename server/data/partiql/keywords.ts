@@ -24,3 +24,10 @@ const KEYWORDS = new Set(WORDS.split(' '))
 export function isKeyword(text: string): boolean {
   return KEYWORDS.has(text.toUpperCase())
 }
+
+/** DynamoDB is known to refuse these words too after a dot. */
+const AFTER_DOT = new Set(['INDEX', 'LIST', 'NEW', 'OFFSET'])
+
+export function isKeywordAfterDot(text: string): boolean {
+  return isKeyword(text) || AFTER_DOT.has(text.toUpperCase())
+}

@@ -41,7 +41,7 @@ function readTemplate(cursor: Cursor): Template {
     case '[':
       return folded({ kind: 'list', elements: nested(cursor, () => readElements(cursor, ']')) })
     case '<<':
-      return folded({ kind: 'set', elements: nested(cursor, () => readElements(cursor, '>>')) })
+      return { kind: 'constant', value: setOf(nested(cursor, () => readElements(cursor, '>>'))) }
     case '{':
       return folded({ kind: 'map', members: nested(cursor, readMembers) })
     default:
@@ -85,7 +85,7 @@ function readMembers(cursor: Cursor): [name: string, value: Template][] {
 
 /** Folds a template without parameters into a constant. */
 function folded(template: Template): Template {
-  if (template.kind === 'list' || template.kind === 'set') {
+  if (template.kind === 'list') {
     if (template.elements.some(({ kind }) => kind !== 'constant')) return template
   } else if (template.kind === 'map' && template.members.some(([, { kind }]) => kind !== 'constant')) return template
   return { kind: 'constant', value: instantiate(template, []) }
@@ -100,8 +100,6 @@ export function instantiate(template: Template, parameters: AttributeValue[]): A
       return parameters[template.number]!
     case 'list':
       return { L: template.elements.map(element => instantiate(element, parameters)) }
-    case 'set':
-      return setOf(template.elements.map(element => instantiate(element, parameters)))
     case 'map': {
       const map: Item = {}
       for (const [name, value] of template.members) setOwn(map, name, instantiate(value, parameters))
@@ -110,10 +108,11 @@ export function instantiate(template: Template, parameters: AttributeValue[]): A
   }
 }
 
-function setOf(elements: AttributeValue[]): AttributeValue {
+/** The members must be literals. Only a whole set can be a parameter. */
+function setOf(elements: Template[]): AttributeValue {
   if (elements.length === 0) throw refusals.emptyStringSet()
-  for (const type of ['S', 'N', 'B'] as const) {
-    const members = elements.flatMap(element => element[type] ?? [])
+  for (const type of ['S', 'N'] as const) {
+    const members = elements.flatMap(element => (element.kind === 'constant' ? (element.value[type] ?? []) : []))
     if (members.length === elements.length) return { [`${type}S`]: members }
   }
   throw validation('Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags')

@@ -4,7 +4,7 @@ import { MAX_DEPTH } from '../expression/paths.ts'
 import type { PathSyntax } from '../expression/syntax.ts'
 import { validation } from '../model/errors.ts'
 import { type Cursor, expectSymbol, malformed, peek, takeSymbol, unexpected } from './cursor.ts'
-import { isKeyword } from './keywords.ts'
+import { isKeyword, isKeywordAfterDot } from './keywords.ts'
 import { positionOf, type Token } from './lexer.ts'
 
 const MAX_INDEX = 2 ** 31 - 1
@@ -26,7 +26,7 @@ export function readName(cursor: Cursor): string {
 export function readPath(cursor: Cursor): PathSyntax {
   const elements: Path = [readName(cursor)]
   for (;;) {
-    if (takeSymbol(cursor, '.')) elements.push(readName(cursor))
+    if (takeSymbol(cursor, '.')) elements.push(readMember(cursor))
     else if (takeSymbol(cursor, '[')) elements.push(readIndex(cursor))
     else break
   }
@@ -34,6 +34,12 @@ export function readPath(cursor: Cursor): PathSyntax {
     throw validation(`The document path has too many nesting levels; nesting levels: ${elements.length}`)
   }
   return { kind: 'path', elements, literal: true }
+}
+
+function readMember(cursor: Cursor): string {
+  const { kind, text } = peek(cursor)
+  if (kind === 'name' && isKeywordAfterDot(text)) throw malformed('Invalid path dot component')
+  return readName(cursor)
 }
 
 function readIndex(cursor: Cursor): number {

@@ -102,11 +102,17 @@ export function planItem(where: Condition | undefined, key: KeySchema): ItemPlan
   const rest = conjuncts(where)
   const item: Item = {}
   for (const { name } of keyAttributes(key)) {
-    const term = takeTerm(rest, name, ['='])
-    if (term === undefined) return undefined
-    setOwn(item, name, term.values[0]!)
+    const value = takeTerm(rest, name, ['='])?.values[0] ?? takeOnlyChoice(rest, name)
+    if (value === undefined) return undefined
+    setOwn(item, name, value)
   }
   return { key: item, rest: conjunction(rest) }
+}
+
+/** An IN with one value counts as an equality. */
+function takeOnlyChoice(rest: Condition[], attribute: string): AttributeValue | undefined {
+  const at = rest.findIndex(term => term.kind === 'in' && choiceOf(term, attribute)?.values.length === 1)
+  return at < 0 ? undefined : choiceOf(rest.splice(at, 1)[0]!, attribute)!.values[0]
 }
 
 function takeHashValues(rest: Condition[], attribute: KeyAttribute): AttributeValue[] | undefined {

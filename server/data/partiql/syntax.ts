@@ -11,7 +11,7 @@ export type Template =
   | { kind: 'constant'; value: AttributeValue }
   /** Parameters are numbered from 0. */
   | { kind: 'parameter'; number: number }
-  | { kind: 'list' | 'set'; elements: Template[] }
+  | { kind: 'list'; elements: Template[] }
   | { kind: 'map'; members: [name: string, value: Template][] }
 
 /** The table as written, by name or ARN. */

@@ -199,6 +199,14 @@ test('a batch of reads returns items and errors in request order', async t => {
   })
 })
 
+test('an IN with one value names a key in a batch', async t => {
+  const w = await filled()
+  const select = `SELECT n FROM R WHERE pk IN ['a'] AND sk IN [1]`
+  t.deepEqual((await batch(w, [select])).Responses, [{ TableName: 'R', Item: { n: N(9) } }])
+  const twice = batch(w, [select, `SELECT n FROM R WHERE pk = 'a' AND sk = 1`])
+  await t.throwsAsync(twice, { any: true, message: 'Provided list of item keys contains duplicates' })
+})
+
 test('the writes of a batch succeed or fail independently', async t => {
   const w = await filled()
   w.faults.set('slow', dynamo('ThrottlingException', 'Too fast'))

@@ -22,8 +22,8 @@ test('a SELECT: paths and their names, table and index, order', t => {
 
 test('an INSERT: all kinds of values, with parameters anywhere', t => {
   const text = `INSERT INTO T VALUE {'pk': ?, 's': 'it''s', 'n': -1.50, 'p': +2e1, 'yes': true, 'nil': NULL, 'l': [1, ?, []],
-    'm': {'__proto__': 'x', 'k': {'d': ?}}, 'ss': <<'a', ?>>, 'ns': <<1, 2.0>>, 'b': ?}`
-  const { item, size } = bound('insert', text, S('k'), N('7'), S('deep'), S('b'), { B: 'AAE=' })
+    'm': {'__proto__': 'x', 'k': {'d': ?}}, 'ss': <<'a', 'b'>>, 'ns': <<1, 2.0>>, 'b': ?}`
+  const { item, size } = bound('insert', text, S('k'), N('7'), S('deep'), { B: 'AAE=' })
   t.deepEqual(JSON.parse(JSON.stringify(item)), {
     pk: S('k'),
     s: S("it's"),
@@ -121,6 +121,24 @@ test('names that need quotes', t => {
   for (const name of ['date', 'ORDER', 'user', 'Value', 'missing']) {
     t.is(refusal(`SELECT ${name} FROM T`), `${MALFORMED}Unexpected keyword`)
   }
+})
+
+test('a keyword after a dot needs quotes', t => {
+  for (const name of ['index', 'list', 'NEW', 'offset', 'order']) {
+    t.is(refusal(`SELECT * FROM T WHERE m.${name} = 1`), `${MALFORMED}Invalid path dot component`)
+    t.is(refusal(`SELECT * FROM T WHERE m."${name}" = 1`), 'none')
+  }
+})
+
+test('the members of a set cannot be parameters', t => {
+  t.regex(refusal(`UPDATE T SET q = <<?, ?>> WHERE pk = 'a'`, S('x'), S('y')), /^Unsupported data type in Bag\./)
+  t.is(refusal(`UPDATE T SET q = ? WHERE pk = 'a'`, { SS: ['x', 'y'] }), 'none')
+})
+
+test('the result of a function can be tested with IN', t => {
+  t.deepEqual(where('attribute_exists(s) IN [true]'), where('attribute_exists(s)'))
+  t.deepEqual(where('attribute_exists(s) NOT IN [true]'), where('NOT attribute_exists(s)'))
+  t.deepEqual(where('attribute_exists(s) IN [false, true]'), where('NOT attribute_exists(s) OR attribute_exists(s)'))
 })
 
 test('statements that are not well formed', t => {
@@ -223,7 +241,7 @@ test('the number and the values of parameters are checked', t => {
   t.is(refusal('SELECT * FROM T WHERE a = ?', deep), 'Nesting Levels have exceeded supported limits')
   t.is(refusal('SELECT * FROM T WHERE a = ?', N('x')), 'The parameter cannot be converted to a numeric value: x')
   t.is(
-    refusal('SELECT * FROM T WHERE a = <<?, ?>>', S('x'), S('x')),
+    refusal(`SELECT * FROM T WHERE a = <<'x', 'x'>>`),
     'One or more parameter values were invalid: Input collection [x, x] contains duplicates.',
   )
 })

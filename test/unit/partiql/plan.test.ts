@@ -126,7 +126,7 @@ test('one item is named by equalities on its whole key', t => {
     key,
     rest: { kind: 'notExists', path: ['x'] },
   })
-  for (const text of [`pk = 'a'`, `pk = 'a' AND sk > 1`, `pk = 'a' OR sk = 1`, `pk IN ['a'] AND sk = 1`]) {
+  for (const text of [`pk = 'a'`, `pk = 'a' AND sk > 1`, `pk = 'a' OR sk = 1`, `pk IN ['a', 'b'] AND sk = 1`]) {
     t.is(planItem(where(text), PN), undefined, text)
   }
   t.is(planItem(undefined, PN), undefined)
