@@ -33,6 +33,12 @@ test('a stream goes on and off and on, under a new name each time', async t => {
   t.not(second.LatestStreamArn, first.LatestStreamArn)
 })
 
+test('a switch to provisioned names all indexes that lack a throughput', async t => {
+  const name = await makeTable(db, { key: 'pk:S', global: { byG: { key: 'g:S' }, byH: { key: 'h:S' } } })
+  const message = await invalid(updater(name)(PROVISIONED))
+  t.is(message, `${INVALID_PARAMETER}ProvisionedThroughput must be specified for index: byG,byH`)
+})
+
 test('billing goes to provisioned with the throughput of every index, and back', async t => {
   const name = await makeTable(db, { key: 'pk:S', global: { byG: { key: 'g:S' } } })
   const [update, describe] = [updater(name), describer(name)]

@@ -63,11 +63,11 @@ function toProvisioned(
   checkMaximum(requested, call)
   const updates = (request.GlobalSecondaryIndexUpdates ?? []).map(update => update.Update)
   const given = new Set(updates.filter(update => update?.ProvisionedThroughput).map(update => update!.IndexName))
-  for (const { name, status, vector } of change.record.globalIndexes) {
-    if (!vector && status !== 'DELETING' && !given.has(name)) {
-      throw invalidParameter(`ProvisionedThroughput must be specified for index: ${name}`)
-    }
-  }
+  const missing = change.record.globalIndexes
+    .filter(({ name, status, vector }) => !vector && status !== 'DELETING' && !given.has(name))
+    .map(({ name }) => name)
+  if (missing.length > 0)
+    throw invalidParameter(`ProvisionedThroughput must be specified for index: ${missing.join(',')}`)
   const throughput = { ...change.record.throughput, ...provisioned(requested) }
   const next: Partial<TableRecord> = {
     billingMode: 'PROVISIONED',
