@@ -170,6 +170,11 @@ export function itemAt(from: string | undefined): Buffer | undefined {
   return TABLES[table] === 'item' ? (key?.[0] as Buffer | undefined) : undefined
 }
 
+/** Returns the cursor of the page that begins after an item's key. */
+export function cursorAfter(key: Buffer): string {
+  return textOf(TABLES.indexOf('item'), [key])
+}
+
 /** Hashes a row and returns its approximate size. Types and lengths come first, so the encoding is unambiguous. */
 export function hashRow(hash: Hash, row: Value[]): number {
   hash.update(`${row.map(kindOf).join(',')};`)

@@ -7,12 +7,14 @@
 import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Job, StepResult } from '../../../base/scheduler/job.ts'
+import { hashRange } from '../../../data/codec/range.ts'
 import { Differing, type Finding } from '../../../engine/replica/digest.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
-import { itemAt, tableAt } from '../../../engine/store/digests.ts'
+import { cursorAfter, itemAt, tableAt } from '../../../engine/store/digests.ts'
 import type { HostedPartition } from '../hosted-partition.ts'
 import { type ComparisonDeps, ReplicaComparison } from './compare.ts'
+import { firstRound } from './first-round.ts'
 import { findMajority, type Majority } from './majority.ts'
 
 export type ScrubSettings = {
@@ -55,6 +57,8 @@ type Page = {
   decrypted: number
   /** The description of a mismatch in this page that has no majority yet. */
   disagreement?: string
+  /** The comparison began among the items, so it continues with the first page after the last. */
+  wraps?: boolean
 }
 
 /** `until` is a monotonic time. */
@@ -64,11 +68,12 @@ type Progress =
   | { kind: 'confirming'; page: Page }
   /** The page could not be compared, or its mismatch is being repaired. */
   | { kind: 'postponed'; page: Page; until: number }
-  /** The partition was compared completely. */
-  | { kind: 'resting'; until: number }
+  /** The partition was compared completely, or its leader is new. The next round skips `share` of the items at first. */
+  | { kind: 'resting'; until: number; share?: number }
+
+type Working = Exclude<Progress, { kind: 'resting' }>
 
 const FIRST_PAGE: Page = { from: undefined, decrypted: 0 }
-const BEGINNING: Progress = { kind: 'comparing', page: FIRST_PAGE }
 
 export class Scrubber implements Job<Replica> {
   readonly name = 'scrub'
@@ -81,7 +86,6 @@ export class Scrubber implements Job<Replica> {
   readonly #deps: ScrubberDeps
   readonly #intervalMs: number
   readonly #comparison: ReplicaComparison
-  /** A new leader starts at the beginning. */
   readonly #progress = new WeakMap<Leader, Progress>()
   /** The bytes compared, counted once for all replicas. */
   bytes = 0
@@ -104,9 +108,10 @@ export class Scrubber implements Job<Replica> {
     return progress?.kind === 'resting' ? undefined : progress?.page.disagreement
   }
 
-  isDue({ partition, leader }: Replica): boolean {
+  isDue(replica: Replica): boolean {
+    const { partition, leader } = replica
     if (!leader) return false
-    const progress = this.#progress.get(leader) ?? BEGINNING
+    const progress = this.#progressOf(replica, leader)
     if ('until' in progress && progress.until > this.#deps.clock.monotonic()) return false
     return (this.#deps.hosted(partition)?.replicas.length ?? 0) > 1
   }
@@ -115,13 +120,26 @@ export class Scrubber implements Job<Replica> {
     const { leader } = replica
     const hosted = this.#deps.hosted(replica.partition)
     invariant(leader !== undefined && hosted !== undefined, 'only the leader of a partition compares its replicas')
-    const before = this.#progress.get(leader) ?? BEGINNING
-    const key = before.kind === 'resting' ? undefined : itemAt(before.page.from)
+    const known = this.#progressOf(replica, leader)
+    const before: Working = known.kind === 'resting' ? { kind: 'comparing', page: pageAt(known.share, leader) } : known
+    const key = itemAt(before.page.from)
     const share = key && leader.shareBefore(key)
     const { progress, bytes } = await this.#compare(hosted, replica, before)
     this.#progress.set(leader, progress)
     const more = progress.kind === 'comparing' || progress.kind === 'confirming'
     return { more, bytes: Math.max(bytes, MIN_PAGE_BYTES), progress: more ? share : undefined }
+  }
+
+  #progressOf(replica: Replica, leader: Leader): Progress {
+    if (!this.#progress.has(leader)) {
+      const { delayMs, share } = firstRound(
+        replica.partition,
+        leader.epoch,
+        (1000 * replica.space.keptBytes) / this.rate,
+      )
+      this.#progress.set(leader, { kind: 'resting', until: this.#deps.clock.monotonic() + delayMs, share })
+    }
+    return this.#progress.get(leader)!
   }
 
   /**
@@ -131,12 +149,12 @@ export class Scrubber implements Job<Replica> {
   async #compare(
     hosted: HostedPartition,
     replica: Replica,
-    before: Progress,
+    before: Working,
   ): Promise<{ progress: Progress; bytes: number }> {
     const { node, clock, logger } = this.#deps
     const { replicas, id } = hosted
-    const page = before.kind === 'resting' ? FIRST_PAGE : before.page
-    const { from, decrypted } = page
+    const { page } = before
+    const { from, decrypted, wraps } = page
     const asStored = decrypted === 0 && replica.encryption.state !== undefined
     const question = { ...(from !== undefined && { from }), ...(asStored && { asStored }) }
     const { position, rows } = await this.#comparison.compare(id, replicas, () => replica.progress.applied, question)
@@ -150,8 +168,12 @@ export class Scrubber implements Job<Replica> {
     const { bytes, next } = own
     if (verdict.kind === 'same') {
       this.bytes += bytes
-      if (next === undefined) return { progress: this.#ended(), bytes }
-      return { progress: { kind: 'comparing', page: { from: next, decrypted: Math.max(0, decrypted - 1) } }, bytes }
+      if (next === undefined)
+        return { progress: wraps ? { kind: 'comparing', page: FIRST_PAGE } : this.#ended(), bytes }
+      return {
+        progress: { kind: 'comparing', page: { from: next, decrypted: Math.max(0, decrypted - 1), wraps } },
+        bytes,
+      }
     }
     if (asStored) return { progress: { kind: 'comparing', page: { ...page, decrypted: DECRYPTED_PAGES } }, bytes }
     if (before.kind !== 'confirming') return { progress: { kind: 'confirming', page }, bytes }
@@ -186,4 +208,11 @@ export class Scrubber implements Job<Replica> {
       await hosted.distrust(new Differing(findingOf(own)), isDecided ? verdict.right[0] : undefined)
     return undefined
   }
+}
+
+function pageAt(share: number | undefined, leader: Leader): Page {
+  const hashes = share === undefined ? undefined : leader.statistics().hashes
+  if (!hashes) return FIRST_PAGE
+  const hash = Math.floor(hashes.least + share! * (hashes.greatest - hashes.least))
+  return { from: cursorAfter(hashRange(hash, hash + 1).from), decrypted: 0, wraps: true }
 }
