@@ -19,6 +19,7 @@ import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
 import { type JobSummary, listSharedJobs } from '../state/shared-jobs.ts'
 import { readShortages } from '../state/shortages.ts'
+import { STALL_MS, stallProblem } from '../state/stalls.ts'
 import { withCauses } from './causes.ts'
 import { type ClusterStatus, statusOf, tableJobStatuses } from './cluster-status.ts'
 import { diagnosisOf, type Tolerance } from './diagnosis.ts'
@@ -86,7 +87,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...status.problems,
     ...serviceProblems,
     ...spaceProblems(shortages, state),
-    ...jobs.flatMap(jobProblems),
+    ...jobs.flatMap(job => jobProblems(job, clock.now())),
     ...ofPeers,
     ...scalingProblems(scaling),
   ])
@@ -106,8 +107,14 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
   }
 }
 
-function jobProblems({ kind, table, lacksSpace }: JobSummary): Problem[] {
-  if (lacksSpace === undefined) return []
+function jobProblems(
+  { kind, table, lacksSpace, progress, since, advancedAt = since }: JobSummary,
+  now: number,
+): Problem[] {
+  if (lacksSpace === undefined) {
+    const cause = `it waits at ${Math.floor(100 * progress)}% for a server, a storage node or its object store`
+    return now - advancedAt < STALL_MS ? [] : [stallProblem({ operation: `the ${kind} of ${table}`, table, cause })]
+  }
   const what = `the ${kind} of ${table} waits for space: ${lacksSpace}`
   const doing = 'enlarge the disks or add nodes; it then continues by itself'
   return [{ reason: 'DiskAlmostFull', level: 'risk', table, what, doing }]

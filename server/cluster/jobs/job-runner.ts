@@ -8,6 +8,7 @@ import type { Logger } from '../../base/logger.ts'
 import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/signal.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { STALL_MS, Stalls, type Wait } from '../state/stalls.ts'
 import { Supervisor } from './supervisor.ts'
 
 /** The progress of a task, as shown in metrics. */
@@ -51,6 +52,9 @@ export class JobRunner {
   readonly #jobs = new Set<Job>()
   /** The monotonic time at which a failure was last logged, by task key. */
   readonly #loggedAt = new Map<string, number>()
+  readonly #stalls: Stalls
+  /** The tasks whose last attempt has failed, by key. Their progress is the most items that an attempt has reached. */
+  readonly #failures = new Map<string, Wait & { progress: number; at: number; source: JobSource }>()
   /** The monotonic times at which each source last had a task or a change, and was last asked. */
   readonly #times = new Map<JobSource, { busyAt: number; askedAt: number }>()
   /** This belongs to the latest start. It is aborted when the runner stops or this process is no longer the controller. */
@@ -61,6 +65,7 @@ export class JobRunner {
     this.#deps = deps
     this.#service = service
     this.#sources = sources
+    this.#stalls = new Stalls(deps, `stalled-${service}`)
     const round = () => this.#startDueTasks()
     this.#supervisor = new Supervisor(deps, { intervalMs: INTERVAL_MS, round, onError: this.#cannotList })
   }
@@ -110,8 +115,17 @@ export class JobRunner {
       const tasks = await source.tasks().catch(this.#cannotList)
       if (tasks?.length !== 0 || source.isAwake) times.busyAt = now
       const signal = this.#signal
-      if (signal) for (const task of tasks ?? []) this.#supervisor.once(task.key, () => this.#run(task, signal))
+      if (signal) for (const task of tasks ?? []) this.#supervisor.once(task.key, () => this.#run(task, source, signal))
+      if (tasks) this.#forgetFailures(source, tasks, now)
     }
+    await this.#stalls.observe([...this.#failures.values()])
+  }
+
+  /** A failure is over when its task is no longer due, or the next attempt has run for long. */
+  #forgetFailures(source: JobSource, tasks: Task[], now: number): void {
+    const due = new Set(this.#failures.size > 0 ? tasks.map(({ key }) => key) : [])
+    for (const [key, failure] of this.#failures)
+      if (failure.source === source && (!due.has(key) || now - failure.at > STALL_MS / 2)) this.#failures.delete(key)
   }
 
   readonly #cannotList = (err: Error): undefined =>
@@ -127,13 +141,28 @@ export class JobRunner {
     this.#deps.logger[level]({ err: error, task }, `a ${this.#service} task failed; it will be tried again`)
   }
 
-  async #run(task: Task, signal: Signal): Promise<void> {
+  async #run(task: Task, source: JobSource, signal: Signal): Promise<void> {
     const job = task.job && { ...task.job, items: 0 }
     if (job) this.#jobs.add(job)
     const count: Count = items => {
       if (job) job.items += items
     }
-    await task.run(signal, count).catch(error => signal.aborted || this.#failed(task.key, error))
-    if (job) this.#jobs.delete(job)
+    try {
+      await task.run(signal, count)
+      this.#failures.delete(task.key)
+    } catch (error) {
+      if (signal.aborted) return
+      this.#failed(task.key, error as Error)
+      this.#failures.set(task.key, {
+        operation: job ? `the ${job.kind} of ${job.table} (${task.key})` : `the ${this.#service} task ${task.key}`,
+        table: job?.table,
+        progress: Math.max(job?.items ?? 0, this.#failures.get(task.key)?.progress ?? 0),
+        cause: causeOf(error),
+        at: this.#deps.clock.monotonic(),
+        source,
+      })
+    } finally {
+      if (job) this.#jobs.delete(job)
+    }
   }
 }

@@ -61,6 +61,11 @@ export class ClusterState {
     return this.#controller.get('')
   }
 
+  /** The tables without those whose deletion is complete. */
+  get existingTables(): TableRecord[] {
+    return this.#tables.slice(0, -1).flatMap(tables => [...tables.values()])
+  }
+
   /** All tables that have partitions: users' tables, hidden tables, and deleted tables with readable streams. */
   get tables(): TableRecord[] {
     return this.#tables.flatMap(tables => [...tables.values()])

@@ -16,7 +16,7 @@ import type { ProblemReason } from './problems/reasons.ts'
 
 export type ProcessProblem = {
   reason: ProblemReason
-  level: 'risk' | 'note'
+  level: 'down' | 'risk' | 'note'
   what: string
   doing: string
   /** The storage node to which the process belongs. It is empty for an API server. */

@@ -3,7 +3,9 @@ import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { JobRunner, type JobSource } from '../../../server/cluster/jobs/job-runner.ts'
+import { readProcessProblems } from '../../../server/cluster/state/process-problems.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { clock, settled } from '../replica/fakes.ts'
 
 function world(source: JobSource) {
@@ -89,4 +91,29 @@ test('stopping interrupts running tasks and starts no new ones', async t => {
   await runner.poll()
   await settled()
   t.is(runs, 1)
+})
+
+test('a job that keeps failing is reported with its error, unless it advances', async t => {
+  const [metadata, clock] = [new LocalMetadata(':memory:', systemRandom), new ManualClock()]
+  let [reached, isDue] = [0, true]
+  const failing = (table: string, items: () => number) => ({
+    key: table,
+    job: { kind: 'restore', table },
+    async run(_: unknown, count: (items: number) => void) {
+      count(items())
+      throw new Error('the key is unavailable')
+    },
+  })
+  const tasks = async () => (isDue ? [failing('stuck', () => 5), failing('slow', () => ++reached)] : [])
+  const runner = new JobRunner({ metadata, clock, logger: silent }, 'backup', [{ tasks }])
+  const problemsAfter = (ms: number) => clock.advance(ms).then(() => readProcessProblems(metadata, clock.now()))
+  await runner.start()
+  t.deepEqual(await problemsAfter(290_000), [])
+  const [problem, ...others] = await problemsAfter(20_000)
+  t.like(problem, { reason: 'OperationStalled', table: 'stuck' })
+  t.regex(problem!.what, /makes no progress: the key is unavailable$/)
+  t.deepEqual(others, [])
+  isDue = false
+  t.deepEqual(await problemsAfter(4000), [])
+  await runner.stop()
 })

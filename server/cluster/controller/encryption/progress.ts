@@ -23,6 +23,8 @@ export type ProgressDeps = {
 /** The reports of each partition's replicas. A report is undefined if its node did not answer. */
 export type TableReports = (ReplicaReport | undefined)[][]
 
+type RewriteJob = { keyId: number; objects: number; isDone: boolean; failure?: string }
+
 const RETRY_MS = 30_000
 
 /** Asks all nodes, and returns a function that selects one table's reports. */
@@ -58,7 +60,7 @@ export function replicaProgress(partitions: TableReports, keyId: number): string
 export class BackupEncryption {
   readonly #deps: ProgressDeps
   readonly #signal: Signal
-  readonly #jobs = new Map<string, { keyId: number; objects: number; isDone: boolean }>()
+  readonly #jobs = new Map<string, RewriteJob>()
   #queue: Promise<void> = Promise.resolve()
 
   constructor(deps: ProgressDeps, signal: Signal) {
@@ -71,8 +73,9 @@ export class BackupEncryption {
     const { objects, encryption, clock, logger } = this.#deps
     if (!objects) return undefined
     const known = this.#jobs.get(tableId)
-    if (known?.keyId === keyId) return known.isDone ? undefined : `${known.objects} backup objects finished`
-    const job = { keyId, objects: 0, isDone: false }
+    if (known?.keyId === keyId)
+      return known.isDone ? undefined : (known.failure ?? `${known.objects} backup objects finished`)
+    const job: RewriteJob = { keyId, objects: 0, isDone: false }
     // Another controller or a newer key takes over.
     const signal = abortedWhen(() => this.#signal.aborted || this.#jobs.get(tableId) !== job)
     const run = async () => {
@@ -87,6 +90,7 @@ export class BackupEncryption {
     this.#jobs.set(tableId, job)
     this.#queue = this.#queue.then(run).catch(error => {
       if (!signal.aborted) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
+      job.failure = `its backups cannot be rewritten: ${error.message}`
       clock.after(RETRY_MS, () => this.#jobs.get(tableId) === job && this.#jobs.delete(tableId))
     })
     return this.progress(tableId, keyId)

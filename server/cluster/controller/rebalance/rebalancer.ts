@@ -1,6 +1,7 @@
 /**
  * The controller task that moves replicas and leaders. Each round reads records and reports, asks the planner for the
  * next steps, and commits each with a guard. All state is in the records, so another controller can continue.
+ * The same records and reports show which operations make no progress.
  */
 
 import type { Clock } from '../../../base/clock.ts'
@@ -13,6 +14,8 @@ import { ClusterState } from '../../state/cluster-state.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
 import { type ControllerRecord, partitionKey } from '../../state/records.ts'
 import { askForReports, askForSpaces, type Reporters } from '../../state/replica-reports.ts'
+import { Stalls } from '../../state/stalls.ts'
+import { waitsOf } from '../waits.ts'
 import { type ClusterView, clusterViewOf } from './cluster-view.ts'
 import { NodeLiveness } from './node-liveness.ts'
 import { MOVE_LIMITS, type MoveLimits, nextSteps, type RebalanceStep } from './planner.ts'
@@ -71,7 +74,7 @@ export class Rebalancer {
   readonly #deps: RebalancerDeps
   readonly #options: RebalancerOptions
   readonly #intervals: RebalanceIntervals
-  #running: { state: ClusterState; liveness: NodeLiveness } | undefined
+  #running: { state: ClusterState; liveness: NodeLiveness; stalls: Stalls } | undefined
   /** The end of each backoff, by partition and node. */
   readonly #backoffs = new Map<string, number>()
   readonly #weights: Weights
@@ -98,7 +101,7 @@ export class Rebalancer {
   async start(): Promise<void> {
     const state = new ClusterState()
     const liveness = new NodeLiveness(state, this.#deps, this.#intervals.steadyMs)
-    const own = { state, liveness }
+    const own = { state, liveness, stalls: new Stalls(this.#deps, 'stalled-tables') }
     this.#running = own
     await this.#announce()
     await state.watch(this.#deps.metadata, () => this.#wake(SOON_MS))
@@ -155,7 +158,7 @@ export class Rebalancer {
   async #planAndCommit(): Promise<Outlook> {
     const running = this.#running
     if (!running) return 'waiting'
-    const { state, liveness } = running
+    const { state, liveness, stalls } = running
     const { clock, reporters, logger } = this.#deps
     try {
       await liveness.note()
@@ -171,8 +174,11 @@ export class Rebalancer {
       const steps = await withPauses(clock, plan)
       if (this.#running !== running) return 'waiting'
       for (const step of steps) await this.#commit(step)
+      const leaders = (id: string) => state.leaders.get(id)
+      const waits = waitsOf({ tables: state.existingTables, partitions: view.partitions, leaders, reports })
+      await stalls.observe(waits)
       if (steps.length > 0 || view.partitions.some(({ record }) => record.move || record.lead)) return 'busy'
-      return this.#isCalm(view) ? 'calm' : 'waiting'
+      return this.#isCalm(view) && waits.length === 0 ? 'calm' : 'waiting'
     } catch (error) {
       logger.warn({ err: error }, 'a rebalancing round failed; retrying')
       return 'busy'

@@ -77,6 +77,18 @@ export const PARTITION_REASONS = {
       'Check that NATS is up, has JetStream enabled and has space. Unpublished changes use disk space in their ' +
       'partitions and are kept for `--changes-limit-hours`.',
   },
+  PartitionSealed: {
+    reportedWhen: 'the last phase of a split or merge has lasted about five seconds',
+    alert: { severity: 'critical', for: '2m' },
+    summary: 'A split or merge cannot finish, so some items are unavailable.',
+    action: 'Run `tavola status` to see which partition it waits for. Bring back the partitions that have no leader.',
+  },
+  OperationStalled: {
+    reportedWhen: 'an operation has made no progress for five minutes, or a cleanup for thirty',
+    alert: { severity: 'warning', for: '10m' },
+    summary: 'A table change, move, key rotation or job makes no progress.',
+    action: 'Run `tavola status` to see the operation and its cause. It continues when the cause has ended.',
+  },
   SplitBlocked: {
     alert: { severity: 'warning', for: '1h' },
     summary: 'A partition is too large or too busy, and cannot be split.',
