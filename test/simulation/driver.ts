@@ -84,8 +84,12 @@ export class Driver implements CheckContext {
     this.wait('the table is made', isActive, BOOT_MS)
   }
 
-  awaitRecovery(): void {
-    this.waitForNo('the cluster is well again', () => unmetRecoveryConditions(this.world))
+  /** `meanwhile` is called at every look. */
+  awaitRecovery(meanwhile?: () => void): void {
+    this.waitForNo('the cluster is well again', () => {
+      meanwhile?.()
+      return unmetRecoveryConditions(this.world)
+    })
   }
 
   /** Sends a request and retries transient errors, as an SDK does. */

@@ -62,7 +62,11 @@ function reshaping(kind: 'split' | 'merge', said: string): Fault {
 }
 
 /** Chooses a split or merge of the table or an index by `number`, if one is possible. */
-function cutsOf({ partitions, globalIndexes }: TableRecord, kind: 'split' | 'merge', number: number): Cuts | undefined {
+export function cutsOf(
+  { partitions, globalIndexes }: TableRecord,
+  kind: 'split' | 'merge',
+  number: number,
+): Cuts | undefined {
   const indexes = globalIndexes.filter(({ status }) => status === 'ACTIVE')
   const { id, partitions: slices } = [{ id: undefined, partitions }, ...indexes][number % (indexes.length + 1)]!
   const places = kind === 'split' ? slices.length : slices.length - 1

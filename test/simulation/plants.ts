@@ -1,4 +1,5 @@
 /** Deliberate bugs that the simulation must find, which proves that its checks work. */
+import { LeaderClient } from '../../server/cluster/router/leader-client.ts'
 import { Forks } from '../../server/cluster/storage-node/forks.ts'
 import { Batches } from '../../server/engine/replica/batches.ts'
 import { ReplicaCheckpoint } from '../../server/engine/replica/checkpoint.ts'
@@ -70,6 +71,25 @@ export const PLANTS: Record<string, Plant> = {
     caughtBy: NOT_ATOMIC,
     firstSeed: 7,
     plant: () => instead(Locks.prototype, 'holder', () => () => undefined),
+  },
+  'wait-with-locks': {
+    does: 'transactions keep their locks while they wait for a sealed parent, and the other parent takes new ones',
+    caughtBy: /is not served for .* during a merge/,
+    plant() {
+      const undos = [
+        instead(LeaderClient.prototype, 'isSealing', () => () => false),
+        instead(Locks.prototype, 'close', () => () => {}),
+        instead(
+          Locks.prototype,
+          'settled',
+          original =>
+            async function (this: Locks, ms, held) {
+              return (await original.call(this, ms, held)) && (held !== undefined || this.size === 0)
+            },
+        ),
+      ]
+      return () => undos.map(undo => undo())
+    },
   },
   'miss-a-clamp': {
     does: "the child of a split returns its siblings' rows in ranges (INV-G3)",

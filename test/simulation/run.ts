@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { randomOf } from '../../scripts/harness/random.ts'
 import { checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'
+import { checkLiveness } from './checks/liveness.ts'
 import { Clients } from './clients.ts'
 import { Consumers } from './consumers.ts'
 import { type Coverage, met } from './coverage.ts'
@@ -173,6 +174,7 @@ class Run {
       for (let i = 0; i < nodes; i++) world.doomLease(`n${i}`)
       world.time.run(() => false, world.time.now + 2 * this.#script.setup.leaseMs)
     }
+    if (this.#script.setup.checksLiveness) checkLiveness(this.#driver)
     this.#driver.awaitRecovery()
   }
 }

@@ -34,6 +34,8 @@ export type Setup = {
   idleMs?: number
   /** Tables share their schemas as large ones do, from their creation or from their first split or merge. */
   sharesSchemas?: 'created' | 'resharded'
+  /** Transactions continue after the faults, through a split and a merge. */
+  checksLiveness?: boolean
   encryption?: EncryptionSetup
   consumers?: ConsumerSetup
   vectors?: VectorSetup

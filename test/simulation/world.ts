@@ -254,9 +254,12 @@ export class World {
   }
 
   /** Some server begins to split, or merge, partitions of the table; if there is none, nothing happens. */
-  reshard(table: string, choose: (table: TableRecord) => Cuts | undefined): void {
+  reshard(table: string, choose: (table: TableRecord) => Cuts | undefined): Promise<void> {
     const [server] = [...this.servers.values()].filter(({ process, isUp }) => isUp() && !process.isFrozen)
-    server?.process.event(() => void server.reshard(table, choose).catch(() => {}))
+    // Faults may keep the change from being committed, which only leaves the table as it is.
+    return new Promise(resolve =>
+      server?.process.event(() => void server.reshard(table, choose).then(resolve, resolve)),
+    )
   }
 
   /** Drains or undrains a node. */
