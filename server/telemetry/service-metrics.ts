@@ -71,7 +71,7 @@ export function backupMetrics(health: () => BackupHealth | undefined): Definitio
     },
     {
       name: 'tavola_backups_failed',
-      help: 'Tables with a backup or final backup that was abandoned in the last 24 hours.',
+      help: 'Tables with a backup, final backup or restore that failed in the last 24 hours.',
       kind: 'gauge',
       read: () => ifKnown(health()?.failedBackups),
     },

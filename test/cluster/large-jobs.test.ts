@@ -10,7 +10,9 @@ import { eventually, until } from '../../scripts/harness/wait.ts'
 import { silent } from '../../server/base/logger.ts'
 import { active, fill, makeTable, type Plain, startApi, type TableSpec, tableRequest } from '../api/api.ts'
 import { backedUp, itemsOf, protect, sorted } from '../api/backups.ts'
+import { AwkwardStore } from '../helpers/awkward-objects.ts'
 import { makeTempFolder } from '../helpers/temp.ts'
+import { likePzstd } from '../helpers/zstd.ts'
 
 const complaints: string[] = []
 const complain = (fields: object, message: string) =>
@@ -18,8 +20,17 @@ const complain = (fields: object, message: string) =>
 const folder = await makeTempFolder()
 await writeFile(join(folder.path, 'key'), Buffer.alloc(32, 7).toString('base64'))
 const dataDir = join(folder.path, 'data')
+/** The first put whose name matches is refused. */
+let refused: RegExp | undefined
+const refuses: AwkwardStore['refuses'] = (method, name) => {
+  if (method !== 'put' || !refused?.test(name)) return false
+  refused = undefined
+  return true
+}
+let seed = 0
 const { node, db, docs } = await startApi({
   dataDir,
+  aroundObjects: store => Object.assign(new AwkwardStore(++seed, store), { refuses }),
   encryptionKeyFile: join(folder.path, 'key'),
   // A table of a few megabytes then needs several partitions. Nothing splits them within a test.
   ...{ splitBytes: 2_000_000, growthMs: 3_600_000 },
@@ -188,4 +199,25 @@ test.serial('a restored vector index finds its items', async t => {
     ['1234', '1235'],
   )
   t.deepEqual(complaints, [])
+})
+
+test.serial('an import has all frames of all files, and its backup outlasts a refusal', async t => {
+  const lines = ITEMS.map(item => `${JSON.stringify({ Item: marshall(item) })}\n`)
+  const frame = () => lines.splice(0, 170).join('')
+  for (const region of ['eu', 'eu-west', 'us']) {
+    const path = join(dataDir, 'buckets', 'regions', region)
+    await mkdir(path, { recursive: true })
+    for (const name of ['1', '2']) await writeFile(join(path, name), likePzstd([frame(), frame()]))
+  }
+  await db.importTable({
+    S3BucketSource: { S3Bucket: 'regions' },
+    ...{ InputFormat: 'DYNAMODB_JSON', InputCompressionType: 'ZSTD' },
+    TableCreationParameters: tableRequest({ key: SPEC.key, name: 'regions' }) as TableCreationParameters,
+  })
+  await until(async () => (await db.listImports({})).ImportSummaryList!.every(({ EndTime }) => EndTime))
+  refused = /^backups\/.*rows-/
+  await db.restoreTableFromBackup({ TargetTableName: 'regions-again', BackupArn: await backedUp(db, 'regions') })
+  await active(db, 'regions-again')
+  t.deepEqual(await itemsOf(docs, 'regions-again'), sorted(ITEMS))
+  t.regex(complaints.splice(0).join(), /will be tried again.*is denied/)
 })

@@ -147,8 +147,8 @@ for (const wrong of ['empty', 'older']) {
     await api.docs.delete({ TableName, Key: { pk: 'deleted' } })
     await backedUp(api.db, TableName, 'second')
     const after = await archivedNow()
-    // A running server can record one more mark after the exchange, which outdates the first code that it reports.
-    await restart(undefined, () => mount(wrong))
+    await mount(wrong)
+    await latestTime()
 
     await restart(await reported(true))
     await reported(false)

@@ -10,14 +10,14 @@ import { EncryptedObjects } from '../../server/ports/encryption/objects.ts'
 import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
 import { TableKeys } from '../../server/ports/encryption/table-keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
-import { MemoryObjectStore } from '../../server/ports/objects/memory.ts'
 import { getWhole } from '../../server/ports/objects/objects.ts'
+import { AwkwardStore } from '../helpers/awkward-objects.ts'
 import { ManualClock } from '../helpers/manual-clock.ts'
 
 const MIB = 2 ** 20
 
 /** Each put takes a turn of the event loop. */
-class SlowStore extends MemoryObjectStore {
+class SlowStore extends AwkwardStore {
   running = 0
   mostRunning = 0
   failing: string | undefined

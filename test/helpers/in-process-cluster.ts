@@ -11,6 +11,7 @@ import type { LogStore } from '../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../server/ports/log/memory.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
+import { awkwardObjects } from './awkward-objects.ts'
 
 type Backend = Partial<Parameters<typeof startStorage>[1]>
 
@@ -43,7 +44,9 @@ export function makeCluster(logger: Logger = silent): InProcessCluster {
     server(options) {
       const growth = { splitBytes: Number.POSITIVE_INFINITY, splitRate: 0 }
       const settings = { zone: 'elsewhere', partitions: 1, replicas: 3, dataDir: undefined, ...growth }
-      return started(startServer({ ...defaults, ...settings, ...options }, lent(metadata)))
+      return started(
+        startServer({ ...defaults, ...settings, aroundObjects: awkwardObjects(), ...options }, lent(metadata)),
+      )
     },
     async close() {
       for (const node of running.reverse()) await node.close()

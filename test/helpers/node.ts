@@ -3,6 +3,7 @@ import type { DynamoDBClient, DynamoDBClientConfig } from '@aws-sdk/client-dynam
 import { type Logger, silent } from '../../server/base/logger.ts'
 import type { RunningNode } from '../../server/main/common.ts'
 import { type NodeOptions, startNode } from '../../server/main/embedded.ts'
+import { awkwardObjects } from './awkward-objects.ts'
 import { clientOf } from './clients.ts'
 import { makeCluster } from './in-process-cluster.ts'
 import { makeTempFolder } from './temp.ts'
@@ -30,7 +31,15 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
   const dataDir = inMemory ? undefined : (options.dataDir ?? folder!.path)
   const partitions = Number(process.env.TAVOLA_TEST_PARTITIONS ?? 1)
   const growth = { splitBytes: Number.POSITIVE_INFINITY, splitRate: 0 }
-  const defaults = { host: '127.0.0.1', port: 0, partitions, region: 'us-east-1', logger: silent, ...growth }
+  const defaults = {
+    host: '127.0.0.1',
+    port: 0,
+    partitions,
+    region: 'us-east-1',
+    logger: silent,
+    aroundObjects: awkwardObjects(),
+    ...growth,
+  }
   const clients: DynamoDBClient[] = []
   try {
     const start = options.start ?? (isApart(options) ? startApart : startNode)

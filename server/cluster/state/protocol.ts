@@ -35,6 +35,8 @@ const REVISIONS = {
   'shared schemas': 11,
   /** Log ends and capacity reports have keys that the copies of the metadata do not watch. */
   'frequent keys': 11,
+  /** The parts of an import report the files that they have read. */
+  'accounted imports': 12,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

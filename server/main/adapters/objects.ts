@@ -25,6 +25,8 @@ export type ObjectOptions = {
   s3Endpoint?: string
   /** The S3 region defaults to `region`. */
   s3Region?: string
+  /** Lets tests put another behaviour in front of the backup store and each bucket. Request processes do not get it. */
+  aroundObjects?: (store: ObjectStore) => ObjectStore
 }
 
 export type OpenedObjects = {
@@ -53,15 +55,18 @@ export function openObjects(
   const close = async () => {
     await Promise.all([connection.close(), probeConnection.close()])
   }
-  const store = backupStore === undefined ? defaultStore(options) : storeAt(backupStore, connection)
-  const guardedStore = store === NO_STORE || store instanceof MemoryObjectStore ? undefined : guarded?.(store)
+  const { aroundObjects: around = store => store } = options
+  const buckets = openBuckets(options, connection)
+  const chosen = backupStore === undefined ? defaultStore(options) : storeAt(backupStore, connection)
+  const store = chosen === NO_STORE ? chosen : around(chosen)
+  const guardedStore = chosen === NO_STORE || chosen instanceof MemoryObjectStore ? undefined : guarded?.(store)
   const decrypted = (raw: ObjectStore) => (keys && raw !== NO_STORE ? new EncryptedObjects(raw, keys) : raw)
   return {
     objects: decrypted(guardedStore ?? store),
     guardedStore,
     storeAt: url => decrypted(storeAt(url, connection)),
     probedStore: backupStore === undefined ? undefined : storeAt(backupStore, probeConnection),
-    buckets: openBuckets(options, connection),
+    buckets: { open: (bucket, owner) => buckets.open(bucket, owner).then(opened => opened && around(opened)) },
     connection: { close },
   }
 }

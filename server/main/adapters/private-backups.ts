@@ -2,7 +2,7 @@
  * Keeps imports and exports away from backups. The backup store may lie in a bucket that one account uses, and it holds
  * the data of all accounts.
  */
-import { resolve } from 'node:path'
+import { resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BucketDenied, type Buckets, type ObjectStore } from '../../ports/objects/objects.ts'
 import type { ObjectOptions } from './objects.ts'
@@ -31,7 +31,7 @@ function locationOf(url: string | undefined, dataDir: string | undefined, folder
   const location = url?.startsWith('file:')
     ? resolve(fileURLToPath(url))
     : (url ?? (dataDir && resolve(dataDir, folder)))
-  return location?.replace(/\/?$/, '/').toLowerCase()
+  return location?.replaceAll(sep, '/').replace(/\/?$/, '/').toLowerCase()
 }
 
 function hiding(objects: ObjectStore, isHidden: (name: string) => boolean): ObjectStore {

@@ -2,7 +2,8 @@
  * Compresses entries that exceed the size limit of NATS or etcd. They compress well, because index rows repeat items.
  */
 import { promisify } from 'node:util'
-import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib'
+import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
+import { decompressWhole } from '../../base/decompress.ts'
 
 /** The window of 64 MiB finds repetitions anywhere in an entry. */
 const WINDOW_LOG = 26
@@ -17,7 +18,7 @@ export async function pack(bytes: Uint8Array): Promise<Uint8Array> {
 }
 
 export async function unpack(bytes: Uint8Array): Promise<Uint8Array> {
-  return promisify(zstdDecompress)(bytes, { params: UNPACKING })
+  return decompressWhole(bytes, 'ZSTD')
 }
 
 /** Compresses a large body before it is encrypted, because the log cannot compress ciphertext. */

@@ -3,15 +3,15 @@
  * never see partial files.
  */
 
+import { isUtf8 } from 'node:buffer'
 import { createReadStream, type Stats } from 'node:fs'
 import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 import { reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
 import type { Random } from '../../base/random.ts'
 import {
   BucketDenied,
   type Buckets,
-  byName,
   isPlainName,
   NameRefused,
   type ObjectEntry,
@@ -69,16 +69,7 @@ export class FolderObjectStore implements ObjectStore {
 
   async *list(prefix: string): AsyncGenerator<ObjectEntry> {
     const folder = prefix.slice(0, prefix.lastIndexOf('/') + 1)
-    if (folder !== '' && !isPlainName(folder.slice(0, -1))) return
-    const names = await this.#filesIn(folder)
-    const entries: ObjectEntry[] = []
-    for (const name of names) {
-      if (!name.startsWith(prefix)) continue
-      // The file may have been deleted since the listing.
-      const found = await statIfPresent(join(this.#root, name))
-      if (found) entries.push({ name, size: found.size, etag: `${found.size}-${found.mtimeMs}` })
-    }
-    yield* entries.sort(byName)
+    if (folder === '' || isFileName(folder.slice(0, -1))) yield* this.#filesIn(folder, prefix)
   }
 
   async delete(name: string): Promise<void> {
@@ -98,21 +89,25 @@ export class FolderObjectStore implements ObjectStore {
   }
 
   #path(name: string): string {
-    if (!isPlainName(name) || isUnfinished(name))
-      throw new NameRefused(`${JSON.stringify(name)} cannot be the name of a file`)
+    if (!isFileName(name)) throw new NameRefused(`${JSON.stringify(name)} cannot be the name of a file`)
     return join(this.#root, name)
   }
 
-  /** Names of all files below `folder`, which is empty or ends in a slash. */
-  async #filesIn(folder: string): Promise<string[]> {
-    const options = { recursive: true, withFileTypes: true } as const
-    const found = await readdir(join(this.#root, folder), options).catch(error => {
+  /** `folder` is empty or ends in a slash. Names are not taken from paths, whose separator depends on the system. */
+  async *#filesIn(folder: string, prefix: string): AsyncGenerator<ObjectEntry> {
+    const files = await readdir(join(this.#root, folder), { withFileTypes: true, encoding: 'buffer' }).catch(error => {
       if (isMissing(error)) return []
       throw toPortError(error)
     })
-    const files = found.filter(file => file.isFile())
-    const names = files.map(file => join(file.parentPath, file.name).slice(join(this.#root, '/').length))
-    return names.filter(name => !isUnfinished(name))
+    for (const file of files) {
+      const name = `${folder}${file.name}`
+      if (!name.startsWith(prefix) || name === UNFINISHED) continue
+      if (!isUtf8(file.name)) throw new NameRefused(`the name of ${name} is not valid UTF-8`)
+      if (file.isDirectory()) yield* this.#filesIn(`${name}/`, prefix)
+      // The file may have been deleted since the listing.
+      const found = file.isFile() && (await statIfPresent(join(this.#root, name)))
+      if (found) yield { name, size: found.size, etag: `${found.size}-${found.mtimeMs}` }
+    }
   }
 }
 
@@ -134,8 +129,9 @@ export class FolderBuckets implements Buckets {
   }
 }
 
-function isUnfinished(name: string): boolean {
-  return name === UNFINISHED || name.startsWith(`${UNFINISHED}/`)
+/** On Windows, a backslash would separate folders too. */
+function isFileName(name: string): boolean {
+  return isPlainName(name) && name.split('/')[0] !== UNFINISHED && (sep === '/' || !name.includes(sep))
 }
 
 /** A new folder is durable only after its parent is synced. */

@@ -1,5 +1,5 @@
 /** An in-memory object store, in which every bucket exists. */
-import { type Buckets, byName, type ObjectEntry, ObjectMissing, type ObjectStore } from './objects.ts'
+import { type Buckets, type ObjectEntry, ObjectMissing, type ObjectStore } from './objects.ts'
 
 export class MemoryObjectStore implements ObjectStore {
   readonly #objects = new Map<string, { bytes: Buffer; etag: string }>()
@@ -17,7 +17,7 @@ export class MemoryObjectStore implements ObjectStore {
 
   async *list(prefix: string): AsyncGenerator<ObjectEntry> {
     const found = [...this.#objects].filter(([name]) => name.startsWith(prefix))
-    yield* found.map(([name, { bytes, etag }]) => ({ name, size: bytes.length, etag })).sort(byName)
+    yield* found.map(([name, { bytes, etag }]) => ({ name, size: bytes.length, etag }))
   }
 
   async delete(name: string): Promise<void> {

@@ -2,10 +2,11 @@
  * The object store port: named, immutable byte strings outside the data folder, for backups, archives, exports and imports.
  *
  * INV-O1  An object is there whole or not at all, whatever happens while it is put; a put that resolved is durable.
- * INV-O2  A list shows, in the order of the names' UTF-8 bytes, every object whose put resolved before the list began.
+ * INV-O2  A list shows every object whose put resolved before the list began. Its order can differ every time.
  */
 
 import { forEachAtOnce } from '../../base/concurrency.ts'
+import { compareStrings } from '../../data/model/compare.ts'
 
 /** `etag` changes when the object is replaced with other bytes. */
 export type ObjectEntry = { name: string; size: number; etag?: string }
@@ -21,7 +22,7 @@ export interface ObjectStore {
   put(name: string, bytes: Uint8Array, kms?: BucketKey): Promise<void>
   /** The object's bytes, in pieces. Errors: ObjectMissing, before the first piece. */
   get(name: string): AsyncIterable<Uint8Array>
-  /** Objects whose name begins with `prefix`, which may end anywhere in a name. */
+  /** Objects whose name begins with `prefix`, which may end anywhere in a name. See `listSorted` for an order. */
   list(prefix: string): AsyncIterable<ObjectEntry>
   /** Deleting a missing object succeeds. */
   delete(name: string): Promise<void>
@@ -42,7 +43,7 @@ export class NameRefused extends Error {
   override name = 'NameRefused'
 }
 
-/** The store refuses requests until an administrator changes permissions or settings. */
+/** The store refuses a request. That usually needs an administrator, but stores also refuse valid keys for minutes. */
 export class BucketDenied extends Error {
   override name = 'BucketDenied'
 }
@@ -127,7 +128,18 @@ export function isPlainName(name: string): boolean {
   return !name.includes('\0') && name.split('/').every(part => part !== '' && part !== '.' && part !== '..')
 }
 
-/** Compares names by UTF-8 bytes, as S3 does. */
+/** Returns the objects under a prefix that `isWanted` selects, in the order of their names' UTF-8 bytes. */
+export async function listSorted(
+  objects: ObjectStore,
+  prefix: string,
+  isWanted = (_entry: ObjectEntry) => true,
+): Promise<ObjectEntry[]> {
+  const entries: ObjectEntry[] = []
+  // A name that was cut out of a page would keep the whole page in memory.
+  for await (const entry of objects.list(prefix)) if (isWanted(entry)) entries.push(structuredClone(entry))
+  return entries.sort(byName)
+}
+
 export function byName(a: ObjectEntry, b: ObjectEntry): number {
-  return Buffer.compare(Buffer.from(a.name), Buffer.from(b.name))
+  return compareStrings(a.name, b.name)
 }

@@ -4,6 +4,7 @@ import {
   type Buckets,
   deleteAll,
   getWhole,
+  listSorted,
   ObjectMissing,
   type ObjectStore,
 } from '../../../server/ports/objects/objects.ts'
@@ -18,9 +19,7 @@ export type ObjectsUnderTest = {
 }
 
 async function names(objects: ObjectStore, prefix = ''): Promise<string[]> {
-  const found: string[] = []
-  for await (const { name } of objects.list(prefix)) found.push(name)
-  return found
+  return (await listSorted(objects, prefix)).map(({ name }) => name)
 }
 
 export function objectsContract(
@@ -54,7 +53,7 @@ export function objectsContract(
     t.deepEqual(await names(objects), [])
   })
 
-  test('a list shows names below a prefix that may end anywhere, in byte order, with sizes', async t => {
+  test('a list shows names below a prefix that may end anywhere, with sizes', async t => {
     const { objects } = await given(t)
     const all = ['a/1', 'a/10', 'a/2', 'ab/1', 'b', 'a-b', 'ü', 'z', 'a/ü/\u{1f600}']
     for (const [i, name] of all.entries()) await objects.put(name, Buffer.alloc(i))

@@ -1,11 +1,18 @@
 import { watch } from 'node:fs'
 import { chmod, mkdir, readdir, utimes, writeFile } from 'node:fs/promises'
+import { registerHooks } from 'node:module'
 import { join } from 'node:path'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { FolderBuckets, FolderObjectStore } from '../../../server/ports/objects/folder.ts'
-import { BucketDenied, getWhole, NameRefused, ObjectMissing } from '../../../server/ports/objects/objects.ts'
+import {
+  BucketDenied,
+  getWhole,
+  listSorted,
+  NameRefused,
+  ObjectMissing,
+} from '../../../server/ports/objects/objects.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { objectsContract } from './contract.ts'
 
@@ -96,4 +103,42 @@ test('a killed writer leaves no partial object', async t => {
     [...seen].filter(name => !/^\d+$/.test(name)),
     [],
   )
+})
+
+/** Loads the adapter with the path rules of Windows. Its listings reach the real disk. */
+async function adapterOfWindows(): Promise<typeof FolderObjectStore> {
+  const url = `${import.meta.resolve('../../../server/ports/objects/folder.ts')}?windows`
+  const files = `
+    import * as real from 'node:fs/promises'
+    export * from 'node:fs/promises'
+    const translated = call => (path, options) => call(path.replaceAll('\\\\', '/'), options)
+    export const [readdir, stat] = [real.readdir, real.stat].map(translated)`
+  const replaced: Record<string, string> = {
+    'node:path': 'node:path/win32',
+    'node:fs/promises': `data:text/javascript,${encodeURIComponent(files)}`,
+  }
+  const hooks = registerHooks({
+    resolve: (name, context, next) => next((context.parentURL === url && replaced[name]) || name, context),
+  })
+  return (await import(url).finally(() => hooks.deregister())).FolderObjectStore
+}
+
+test.serial('on Windows, names have slashes, and a backslash leads nowhere', async t => {
+  const root = await tempFolder(t)
+  await new FolderObjectStore(root, systemRandom).put('in/eu/1.json', Buffer.of(1))
+  const objects = new (await adapterOfWindows())(root, systemRandom)
+  t.like(await listSorted(objects, 'in/'), [{ name: 'in/eu/1.json', size: 1 }])
+  t.deepEqual(await listSorted(objects, 'other\\..\\in/'), [])
+  await t.throwsAsync(getWhole(objects, '..\\secret'), { instanceOf: NameRefused })
+})
+
+test('a file whose name is not UTF-8 is never left out of a listing', async t => {
+  const root = await tempFolder(t)
+  try {
+    await writeFile(Buffer.concat([Buffer.from(root), Buffer.from('/größe', 'latin1')]), 'x')
+  } catch (error) {
+    // Some file systems have no such names.
+    return void t.like(error, { code: 'EILSEQ' })
+  }
+  await t.throwsAsync(listSorted(new FolderObjectStore(root, systemRandom), ''), { instanceOf: NameRefused })
 })

@@ -9,11 +9,11 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
-import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
 import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
 import type { ArchiveRecord } from '../../../server/services/backup/records.ts'
 import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
@@ -34,7 +34,7 @@ export async function archived({ tellsEnds = false, sharing }: Options = {}) {
   const table = tableRecord({ pointInTimeRecovery: { id: 'archive-1', since: 0, days: DAYS } })
   const tables = new Map<string, TableRecord>([[table.name, table]])
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const deps = {
     ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, random: systemRandom, realm },
     sharing: sharing?.(metadata),
@@ -63,7 +63,7 @@ export async function archived({ tellsEnds = false, sharing }: Options = {}) {
     (
       await textsAt(await momentOfArchive({ metadata, objects }, { tableId: table.id, archive: 'archive-1' }, time))
     ).sort()
-  const names = async () => (await all(objects.list(''))).map(({ name }) => name)
+  const names = async () => (await all(objects.list(''))).map(({ name }) => name).sort()
   return { ...world, tables, metadata, objects, round, bases, restart, record, at, names }
 }
 

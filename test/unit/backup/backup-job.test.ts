@@ -6,11 +6,11 @@ import type { TableChange, Tables } from '../../../server/cluster/state/database
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { BucketDenied, NO_STORE } from '../../../server/ports/objects/objects.ts'
 import { BackupJob } from '../../../server/services/backup/backups/backup-job.ts'
 import { Backups } from '../../../server/services/backup/backups/backups.ts'
 import { readManifest } from '../../../server/services/backup/snapshots/manifest.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { realm } from './archived.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
@@ -19,7 +19,7 @@ import { all, given, tableRecord, textsAt } from './fixtures.ts'
 async function begun() {
   const { leader, leaders, clock } = await given()
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const world: { failure?: Error; table?: TableRecord } = { failure: new Error('not today'), table: tableRecord() }
   const write = objects.put.bind(objects)
   objects.put = async (name, bytes) => {
@@ -59,10 +59,10 @@ test('a failed backup is retried and its first attempt is removed', async t => {
   for (const { name } of await all(objects.list(''))) t.true(name.startsWith(folder))
 })
 
-test('a backup is given up when its table has gone, when it is denied, and after hours', async t => {
+test('a backup is given up when its table has gone, when it is denied from the start, and after hours', async t => {
   const [gone, denied, old] = [await begun(), await begun(), await begun()]
   gone.world.table = undefined
-  denied.world.failure = new BucketDenied('not for you')
+  denied.objects.refuses = method => method === 'put'
   old.clock.time += 6 * 3600 * 1000
   for (const { round, record, objects, problems } of [gone, denied, old]) {
     await round()
@@ -127,4 +127,20 @@ test('a backup keeps its objects if the commit that completes it only seems to f
   await t.throwsAsync(round, { message: 'no answer' })
   t.is((await record())!.status, 'AVAILABLE')
   await t.notThrowsAsync(new Backups(deps).check((await record())!))
+})
+
+test('a backup that has stored something outlasts refusals for 15 minutes', async t => {
+  for (const passes of [true, false]) {
+    const { world, clock, objects, round, record } = await begun()
+    world.failure = undefined
+    objects.refuses = (_, name) => name.endsWith('manifest.zst')
+    for (let i = 0; i < 3; i++) {
+      await t.throwsAsync(round, { instanceOf: BucketDenied })
+      objects.refuses = () => true
+      clock.time += 5 * 60_000
+    }
+    objects.refuses = () => !passes
+    await round()
+    t.is((await record())?.status, passes ? 'AVAILABLE' : undefined)
+  }
 })

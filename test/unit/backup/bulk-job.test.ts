@@ -1,5 +1,6 @@
 /** A bulk job on real leaders, with lost answers, restarts, splits and locks at chosen points. */
 
+import { hash } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
@@ -13,17 +14,19 @@ import { decodeEntry } from '../../../server/engine/partition/entry.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { convertImportedItem } from '../../../server/gateway/shape/attribute-value.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
-import { getWhole } from '../../../server/ports/objects/objects.ts'
+import { BucketDenied, getWhole, listSorted } from '../../../server/ports/objects/objects.ts'
+import { BulkInput } from '../../../server/services/backup/bulk/input.ts'
 import { BulkJob, type BulkJobDeps } from '../../../server/services/backup/bulk/job.ts'
 import { JsonSplitter } from '../../../server/services/backup/bulk/json-splitter.ts'
 import { BulkOperations } from '../../../server/services/backup/bulk/operations.ts'
 import { type BulkParameters, DAY_MS } from '../../../server/services/backup/bulk/records.ts'
+import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
 import fc from '../../helpers/fast-check.ts'
+import { likePzstd } from '../../helpers/zstd.ts'
 import { item, PLAIN, partitionSchema, put, S } from '../partition/fixtures.ts'
 import { type LedPartition, lead } from '../replica/fakes.ts'
 import { realm } from './archived.ts'
-import { all, tableRecord } from './fixtures.ts'
+import { tableRecord } from './fixtures.ts'
 
 /** Runs in place of the `n`th call that has puts, counted from 1. */
 type Fault = (n: number, send: () => Promise<BulkAnswer>, request: BulkRequest) => Promise<BulkAnswer>
@@ -49,7 +52,7 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     },
   }
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const buckets = new MemoryBuckets()
+  const buckets = new AwkwardBuckets()
   const [input, output] = [await buckets.open('in'), await buckets.open('out')]
   const records = Array.from({ length: RECORDS }, (_, s) => ({ Item: item('p', s), ...(s % 100 === 99 && FAILING) }))
   await input.put('a', Buffer.from(records.map(record => JSON.stringify(record)).join('\n')))
@@ -100,8 +103,13 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     return items.filter(({ newer }) => !newer).map(({ s }) => Number(s.N))
   }
   return {
-    ...{ time, state, deps, input, operations, parameters, id, record, run, writes },
+    ...{ time, state, deps, input, output, operations, parameters, id, record, run, writes },
     source: partitions.get('source')!,
+    /** Divides the input among the files `a` to `e`. */
+    async divide() {
+      const lines = records.map(record => JSON.stringify(record))
+      for (const name of 'abcde') await input.put(name, Buffer.from(lines.splice(0, RECORDS / 5).join('')))
+    },
     /** Runs the job until the `n`th call has been applied. Its answer is lost. */
     async killAfter(n: number) {
       let isKilled = false
@@ -128,7 +136,7 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
         (await writes()).sort((a, b) => a - b),
         numbers.filter(s => s % 100 !== 99),
       )
-      const files = (await all(output.list(''))).filter(({ name }) => name.endsWith('.gz'))
+      const files = (await listSorted(output, '')).filter(({ name }) => name.endsWith('.gz'))
       const texts = await Promise.all(files.map(async ({ name }) => String(gunzipSync(await getWhole(output, name)))))
       const reported = texts
         .join('')
@@ -313,4 +321,54 @@ test('JSON objects are found wherever the pieces end', t => {
       t.deepEqual(found, expected)
     }),
   )
+})
+
+test('a job continues after a restart and after a refusal, although each listing has another order', async t => {
+  const { input, divide, killAfter, run, record, writes } = await world(t)
+  await divide()
+  await killAfter(2)
+  input.refuses = (_, name) => name === 'e'
+  await t.throwsAsync(run(), { instanceOf: BucketDenied })
+  input.refuses = () => false
+  await run()
+  t.like(await record(), { status: 'COMPLETED', checkpoint: { processed: RECORDS } })
+  t.deepEqual(
+    await writes(),
+    [...Array(RECORDS).keys()].filter(s => s % 100 !== 99),
+  )
+})
+
+test('an operation of version 0.5 keeps the order in which it began', async t => {
+  const { input, record } = await world(t)
+  const listed = ['eu/1', 'eu-west/1'].map(name => ({ name, size: 1, etag: 'e' }))
+  input.list = async function* () {
+    yield* listed
+  }
+  const digest = hash('sha256', '[["eu/1",1,"e"],["eu-west/1",1,"e"]]')
+  t.deepEqual((await BulkInput.list(input, { ...(await record()), input: { bytes: 2, digest } })).objects, listed)
+})
+
+test('a passing refusal does not end the output', async t => {
+  const { output, run, checkExactlyOnce } = await world(t)
+  let refusals = 0
+  output.refuses = (_, name) => name.includes('manifest') && ++refusals < 3
+  await run()
+  await checkExactlyOnce()
+})
+
+test('a job reads all zstd frames, and fails if the download ends after one of them', async t => {
+  const texts = [1, 2].map(s => JSON.stringify({ Item: item('p', s) }))
+  const input = {
+    S3Bucket: 'in',
+    S3BucketOwner: '',
+    InputFormat: 'DYNAMODB_JSON',
+    InputCompressionType: 'ZSTD',
+  } as const
+  const [whole, short] = [await world(t, { input }), await world(t, { input })]
+  short.input.get = async function* () {
+    yield likePzstd(texts.slice(0, 1))
+  }
+  for (const { input, run } of [whole, short]) await input.put('a', likePzstd(texts)).then(() => run())
+  t.like(await whole.record(), { status: 'COMPLETED', checkpoint: { processed: 2 } })
+  t.like(await short.record(), { status: 'FAILED', outcome: { failure: { code: 'ObjectModifiedInS3DuringImport' } } })
 })

@@ -8,11 +8,11 @@ import { jobsPrefix } from '../../../server/cluster/jobs/account-jobs.ts'
 import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { EXPORTS } from '../../../server/ports/metadata/keys.ts'
-import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/ports/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/ports/objects/s3/s3.ts'
 import { ExportJob } from '../../../server/services/backup/exports/export-job.ts'
 import { type ExportRecord, type ExportRequest, Exports } from '../../../server/services/backup/exports/exports.ts'
+import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
 import { all } from './fixtures.ts'
@@ -23,7 +23,7 @@ async function exported(
   request: Partial<ExportRequest>,
   destination?: Buckets,
 ): Promise<{ record: ExportRecord; bucket: ObjectStore }> {
-  const buckets = new MemoryBuckets()
+  const buckets = new AwkwardBuckets()
   const job = new ExportJob({ metadata, objects, buckets: destination ?? buckets, clock, realm })
   const record: ExportRecord = {
     id: '01700000000000-1a2b3c4d',
@@ -214,4 +214,19 @@ test('an earlier version never sees a filtered export, which it would run withou
   t.like(await exports.find('Plain', id), { request })
   await metadata.commit({ guards: [], puts: [{ key: nodeKey('old'), value: '{"protocol":1}' }] })
   await t.throwsAsync(create, { message: /without filtered exports/ })
+})
+
+test('an export that has written items outlasts refusals for 15 minutes', async t => {
+  const world = await archived()
+  await world.leader.write(put(item('a', 1)))
+  await world.round()
+  const buckets = new AwkwardBuckets()
+  const bucket = await buckets.open('b')
+  const refusedFor = async (minutes: number) => {
+    const end = world.clock.time + minutes * 60_000
+    bucket.refuses = (_, name) => name.includes('manifest') && world.clock.time < end
+    return (await exported(world, {}, buckets)).record
+  }
+  t.like(await refusedFor(10), { status: 'COMPLETED', result: { items: 1 } })
+  t.like(await refusedFor(18), { status: 'FAILED', failure: { code: 'S3AccessDenied' } })
 })

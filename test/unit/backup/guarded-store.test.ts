@@ -2,7 +2,6 @@ import test from 'ava'
 import { systemRandom as random } from '../../../server/base/random.ts'
 import { BACKUPS, STORE_MARK } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import {
   BucketDenied,
   deleteAll,
@@ -12,12 +11,13 @@ import {
   StoreOutdated,
 } from '../../../server/ports/objects/objects.ts'
 import { GuardedStore } from '../../../server/services/backup/store/guarded-store.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 
 const BYTES = Buffer.of(1)
 const OUTDATED = { instanceOf: StoreOutdated }
 
 async function copyOf(store: ObjectStore): Promise<ObjectStore> {
-  const copy = new MemoryObjectStore()
+  const copy = new AwkwardStore()
   for await (const { name } of store.list('')) await copy.put(name, await getWhole(store, name))
   return copy
 }
@@ -26,7 +26,7 @@ async function copyOf(store: ObjectStore): Promise<ObjectStore> {
 async function setUp() {
   const metadata = new LocalMetadata(':memory:', random)
   await metadata.commit({ guards: [], puts: [{ key: `${BACKUPS}one`, value: '{}' }] })
-  const original = new MemoryObjectStore()
+  const original = new AwkwardStore()
   const place = { at: (_name: string): ObjectStore => original }
   const store: ObjectStore = {
     put: async (name, bytes) => place.at(name).put(name, bytes),
@@ -44,7 +44,7 @@ for (const kind of ['empty', 'older'])
     for (let calls = 0; calls < 30; calls++) {
       const { original, place, start, guarded } = await setUp()
       await guarded.put('first', BYTES)
-      const wrong = kind === 'empty' ? new MemoryObjectStore() : await copyOf(original)
+      const wrong = kind === 'empty' ? new AwkwardStore() : await copyOf(original)
       await guarded.put('second', BYTES)
       let left = calls
       place.at = () => (left-- > 0 ? original : wrong)
@@ -70,7 +70,7 @@ for (const kind of ['empty', 'older'])
 test('a code accepts one loss, and the original store is then the outdated one', async t => {
   const { original, place, guarded } = await setUp()
   await guarded.put('first', BYTES)
-  const empty = new MemoryObjectStore()
+  const empty = new AwkwardStore()
   place.at = () => empty
   const { code } = await t.throwsAsync(guarded.check(), OUTDATED)
   await guarded.accept(code)
@@ -91,7 +91,7 @@ test('a complete copy, older metadata, and a store that nothing depends on need 
   await metadata.commit({ guards: [], puts: [older] })
   await t.notThrowsAsync(start().put('more', BYTES))
 
-  const empty = new MemoryObjectStore()
+  const empty = new AwkwardStore()
   place.at = () => empty
   await metadata.commit({ guards: [], deletes: [`${BACKUPS}one`] })
   await t.notThrowsAsync(guarded.put('more', BYTES))
@@ -106,6 +106,25 @@ test('permissions that do not cover the marks keep working, and the store is gua
   await guarded.put('first', BYTES)
   place.at = () => original
   await guarded.markIfNeeded()
-  place.at = () => new MemoryObjectStore()
+  place.at = () => new AwkwardStore()
   await t.throwsAsync(guarded.check(), OUTDATED)
+})
+
+test('the first code stays valid, although a mark was on its way when the store was exchanged', async t => {
+  const { metadata, place, start, guarded } = await setUp()
+  await guarded.put('first', BYTES)
+  const empty = new AwkwardStore()
+  const commit = metadata.commit.bind(metadata)
+  let code = ''
+  metadata.commit = async change => {
+    metadata.commit = commit
+    place.at = () => empty
+    code = (await t.throwsAsync(start().check(), OUTDATED)).code
+    return commit(change)
+  }
+  await Promise.allSettled([guarded.put('second', BYTES)])
+  const restarted = start()
+  await t.throwsAsync(restarted.check(), { code })
+  await restarted.accept(code)
+  await t.notThrowsAsync(restarted.check())
 })

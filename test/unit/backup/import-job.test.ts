@@ -7,10 +7,11 @@ import type { Items, TableChange, Tables } from '../../../server/cluster/state/d
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { MemoryBuckets } from '../../../server/ports/objects/memory.ts'
 import { BucketDenied, type Buckets } from '../../../server/ports/objects/objects.ts'
 import { ImportJob } from '../../../server/services/backup/imports/import-job.ts'
 import { type ImportRequest, Imports } from '../../../server/services/backup/imports/imports.ts'
+import { AwkwardBuckets, type AwkwardStore } from '../../helpers/awkward-objects.ts'
+import { likePzstd } from '../../helpers/zstd.ts'
 import { item } from '../partition/fixtures.ts'
 import { realm } from './archived.ts'
 import { given as led, tableRecord } from './fixtures.ts'
@@ -21,6 +22,7 @@ async function given(
   file: Buffer = Buffer.from(JSON.stringify({ Item: item('a', 1) })),
   format: ImportRequest['format'] = 'DYNAMODB_JSON',
   more: object = {},
+  compression: ImportRequest['compression'] = 'NONE',
 ) {
   const { clock, leader, leaders, was } = await led()
   const metadata = new LocalMetadata(':memory:', systemRandom)
@@ -56,7 +58,7 @@ async function given(
     ...more,
   })
   const imports = new Imports({ ...shared, random: systemRandom })
-  const request: ImportRequest = { bucket: 'b', format, compression: 'NONE', parameters: {} }
+  const request: ImportRequest = { bucket: 'b', format, compression, parameters: {} }
   await (await buckets.open('b'))!.put('items', file)
   const { id } = await imports.create(tableRecord({ status: 'CREATING' }), request, id => id)
   const round = async () => {
@@ -67,7 +69,7 @@ async function given(
 }
 
 test('an import waits until its table is in the catalog', async t => {
-  const { world, round, record } = await given(new MemoryBuckets())
+  const { world, round, record } = await given(new AwkwardBuckets())
   world.isKnown = false
   await t.throwsAsync(round, { message: /not known here yet/ })
   t.is((await record())!.status, 'IN_PROGRESS')
@@ -79,7 +81,7 @@ test('an import waits until its table is in the catalog', async t => {
 
 test('an import ends only when its table is ACTIVE, and keeps its outcome if it is interrupted before', async t => {
   const file = Buffer.from(`${JSON.stringify({ Item: item('a', 1) })}\n{}`)
-  const { world, round, record } = await given(new MemoryBuckets(), file)
+  const { world, round, record } = await given(new AwkwardBuckets(), file)
   world.beforeActive = () => Promise.reject(new NotLeading('interrupted'))
   await t.throwsAsync(round)
   t.like(world.made, { status: 'CREATING', filling: undefined })
@@ -91,7 +93,7 @@ test('an import ends only when its table is ACTIVE, and keeps its outcome if it 
 })
 
 test('a filled table is kept when a repeated import is denied access', async t => {
-  const buckets = new MemoryBuckets()
+  const buckets = new AwkwardBuckets()
   const { world, round, record } = await given(buckets)
   world.made = tableRecord({ status: 'ACTIVE' })
   buckets.open = async () => {
@@ -103,7 +105,7 @@ test('a filled table is kept when a repeated import is denied access', async t =
 })
 
 test('an import whose objects are denied fails, and leaves no table', async t => {
-  const buckets = new MemoryBuckets()
+  const buckets = new AwkwardBuckets()
   const { world, round, record } = await given(buckets)
   const objects = await buckets.open('b')
   objects.get = () => {
@@ -115,8 +117,8 @@ test('an import whose objects are denied fails, and leaves no table', async t =>
 })
 
 test('an import is abandoned after 15 minutes without progress, and leaves no table', async t => {
-  const buckets = new MemoryBuckets()
-  const { world, clock, round, record } = await given(buckets)
+  const buckets = new AwkwardBuckets()
+  const { world, clock, round, record } = await given(buckets, Buffer.alloc(100_000))
   const objects = await buckets.open('b')
   const failAfter = (minutes: number, lines: number, error = new Error('socket hang up')) => {
     clock.time += minutes * 60_000
@@ -138,7 +140,7 @@ test('an import is abandoned after 15 minutes without progress, and leaves no ta
 })
 
 async function importFile(file: Buffer, format: ImportRequest['format']) {
-  const { round, record, rows } = await given(new MemoryBuckets(), file, format)
+  const { round, record, rows } = await given(new AwkwardBuckets(), file, format)
   await round()
   return { ...(await record())!, rows: await rows() }
 }
@@ -212,8 +214,90 @@ test('with encryption, the log does not quote an invalid item', async t => {
     const logged: object[] = []
     const logger = { ...silent, warn: (fields: object) => logged.push(fields) }
     const encryption = { isEnabled, settings: {} }
-    await (await given(new MemoryBuckets(), file, 'DYNAMODB_JSON', { logger, encryption })).round()
+    await (await given(new AwkwardBuckets(), file, 'DYNAMODB_JSON', { logger, encryption })).round()
     t.like(logged, [{ itemS3Pointer: { key: 'items', itemIndex: 0 } }])
     t.is(JSON.stringify(logged).includes('private text'), !isEnabled)
   }
+})
+
+const lineOf = (s: number) => Buffer.from(`${JSON.stringify({ Item: item('a', s) })}\n`)
+
+test('all frames of a zstd file are imported, and an unreadable rest fails the import', async t => {
+  const imported = async (...parts: Buffer[]) => {
+    const { round, record } = await given(new AwkwardBuckets(), Buffer.concat(parts), 'DYNAMODB_JSON', {}, 'ZSTD')
+    return round().then(record)
+  }
+  const [a, b] = [zstdCompressSync(lineOf(1)), zstdCompressSync(lineOf(2))]
+  const whole = { status: 'COMPLETED', counts: { imported: 2 } }
+  t.like(await imported(a, b), whole)
+  t.like(await imported(likePzstd([1, 2].map(lineOf).map(String))), whole)
+  for (const rest of [b.subarray(0, 9), lineOf(2)])
+    t.like(await imported(a, rest), { status: 'FAILED', counts: { imported: 1, errors: 1 } })
+})
+
+/** The bucket has the files `items` and `more`. */
+async function withTwoFiles() {
+  const buckets = new AwkwardBuckets()
+  const bucket = await buckets.open('b')
+  await bucket.put('more', Buffer.concat([lineOf(2), lineOf(3)]))
+  return { bucket, ...(await given(buckets)) }
+}
+
+test('an import that has read items outlasts refusals for 15 minutes', async t => {
+  for (const passes of [true, false]) {
+    const { bucket, clock, round, record } = await withTwoFiles()
+    bucket.refuses = (_, name) => name === 'more'
+    for (let i = 0; i < 3; i++) {
+      await t.throwsAsync(round, { instanceOf: BucketDenied })
+      bucket.refuses = () => true
+      clock.time += 5 * 60_000
+    }
+    bucket.refuses = () => !passes
+    await round()
+    t.like(
+      await record(),
+      passes ? { status: 'COMPLETED', counts: { imported: 3 } } : { failure: { code: 'S3AccessDenied' } },
+    )
+  }
+})
+
+const CHANGES: Record<string, (bucket: AwkwardStore) => Promise<void>> = {
+  removed: bucket => bucket.delete('more'),
+  shortened: bucket => bucket.put('more', lineOf(2)),
+  extended: bucket => bucket.put('more', Buffer.concat([2, 3, 4].map(lineOf))),
+  replaced: bucket => bucket.put('more', Buffer.concat([4, 5].map(lineOf))),
+}
+const MODIFIED = 'ObjectModifiedInS3DuringImport'
+
+for (const [how, change] of Object.entries(CHANGES)) {
+  test(`an import fails if a file is ${how} between two attempts`, async t => {
+    const { bucket, world, round, record } = await withTwoFiles()
+    bucket.refuses = (_, name) => name === 'more'
+    await t.throwsAsync(round)
+    bucket.refuses = () => false
+    await change(bucket).then(round)
+    t.like(await record(), { status: 'FAILED', failure: { code: MODIFIED } })
+    t.is(world.made, undefined)
+  })
+
+  test(`an import fails if a file is ${how} after the listing`, async t => {
+    const { bucket, round, record } = await withTwoFiles()
+    const get = bucket.get.bind(bucket)
+    bucket.get = async function* (name) {
+      await change(bucket)
+      yield* get(name)
+    }
+    await round()
+    t.like(await record(), { status: 'FAILED', failure: { code: how === 'removed' ? 'S3NoSuchKey' : MODIFIED } })
+  })
+}
+
+test('an import fails if a download ends early, also at the end of a line', async t => {
+  const { bucket, round, record } = await withTwoFiles()
+  const get = bucket.get.bind(bucket)
+  bucket.get = async function* (name) {
+    yield* name === 'more' ? [lineOf(2)] : get(name)
+  }
+  await round()
+  t.regex((await record())!.failure!.message, /more has 39 of the 78 bytes/)
 })

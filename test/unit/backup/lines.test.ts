@@ -1,8 +1,9 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import type { Compression } from '../../../server/base/decompress.ts'
 import { fieldsOf, itemOfRow, RowRefused } from '../../../server/services/backup/formats/csv.ts'
-import { type Compression, linesOf } from '../../../server/services/backup/formats/lines.ts'
+import { linesOf } from '../../../server/services/backup/formats/lines.ts'
 import fc from '../../helpers/fast-check.ts'
 import { all } from './fixtures.ts'
 
@@ -98,7 +99,7 @@ test('the source is closed however reading ends', async t => {
     }
   }
   const plain = Buffer.from('a line\n'.repeat(100_000))
-  await t.throwsAsync(all(linesOf(source(plain), 'GZIP', JSON_LINES)), { code: 'Z_DATA_ERROR' })
+  await t.throwsAsync(all(linesOf(source(plain), 'GZIP', JSON_LINES)), { name: 'Undecodable' })
   await until(() => !isOpen)
   const packed = { NONE: plain, GZIP: gzipSync(plain, { level: 0 }), ZSTD: zstdCompressSync(plain) }
   for (const [kind, bytes] of Object.entries(packed)) {

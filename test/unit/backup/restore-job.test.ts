@@ -1,10 +1,15 @@
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { Aborted, abortedWhen } from '../../../server/base/signal.ts'
+import { Aborted, abortedWhen, NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Items, Tables } from '../../../server/cluster/state/database.ts'
+import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
 import { RestoreJob } from '../../../server/services/backup/restores/restore-job.ts'
+import { sendRestoredRows } from '../../../server/services/backup/restores/restore-source.ts'
+import { pagesOfPart } from '../../../server/services/backup/snapshots/state.ts'
+import { Damaged, putJson } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { archived, live, realm } from './archived.ts'
 import { given as emptyPartition, tableRecord } from './fixtures.ts'
@@ -27,7 +32,13 @@ async function given(more = 0) {
   const range: Items['range'] = async (_table, _index, request) => target.range(request)
   const restore = async (latest: typeof copy, stopped: () => boolean) => {
     const change: Tables['change'] = async (_, change) => (result.table = change(latest, 0))
-    const tables = { list: () => ['Copy'], find: () => copy, latest: async () => latest, change }
+    const tables = {
+      list: () => ['Copy'],
+      find: () => copy,
+      latest: async () => latest,
+      change,
+      delete: async () => copy,
+    }
     const deps = {
       ...world,
       tables: tables as Partial<Tables> as Tables,
@@ -67,7 +78,7 @@ test('a table that another process has filled is not filled again', async t => {
 })
 
 test('a restore reads all its pages back and notices one altered item', async t => {
-  const { copy, restore, target, result } = await given(600)
+  const { copy, restore, target, result, metadata } = await given(600)
   await restore(copy, () => false)
   t.like(result.table, { filling: undefined, matchedSource: true })
   const write = target.write.bind(target)
@@ -75,4 +86,34 @@ test('a restore reads all its pages back and notices one altered item', async t 
   target.write = command => write(command.key.equals(altered.key) ? altered : command)
   await restore(copy, () => false)
   t.like(result.table, { filling: undefined, matchedSource: false })
+  t.like(await readServiceProblems(metadata, 0), [{ what: 'the restored table Copy differs from its source' }])
+})
+
+test('the status says why a restored table has disappeared', async t => {
+  const { copy, restore, objects, names, metadata } = await given()
+  for (const name of await names()) await objects.delete(name)
+  await restore(copy, () => false)
+  t.regex((await readServiceProblems(metadata, 0))[0]!.what, /Copy was deleted, because .* is missing/)
+})
+
+test('an archive of many segments is restored, in whichever order they are listed', async t => {
+  const { leader, round, record, at } = await archived()
+  // The base stays larger than the entries, so that no other one is taken.
+  await Promise.all(Array.from({ length: 200 }, () => leader.write(put(item(systemRandom.uuid(), 0)))))
+  for (let s = 0; s < 8; s++) await leader.write(put(item('a', s))).then(() => round())
+  const { bases, latest } = await record()
+  t.is(bases.length, 1)
+  t.is((await at(latest)).length, 208)
+})
+
+test('a snapshot that is not the planned one, or has fewer objects, counts as damaged', async t => {
+  const world = await given(1)
+  const damaged = { instanceOf: Damaged }
+  const moment = await momentOfArchive(world, { tableId: 'plain', archive: 'archive-1' }, (await world.record()).latest)
+  const part = moment.manifest.parts[0]!
+  await t.throwsAsync(pagesOfPart(moment, part, { to: 2 }).next(), damaged)
+  const rows = { ...(await putJson(world.objects, 'index', [])), objects: 1, bytes: 1 }
+  await t.throwsAsync(pagesOfPart(moment, { ...part, rows }).next(), damaged)
+  const plan = { table: world.copy, input: { base: moment.manifest.time + 1, pieces: [{ part: 0, from: 0, to: 1 }] } }
+  await t.throwsAsync(sendRestoredRows({ plan, number: 0, signal: NEVER_ABORTED } as never, world as never), damaged)
 })

@@ -7,7 +7,6 @@ import type { Item } from '../../../server/data/model/item.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { WriteCommand } from '../../../server/engine/partition/command.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
-import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { getWhole } from '../../../server/ports/objects/objects.ts'
 import { changesOfPart } from '../../../server/services/backup/snapshots/changes.ts'
 import { type CutDeps, cutTable } from '../../../server/services/backup/snapshots/cut.ts'
@@ -20,6 +19,7 @@ import {
 import { packEntries } from '../../../server/services/backup/snapshots/segment.ts'
 import type { Later } from '../../../server/services/backup/snapshots/state.ts'
 import { Damaged, putVerified } from '../../../server/services/backup/snapshots/verified-objects.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import fc from '../../helpers/fast-check.ts'
 import { command } from '../partition/arbitraries.ts'
 import { item, N, PLAIN, put, S } from '../partition/fixtures.ts'
@@ -62,7 +62,7 @@ test('a snapshot taken amid writes is the table at its time', async t => {
       const world = await given()
       for (const p of ['a', 'b', 'c', 'd', 'e']) await world.leader.write(put(item(p, 2, { ballast: BALLAST })))
       await write(world, before, turn)
-      const objects = new MemoryObjectStore()
+      const objects = new AwkwardStore()
       const writing = write(world, during, turn)
       const { manifest, ref } = await take(world.table, { ...world, objects })
       await writing
@@ -84,7 +84,7 @@ test('changes between two times have their old and new images', async t => {
   await fc.assert(
     fc.asyncProperty(plan, async ([first, second, third, fourth]) => {
       const world = await given()
-      const objects = new MemoryObjectStore()
+      const objects = new AwkwardStore()
       await write(world, first, turn)
       const { manifest } = await take(world.table, { ...world, objects })
       await write(world, second, turn)
@@ -118,7 +118,7 @@ test('changes between two times have their old and new images', async t => {
 test('missing or altered objects are detected', async t => {
   const world = await given()
   for (const p of ['a', 'b', 'c', 'd', 'e']) await world.leader.write(put(item(p, 2, { ballast: BALLAST })))
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const busy = write(
     world,
     Array.from({ length: 30 }, (_, i) => put(item('z', i))),
@@ -148,7 +148,7 @@ test('missing or altered objects are detected', async t => {
 
 test('a gap in the log is detected', async t => {
   const world = await given()
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const { manifest } = await take(world.table, { ...world, objects })
   for (let i = 0; i < 6; i++) await world.leader.write(put(item('a', i)))
   const log = await wholeLog(world, objects)
@@ -161,7 +161,7 @@ test('a gap in the log is detected', async t => {
 })
 
 test('the last owner of an item decides its value across splits and merges', async t => {
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const world = await given()
   const { manifest } = await take(world.table, { ...world, objects })
   // One half was split again, and a part of it merged with the other half.
@@ -190,7 +190,7 @@ test('the last owner of an item decides its value across splits and merges', asy
 })
 
 test('gaps in later successors are ignored', async t => {
-  const objects = new MemoryObjectStore()
+  const objects = new AwkwardStore()
   const world = await given()
   const { manifest } = await take(world.table, { ...world, objects })
   for (let i = 0; i < 3; i++) await world.leader.write(put(item('a', i)))
@@ -227,12 +227,12 @@ async function two() {
     { id: 'first', from: 0, to: half },
     { id: 'second', from: half, to: 2 * half },
   ]
-  const deps = { leaders, clock: first.clock, objects: new MemoryObjectStore() }
+  const deps = { leaders, clock: first.clock, objects: new AwkwardStore() }
   return { first: first.leader, second: second.leader, take: () => take(tableRecord({ partitions }), deps) }
 }
 
 /** All entries after the snapshot's beginning, as one segment. */
-async function wholeLog({ log }: Given, objects: MemoryObjectStore, partition = 'source') {
+async function wholeLog({ log }: Given, objects: AwkwardStore, partition = 'source') {
   const entries = await log.read(0, 1e9)
   const name = `log/${partition}`
   return { ...(await putVerified(objects, name, packEntries(entries))), first: 1, last: entries.length }

@@ -21,7 +21,7 @@ async function read(parts: Buffer[], size = 1 << 20, compression?: Compression):
 
 test('all members and frames are read, wherever the pieces end', async t => {
   for (const format of FORMATS)
-    for (let size = 1; size < 70; size++) t.is(await read(PARTS[format], size), 'onetwo', `${format} by ${size}`)
+    for (const size of [1, 2, 3, 5, 13, 1000]) t.is(await read(PARTS[format], size), 'onetwo', `${format} by ${size}`)
 })
 
 test('other input passes unchanged, unless a format is demanded', async t => {

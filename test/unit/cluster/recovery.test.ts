@@ -25,8 +25,8 @@ import {
 } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata, MetadataChange } from '../../../server/ports/metadata/metadata.ts'
-import { MemoryObjectStore } from '../../../server/ports/objects/memory.ts'
 import { fencedStore, putFence } from '../../../server/services/backup/installations/stored-copy.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 
 const ID = 'installation'
 const USER = `${USERS}app`
@@ -176,11 +176,14 @@ test('an installation whose store was taken over can only read it', async t => {
   let now = 0
   const metadata = new LocalMetadata(':memory:', systemRandom)
   await createInstallation(metadata, ID)
-  const store = new MemoryObjectStore()
+  const store = new AwkwardStore()
   const fenced = fencedStore(store, { metadata, clock: stillClock(() => now) })
   await fenced.put('backups/one', Buffer.from('data'))
   await putFence(store, ID, { successor: 'another' })
   now += 10_000
+  store.refuses = method => method === 'get'
+  await t.throwsAsync(fenced.delete('backups/one'), { message: /is denied/ })
+  store.refuses = () => false
   await t.throwsAsync(fenced.put('backups/two', Buffer.from('data')), { message: /has replaced this installation/ })
   await t.throwsAsync(fenced.delete('backups/one'), { message: /has replaced this installation/ })
   const names: string[] = []

@@ -97,3 +97,28 @@ test('the client ignores endpoints from the environment, such as AWS_ENDPOINT_UR
   const { client } = await (await connected(t, () => t.fail())).load()
   t.true(client.config.ignoreConfiguredEndpointUrls)
 })
+
+test('a delete succeeds if only the object is missing', async t => {
+  const connection = await connected(t, ({ url }, response) =>
+    refuse(response, 404, url!.startsWith('/b/') ? 'NoSuchKey' : 'NoSuchBucket'),
+  )
+  await t.notThrowsAsync(new S3ObjectStore(connection, 'b', '').delete('a'))
+  await t.throwsAsync(new S3ObjectStore(connection, 'gone', '').delete('a'), { instanceOf: BucketMissing })
+})
+
+test('a truncated listing fails if its token is missing or stays the same', async t => {
+  for (const token of ['', '<NextContinuationToken>same</NextContinuationToken>']) {
+    const page = `<ListBucketResult><IsTruncated>true</IsTruncated>${token}</ListBucketResult>`
+    const connection = await connected(t, (_, response) => response.end(page))
+    await t.throwsAsync(Array.fromAsync(new S3ObjectStore(connection, 'b', '').list('')), { message: /incomplete/ })
+  }
+})
+
+test('a download fails if the server ignores the range with which it resumes', async t => {
+  const connection = await connected(t, ({ headers }, response) => {
+    response.writeHead(200, { ETag: '"e"', 'Content-Length': 6 })
+    if (headers.range) response.end('abcdef')
+    else response.write('abc', () => response.destroy())
+  })
+  await t.throwsAsync(getWhole(new S3ObjectStore(connection, 'b', ''), 'a'), { message: /did not continue/ })
+})

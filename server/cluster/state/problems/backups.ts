@@ -15,8 +15,8 @@ export const BACKUP_REASONS = {
   BackupFailed: {
     concerns: 'backups',
     alert: { severity: 'warning', expr: 'tavola_backups_failed > 0' },
-    summary: 'A backup failed in the last 24 hours.',
-    action: 'Run `tavola status` to see the table and the cause. Fix the cause and create a new backup.',
+    summary: 'A backup or restore failed in the last 24 hours.',
+    action: 'Run `tavola status` to see the table and the cause. Fix the cause and repeat the job.',
   },
   FinalBackupMissing: {
     alert: { severity: 'warning' },

@@ -1,6 +1,7 @@
 /** Stores objects in S3 or a compatible server. The SDK is loaded on first use and finds its own credentials. */
 import { hash } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
+import type { Readable } from 'node:stream'
 import type { S3Client, S3ServiceException } from '@aws-sdk/client-s3'
 import {
   BucketDenied,
@@ -116,12 +117,17 @@ export class S3ObjectStore implements ObjectStore {
       const from = read
       try {
         const rest = from > 0 ? { Range: `bytes=${from}-`, IfMatch: version } : {}
-        const { Body, ETag } = await client.send(
+        const { Body, ETag, $metadata } = await client.send(
           new sdk.GetObjectCommand({ ...this.#at(name), ...rest }),
           requestOptions,
         )
+        const body = Body as Readable
+        if (from > 0 && ($metadata.httpStatusCode !== 206 || ETag !== version)) {
+          body.destroy()
+          throw new Error(`the server did not continue the interrupted download of ${name}`)
+        }
         version = ETag
-        for await (const piece of Body as unknown as AsyncIterable<Uint8Array>) {
+        for await (const piece of body) {
           read += piece.length
           yield piece
         }
@@ -138,14 +144,22 @@ export class S3ObjectStore implements ObjectStore {
   async *list(prefix: string): AsyncGenerator<ObjectEntry> {
     const { sdk, client, requestOptions } = await this.#connection.load()
     const request = { Bucket: this.#bucket, Prefix: this.#prefix + prefix, ExpectedBucketOwner: this.#owner }
+    let ContinuationToken: string | undefined
     try {
-      for await (const page of sdk.paginateListObjectsV2({ client }, request, requestOptions)) {
+      // A page can be short or empty. The SDK's paginator would take a truncated one without a token for the last.
+      do {
+        const page = await client.send(new sdk.ListObjectsV2Command({ ...request, ContinuationToken }), requestOptions)
+        if (page.IsTruncated && (page.NextContinuationToken || ContinuationToken) === ContinuationToken)
+          throw new Error(
+            `the listing of the bucket ${this.#bucket} is incomplete, and the server does not continue it`,
+          )
+        ContinuationToken = page.NextContinuationToken
         for (const { Key, Size = 0, ETag, LastModified } of page.Contents ?? []) {
           // Servers that are backed by plain files may list no ETag.
           const etag = ETag?.replaceAll('"', '') || `${Size}-${LastModified?.getTime()}`
           yield { name: Key!.slice(this.#prefix.length), size: Size, etag }
         }
-      }
+      } while (ContinuationToken)
     } catch (error) {
       throw toPortError(error, this.#bucket)
     }
@@ -154,6 +168,8 @@ export class S3ObjectStore implements ObjectStore {
   async delete(name: string): Promise<void> {
     const { sdk, client, requestOptions } = await this.#connection.load()
     await client.send(new sdk.DeleteObjectCommand(this.#at(name)), requestOptions).catch(error => {
+      // Google Cloud Storage answers 404 for a missing object.
+      if (error.name === 'NoSuchKey') return
       throw toPortError(error, this.#bucket)
     })
   }
@@ -185,7 +201,7 @@ export class S3Buckets implements Buckets {
   }
 }
 
-/** Converts permanent S3 errors to those of the port. Jobs retry all other errors. */
+/** Converts the refusals of S3 to the errors of the port. Jobs retry all other errors. */
 function toPortError(error: unknown, bucket: string): unknown {
   const status = statusOf(error)
   const { name, message } = error as Error

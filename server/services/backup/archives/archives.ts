@@ -142,7 +142,7 @@ async function archivedSegments(
     const segment = segmentNamed(name, folder)
     if (segment) segments.push({ ...segment, size })
   }
-  return segments
+  return segments.sort((a, b) => a.first - b.first || a.last - b.last)
 }
 
 /** Returns undefined if the object is no segment. */

@@ -9,7 +9,7 @@ import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
-import { getWhole, type ObjectStore } from '../../../ports/objects/objects.ts'
+import { getWhole, listSorted, type ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { bytesOf, checkPresent, readManifest } from '../snapshots/manifest.ts'
@@ -45,7 +45,7 @@ export class AdoptionJob implements JobSource {
     const objects = cancellableStore(this.#deps.objects, signal)
     const known = new Set((await metadata.list(BACKUPS)).map(({ value }) => backupObjects(JSON.parse(value))))
     let isComplete = true
-    for await (const { name } of objects.list('backups/')) {
+    for (const { name } of await listSorted(objects, 'backups/', ({ name }) => MANIFEST_NAME.test(name))) {
       const [, folder, id] = MANIFEST_NAME.exec(name) ?? []
       if (folder === undefined || known.has(folder)) continue
       try {

@@ -4,6 +4,7 @@ import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { causeOf } from '../../../cluster/jobs/job-runner.ts'
+import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
 import { problemEntry } from '../../../cluster/state/service-problems.ts'
@@ -35,9 +36,13 @@ export class BackupJob implements JobSource {
   readonly #deps: BackupJobDeps
   /** The time at which a final backup first failed in this process, by table id. */
   readonly #failingSince = new Map<string, number>()
+  /** The keys of the running backups of which this process has stored an object. */
+  readonly #begun = new Set<string>()
+  readonly #refusals: RetryLimit
 
   constructor(deps: BackupJobDeps) {
     this.#deps = deps
+    this.#refusals = new RetryLimit(deps.clock)
   }
 
   async tasks(): Promise<Task[]> {
@@ -94,12 +99,20 @@ export class BackupJob implements JobSource {
   async #snapshot(key: string, record: BackupRecord, signal: Signal, count: Count): Promise<ObjectRef> {
     const prefix = `${backupObjects(record)}${this.#deps.clock.now()}/`
     const request = { id: key, kind: 'backup' as const, table: record.table, prefix, signal, count }
-    return (await takeSnapshot(request, this.#deps)).ref
+    const store = cancellableStore(this.#deps.objects, signal)
+    const put = (name: string, bytes: Uint8Array) => store.put(name, bytes).then(() => void this.#begun.add(key))
+    return (await takeSnapshot(request, { ...this.#deps, objects: { ...store, put } })).ref
+  }
+
+  #forget(key: string): void {
+    this.#begun.delete(key)
+    this.#refusals.forget(key)
   }
 
   /** Removes what the attempts at a backup have left, once its manifest is recorded. */
   async #tidy(key: string, record: BackupRecord, manifest: ObjectRef): Promise<void> {
     const { objects, sharing } = this.#deps
+    this.#forget(key)
     await sharing?.jobs.end(key)
     await deleteAll(objects, backupObjects(record), name => !name.startsWith(folderOf(manifest)))
   }
@@ -110,7 +123,9 @@ export class BackupJob implements JobSource {
     const advancedAt = await this.#advancedAt(key)
     const current = await tables.latest(qualifiedName(table))
     const isGone = current?.id !== table.id || current.status === 'DELETING'
-    if (error instanceof BucketDenied || (isGone && advancedAt === undefined)) return false
+    if (isGone && advancedAt === undefined) return false
+    const progress = advancedAt ?? Number(this.#begun.has(key))
+    if (error instanceof BucketDenied) return this.#refusals.allowsAnother(key, error, progress)
     return clock.now() < (advancedAt ?? createdAt) + RETRY_LIMIT_MS
   }
 
@@ -124,6 +139,7 @@ export class BackupJob implements JobSource {
   }
 
   async #remove(entry: MetadataEntry, record: BackupRecord, signal: Signal): Promise<void> {
+    this.#forget(entry.key)
     await this.#deps.sharing?.jobs.end(entry.key)
     await deleteAll(cancellableStore(this.#deps.objects, signal), backupObjects(record))
     await this.#deps.metadata.commit({ guards: [guardOf(entry)], deletes: [entry.key] })
@@ -148,6 +164,7 @@ export class BackupJob implements JobSource {
       return current
     })
     this.#failingSince.delete(table.id)
+    this.#forget(this.#finalKey(table))
   }
 
   /** Full disks cannot wait for hours, because deleting a table is the way to free them. */

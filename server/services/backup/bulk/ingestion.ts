@@ -46,7 +46,7 @@ export class Ingestion {
     this.#parts = parts
     this.#input = input
     this.progress = structuredClone(parts.attempt.record.checkpoint)
-    this.#output = new BulkOutput(deps, parts.attempt.record, this.progress)
+    this.#output = new BulkOutput(deps, parts.attempt.record, this.progress, parts.signal)
     this.#pacer = new Pacer(deps.clock, parts.attempt.record.parameters.maxUnits ?? Number.POSITIVE_INFINITY)
     this.#savedAt = deps.clock.monotonic()
   }
@@ -76,6 +76,7 @@ export class Ingestion {
     } finally {
       await writing
     }
+    this.#input.checkConsumed(this.progress)
   }
 
   /** Saves the last checkpoint and writes the manifest. */

@@ -1,11 +1,13 @@
 /** Lists the input objects of a bulk operation, and reads their records in batches. */
 
 import { hash } from 'node:crypto'
+import { Undecodable } from '../../../base/decompress.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { DataKey } from '../../../ports/encryption/data-key.ts'
-import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
+import { byName, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { decryptedFile } from '../encryption.ts'
-import { contentOf, FileRefused, isDecompression, linesOf } from '../formats/lines.ts'
+import { contentOf, FileRefused, linesOf } from '../formats/lines.ts'
+import { checkNotReplaced, InputChanged, plannedBytes } from '../planned-files.ts'
 import { JsonSplitter, type RecordText, UNEXPECTED_TOKEN } from './json-splitter.ts'
 import type { ParsedRecord, RecordParser } from './record-parser.ts'
 import { BulkFailure, type BulkParameters, type BulkRecord, type Checkpoint, outputRoot } from './records.ts'
@@ -41,7 +43,7 @@ export class BulkInput {
   readonly #bucket: ObjectStore
   readonly #source: BulkParameters['input']
 
-  /** Errors: BulkFailure if the input exceeds a limit; those of the bucket. */
+  /** Errors: BulkFailure if the input exceeds a limit; InputChanged; those of the bucket. */
   static async list(bucket: ObjectStore, record: BulkRecord): Promise<BulkInput> {
     const { input, output, tier } = record.parameters
     const ownOutput = input.S3Bucket === output.S3Bucket ? outputRoot(record) : undefined
@@ -55,6 +57,10 @@ export class BulkInput {
     }
     if (bytesOf(objects) > MAX_TOTAL_GB[tier] * GB)
       throw failure('SizeLimitExceeded', `The input is larger than ${MAX_TOTAL_GB[tier]} GB, the limit of ${tier}.`)
+    // An operation that version 0.5 began has numbered its records in the order of the listing.
+    if (record.input?.digest !== digestOf(objects)) objects.sort(byName)
+    if (record.input && record.input.digest !== digestOf(objects))
+      throw new InputChanged('A file was added, removed or replaced.')
     return new BulkInput(bucket, input, objects)
   }
 
@@ -66,23 +72,26 @@ export class BulkInput {
 
   /** Records are known by their positions, so a job continues only with an input that has the same digest. */
   summary(): NonNullable<BulkRecord['input']> {
-    const versions = this.objects.map(({ name, size, etag }) => [name, size, etag])
-    return { bytes: bytesOf(this.objects), digest: hash('sha256', JSON.stringify(versions)) }
+    return { bytes: bytesOf(this.objects), digest: digestOf(this.objects) }
   }
 
-  /** Tells whether a listed object has been replaced. Added and removed objects do not count. */
-  async isModified(): Promise<boolean> {
-    const listed = new Map(this.objects.map(({ name, etag }) => [name, etag]))
-    for await (const { name, etag } of this.#bucket.list(this.#source.S3KeyPrefix ?? ''))
-      if (listed.has(name) && listed.get(name) !== etag) return true
-    return false
+  /** Errors: InputChanged; those of the bucket. */
+  checkNotReplaced(): Promise<void> {
+    return checkNotReplaced(this.#bucket, this.#source.S3KeyPrefix ?? '', this.objects)
+  }
+
+  /** Checks the sums of all attempts (INV-B8). Errors: InputChanged. */
+  checkConsumed({ object, inputBytes }: Checkpoint): void {
+    const [files, bytes] = [this.objects.length, bytesOf(this.objects)]
+    if (object !== files || inputBytes !== bytes)
+      throw new InputChanged(`${object} of ${files} files and ${inputBytes} of ${bytes} bytes were read.`)
   }
 
   arnOf(object: number): string {
     return `arn:aws:s3:::${this.#source.S3Bucket}/${this.objects[object]!.name}`
   }
 
-  /** Errors: those of the bucket and of the signal. */
+  /** Errors: InputChanged; those of the bucket and of the signal. */
   async *batches({ object, index }: Pick<Checkpoint, 'object' | 'index'>, reading: Reading): AsyncGenerator<Batch> {
     let bytesBefore = bytesOf(this.objects.slice(0, object))
     for (const [i, entry] of this.objects.slice(object).entries()) {
@@ -94,7 +103,7 @@ export class BulkInput {
   async *#batchesOf(entry: ObjectEntry, skip: number, bytesBefore: number, reading: Reading): AsyncGenerator<Batch> {
     const { parse, batchSize, keys, signal } = reading
     let inputBytes = bytesBefore
-    const stored = observed(this.#bucket.get(entry.name), piece => {
+    const stored = observed(plannedBytes(this.#bucket, entry), piece => {
       signal.throwIfAborted()
       inputBytes += piece.length
     })
@@ -117,11 +126,13 @@ export class BulkInput {
       }
     } catch (error) {
       if (error instanceof FileRefused) problem = error.message
-      else if (isDecompression(error))
+      else if (error instanceof Undecodable)
         problem = index === 0 ? 'The S3 object could not be decompressed' : UNEXPECTED_TOKEN
       else throw error
     }
-    yield { records, inputBytes: bytesBefore + entry.size, end: { problem } }
+    // The rest of an object with a problem is reported, and fails the operation.
+    if (problem !== undefined) inputBytes = bytesBefore + entry.size
+    yield { records, inputBytes, end: { problem } }
   }
 }
 
@@ -147,6 +158,10 @@ async function* observed<T>(source: AsyncIterable<T>, see: (element: T) => void)
     see(element)
     yield element
   }
+}
+
+function digestOf(objects: ObjectEntry[]): string {
+  return hash('sha256', JSON.stringify(objects.map(({ name, size, etag }) => [name, size, etag])))
 }
 
 function bytesOf(objects: ObjectEntry[]): number {

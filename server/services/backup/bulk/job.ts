@@ -9,9 +9,9 @@ import { inRegion, type Realm } from '../../../cluster/state/records.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import { BULK_OPERATIONS, BULK_STARTS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { ObjectMissing, openExisting } from '../../../ports/objects/objects.ts'
+import { openExisting } from '../../../ports/objects/objects.ts'
 import { expectedOwner } from '../bucket-owner.ts'
-import { storageFailure } from '../storage-failure.ts'
+import { inputFailure } from '../storage-failure.ts'
 import { Attempt } from './attempt.ts'
 import { Ingestion, type IngestionDeps, type JobParts } from './ingestion.ts'
 import { BulkInput } from './input.ts'
@@ -22,10 +22,6 @@ export type BulkJobDeps = IngestionDeps & BulkWriterDeps & { metadata: Metadata;
 
 const HISTORY_MS = 90 * DAY_MS
 
-const MODIFIED: JobFailure = {
-  code: 'ObjectModifiedInS3DuringImport',
-  message: 'The objects under the input prefix were changed during the operation.',
-}
 const INCOMPLETE: JobFailure = {
   code: 'ValidationException',
   message: 'Some of the items failed validation checks and were not ingested',
@@ -74,7 +70,8 @@ export class BulkJob implements JobSource {
     if (status === 'CANCELLING' && !listed) return undefined
     const failureOf = (error: unknown) => {
       signal.throwIfAborted()
-      return permanentFailure(error) ?? this.#retries.failure(id, error, attempt.record.checkpoint.processed)
+      const { processed } = ingestion?.progress ?? attempt.record.checkpoint
+      return this.#retries.failure(id, error, processed, namedFailure(error))
     }
     let ingestion: Ingestion | undefined
     let failure: JobFailure | undefined
@@ -85,12 +82,10 @@ export class BulkJob implements JobSource {
         expectedOwner(parameters.input.S3BucketOwner, attempt.record.account),
       )
       const input = await BulkInput.list(bucket, attempt.record)
-      const summary = input.summary()
-      if (listed && listed.digest !== summary.digest) return MODIFIED
-      await attempt.update({ input: summary })
+      await attempt.update({ input: input.summary() })
       ingestion = new Ingestion(this.#deps, parts, input)
       await ingestion.run()
-      if (await input.isModified()) failure = MODIFIED
+      await input.checkNotReplaced()
     } catch (error) {
       failure = failureOf(error)
     }
@@ -101,11 +96,10 @@ export class BulkJob implements JobSource {
   }
 }
 
-function permanentFailure(error: unknown): JobFailure | undefined {
+function namedFailure(error: unknown): JobFailure | undefined {
   if (error instanceof BulkFailure) return error.failure
-  if (error instanceof ObjectMissing) return { code: 'S3NoSuchKey', message: error.message }
   if (error instanceof DynamoError && !isTransient(error)) return { code: error.code, message: error.message }
-  return storageFailure(error)
+  return inputFailure(error)
 }
 
 function unlessDeleted(error: unknown): undefined {

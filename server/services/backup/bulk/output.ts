@@ -2,6 +2,10 @@
 
 import { promisify } from 'node:util'
 import { gzip as gzipSync } from 'node:zlib'
+import type { Clock } from '../../../base/clock.ts'
+import { doubling, retry } from '../../../base/retry.ts'
+import type { Signal } from '../../../base/signal.ts'
+import { RETRY_LIMIT_MS } from '../../../cluster/jobs/retry-limit.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { BucketDenied, type Buckets, type ObjectStore, openExisting } from '../../../ports/objects/objects.ts'
 import { expectedOwner } from '../bucket-owner.ts'
@@ -11,7 +15,7 @@ import type { ObjectResult } from './attempt.ts'
 import type { BulkInput } from './input.ts'
 import { type BulkRecord, type Checkpoint, type OutputType, outputRoot } from './records.ts'
 
-export type BulkOutputDeps = { buckets: Buckets; encryption?: TableKeys }
+export type BulkOutputDeps = { buckets: Buckets; clock: Clock; encryption?: TableKeys }
 
 /** Without `index`, the report is about the rest of the object. */
 export type Report = { arn: string; index?: number; message: string; newImage?: unknown; oldImage?: unknown }
@@ -20,21 +24,26 @@ const FOLDERS: Record<OutputType, string> = { ERROR: 'errors', CONDITION_CHECK_F
 const TYPES = Object.keys(FOLDERS) as OutputType[]
 /** Lines are written when they have this many characters, and at every checkpoint. */
 const FILE_LENGTH = 8 * 1024 * 1024
+/** Until then, a bucket that refuses the first file is taken to have wrong permissions. */
+const EARLY_MS = 60_000
+const PAUSES = doubling(200, 10_000)
 
 const gzip = promisify(gzipSync)
 
-/** A refusal of the bucket is noted in the checkpoint, and ends all output. Other errors of the bucket are thrown. */
+/** A lasting refusal is noted in the checkpoint, and ends all output. Other errors of the bucket are thrown. */
 export class BulkOutput {
   readonly #deps: BulkOutputDeps
   readonly #record: BulkRecord
   readonly #progress: Pick<Checkpoint, 'outputFiles' | 'outputFailure'>
   readonly #lines: Record<OutputType, string> = { ERROR: '', CONDITION_CHECK_FAILURE: '' }
+  readonly #signal: Signal
   #bucket: ObjectStore | undefined
 
-  constructor(deps: BulkOutputDeps, record: BulkRecord, progress: Checkpoint) {
+  constructor(deps: BulkOutputDeps, record: BulkRecord, progress: Checkpoint, signal: Signal) {
     this.#deps = deps
     this.#record = record
     this.#progress = progress
+    this.#signal = signal
   }
 
   /** Deletes the files that an earlier attempt wrote after its last checkpoint, if the bucket allows it. */
@@ -100,14 +109,16 @@ export class BulkOutput {
 
   async #withBucket(work: (bucket: ObjectStore) => Promise<void>): Promise<void> {
     if (this.#progress.outputFailure) return
+    const { buckets, clock } = this.#deps
+    const { parameters, account, startedAt } = this.#record
+    const { S3Bucket, S3BucketOwner } = parameters.output
+    const mayPass = TYPES.some(type => this.#progress.outputFiles[type] > 0) || clock.now() - startedAt > EARLY_MS
+    const retryIf = (error: Error) => mayPass && error instanceof BucketDenied
     try {
-      const { S3Bucket, S3BucketOwner } = this.#record.parameters.output
-      this.#bucket ??= await openExisting(
-        this.#deps.buckets,
-        S3Bucket,
-        expectedOwner(S3BucketOwner, this.#record.account),
-      )
-      await work(this.#bucket)
+      await retry(clock, { pauseMs: PAUSES, limitMs: RETRY_LIMIT_MS, signal: this.#signal, retryIf }, async () => {
+        this.#bucket ??= await openExisting(buckets, S3Bucket, expectedOwner(S3BucketOwner, account))
+        await work(this.#bucket)
+      })
     } catch (error) {
       const failure = storageFailure(error)
       if (!failure) throw error

@@ -1,8 +1,8 @@
 /** The metadata records of bulk operations. */
 
+import type { Compression } from '../../../base/decompress.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { exportsFolder } from '../exports/exports.ts'
-import type { Compression } from '../formats/lines.ts'
 
 export type OutputType = 'ERROR' | 'CONDITION_CHECK_FAILURE'
 

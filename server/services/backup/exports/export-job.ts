@@ -47,13 +47,14 @@ export class ExportJob implements JobSource {
       count(items)
     }
     const writing = stored.reportDuring(this.#write(key, record, signal, counting), () => ({
-      written,
+      written: written || record.written,
     }))
     const outcome = await writing.then(
       result => ({ status: 'COMPLETED' as const, result }),
       error => {
         signal.throwIfAborted()
-        const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, written)
+        const progress = Math.max(written, record.written ?? 0)
+        const failure = this.#retries.failure(record.id, error, progress, namedFailure(error))
         return { status: 'FAILED' as const, failure }
       },
     )
@@ -85,8 +86,7 @@ export class ExportJob implements JobSource {
   }
 }
 
-/** Returns the export's failure if a retry cannot help. */
-function permanentFailure(error: Error): JobFailure | undefined {
+function namedFailure(error: Error): JobFailure | undefined {
   if (error instanceof NotUnicode) return { code: 'ValidationException', message: error.message }
   return error instanceof Damaged ? { code: 'InternalServerError', message: error.message } : storageFailure(error)
 }

@@ -14,7 +14,7 @@ import { type RunWork, runHere } from '../sharing/job-threads.ts'
 import { countingParts, type Sharing } from '../sharing/sharing.ts'
 import { rowTotalsOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
-import { type Moment, withKeyring } from '../snapshots/state.ts'
+import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
 import { getJson, type ObjectRef, putJson } from '../snapshots/verified-objects.ts'
 import { type ExportedPart, type ExportHost, exportPart } from './export-part.ts'
 import type { ExportRecord } from './exports.ts'
@@ -43,6 +43,7 @@ export async function openExport(
   const writer = outputWriter(bucket, request, encryption)
   const objects = cancellableStore(deps.objects, signal)
   const moment = await momentOfArchive({ metadata, objects }, archive, request.time, base ?? request.from)
+  checkBase(moment, base)
   return { writer, moment: await withKeyring(moment, encryption) }
 }
 

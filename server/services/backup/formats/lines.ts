@@ -1,10 +1,7 @@
 /** Splits an imported file into lines, decompressing it on the way. */
 import { isUtf8 } from 'node:buffer'
-import { pipeline, Readable } from 'node:stream'
-import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { type Compression, compressionOf, decompressed } from '../../../base/decompress.ts'
 import { CR, CsvScanner, LF, type Scanner, ValueScanner } from './line-scanners.ts'
-
-export type Compression = 'NONE' | 'GZIP' | 'ZSTD'
 
 /** The syntax that decides where an item ends. JSON and Ion may have several items on one line. */
 export type Syntax = { format: 'CSV'; delimiter: string } | { format: 'DYNAMODB_JSON' | 'ION' }
@@ -26,8 +23,6 @@ const UTF8_MARK = 'efbbbf'
 const SIGNATURE_BYTES = 4
 /** The first bytes, in hexadecimal, of files that are commonly imported by mistake. */
 const SIGNATURES: [RegExp, string][] = [
-  [/^1f8b/, 'The content is compressed with gzip; compress it only once and set InputCompressionType to GZIP'],
-  [/^28b52ffd/, 'The content is compressed with zstd; compress it only once and set InputCompressionType to ZSTD'],
   [/^504b0304/, 'The file is a ZIP archive or an Excel workbook; unpack it or save it as CSV in UTF-8'],
   [/^(fffe|feff|..00..00|00..00..)/, 'The file is encoded in UTF-16 or UTF-32; save it as UTF-8'],
 ]
@@ -35,7 +30,7 @@ const SIGNATURES: [RegExp, string][] = [
 /**
  * Yields the lines that are not blank, without their ends (LF, CRLF or CR). A line end within a quoted CSV field belongs
  * to the line. A caller that gives up at the first problem sets `endsAtLongLine`, so that the rest of a line that is too
- * long is not read. Errors: FileRefused, and those of the store and of zlib.
+ * long is not read. Errors: FileRefused; Undecodable; those of the store.
  */
 export async function* linesOf(
   pieces: AsyncIterable<Uint8Array>,
@@ -70,7 +65,7 @@ export async function* linesOf(
   if (last) yield last
 }
 
-/** Decompresses a file and removes its byte-order mark. Errors: FileRefused, and those of the store and of zlib. */
+/** Decompresses a file and removes its byte-order mark. Errors: FileRefused; Undecodable; those of the store. */
 export function contentOf(pieces: AsyncIterable<Uint8Array>, compression: Compression): AsyncIterable<Uint8Array> {
   return withCheckedStart(decompressed(pieces, compression))
 }
@@ -121,19 +116,12 @@ async function* withCheckedStart(pieces: AsyncIterable<Uint8Array>): AsyncGenera
 
 /** Returns the start of a file without its byte-order mark. Errors: FileRefused. */
 function checkStart(head: Buffer): Buffer {
+  const type = compressionOf(head)
+  if (type !== 'NONE')
+    throw new FileRefused(
+      `The content is compressed with ${type.toLowerCase()}; compress it only once and set InputCompressionType to ${type}`,
+    )
   const hex = head.toString('hex', 0, SIGNATURE_BYTES)
   for (const [signature, problem] of SIGNATURES) if (signature.test(hex)) throw new FileRefused(problem)
   return hex.startsWith(UTF8_MARK) ? head.subarray(UTF8_MARK.length / 2) : head
-}
-
-function decompressed(pieces: AsyncIterable<Uint8Array>, compression: Compression): AsyncIterable<Uint8Array> {
-  if (compression === 'NONE') return pieces
-  // The pipeline closes the source when the reader stops early, which releases the source's connection.
-  return pipeline(Readable.from(pieces), compression === 'GZIP' ? createGunzip() : createZstdDecompress(), () => {})
-}
-
-/** Recognizes the errors that zlib raises for invalid input. */
-export function isDecompression(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return typeof code === 'string' && /^(Z_|ZSTD_|ERR_ZSTD|ERR__ERROR_|ERR_BUFFER_TOO_LARGE)/.test(code)
 }

@@ -1,5 +1,6 @@
 /** Parses and validates the items of one imported file. That of a large import runs on a job thread. */
 
+import { Undecodable } from '../../../base/decompress.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
@@ -15,7 +16,7 @@ import { evaluate } from '../../../engine/partition/evaluate.ts'
 import { convertImportedItem } from '../../../gateway/shape/attribute-value.ts'
 import { fieldsOf, headersOf, itemOfRow, RowRefused } from '../formats/csv.ts'
 import { loadIon } from '../formats/ion-reader.ts'
-import { FileRefused, isDecompression, type Line, linesOf } from '../formats/lines.ts'
+import { FileRefused, type Line, linesOf } from '../formats/lines.ts'
 import type { ImportRequest } from './imports.ts'
 
 /** `index` counts the records of the file from 0. */
@@ -81,9 +82,9 @@ export async function importFile({ request, table, skip }: FileInput, host: File
     }
     return undefined
   } catch (error) {
-    if (!isDecompression(error) && !(error instanceof RowRefused || error instanceof FileRefused)) throw error
-    const hint = isDecompression(error) ? `; check that it is a complete ${compression} file` : ''
-    return (error as Error).message + hint
+    if (!(error instanceof Undecodable || error instanceof RowRefused || error instanceof FileRefused)) throw error
+    const hint = error instanceof Undecodable ? `; check that it is a complete ${compression} file` : ''
+    return error.message + hint
   } finally {
     await send()
   }

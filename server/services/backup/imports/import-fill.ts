@@ -3,19 +3,23 @@
 import type { Signal } from '../../../base/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
+import { isKnownEverywhere } from '../../../cluster/state/protocol.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
+import { WorkLost } from '../../../engine/detached/errors.ts'
 import { rowsIn } from '../../../engine/detached/row-batch.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { loadTable, sharingForLoad } from '../loading/load-table.ts'
+import { NO_FILES, sumOf, withFile } from '../planned-files.ts'
 import { untilIndexed } from '../restores/readiness.ts'
 import { runHere } from '../sharing/job-threads.ts'
-import { type Sharing, SMALL_BYTES } from '../sharing/sharing.ts'
-import { filesOf, readFile } from './import-reader.ts'
-import { importSource } from './import-source.ts'
+import type { Sharing } from '../sharing/sharing.ts'
+import { ImportPlan } from './import-plan.ts'
+import { readFile } from './import-reader.ts'
+import { type ImportState, importSource } from './import-source.ts'
 import { countsOf, failureOf, newTally, Tallier, type Tally } from './import-tally.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
@@ -41,37 +45,46 @@ export class NoSpace extends Error {}
 
 class NearQuota extends Error {}
 
-/** Errors: NoSpace; WorkLost; Aborted; those of the bucket and the leaders. */
+/** Errors: InputChanged; NoSpace; WorkLost; Aborted; those of the bucket and the leaders. */
 export async function fillTable(filling: Filling, deps: FillingDeps): Promise<Filled> {
-  const { key, record, table, bucket } = filling
-  let bytes = 0
-  for await (const { size } of filesOf({ bucket, request: record.request })) if ((bytes += size) > SMALL_BYTES) break
+  const { key, table } = filling
+  const plan = new ImportPlan(filling, deps.metadata)
+  const bytes = async () => (await plan.files()).reduce((sum, { size }) => sum + size, 0)
   const sharing = await sharingForLoad(table, key, bytes, deps)
-  if (!sharing) return write(filling, deps)
-  return load(filling, { ...deps, sharing }).catch(async error => {
+  if (!sharing) return write(filling, plan, deps)
+  return load(filling, plan, { ...deps, sharing }).catch(async error => {
     if (!(error instanceof NearQuota)) throw error
     // Only the writes through the leaders can stop at the item with which the account is full.
     await sharing.jobs.end(key)
-    return write(filling, deps)
+    return write(filling, plan, deps)
   })
 }
 
-async function load(filling: Filling, deps: FillingDeps & { sharing: Sharing }): Promise<Filled> {
+async function load(filling: Filling, plan: ImportPlan, deps: FillingDeps & { sharing: Sharing }): Promise<Filled> {
   const { key: id, record, table, bucket, counts, signal } = filling
   const { sharing, encryption, bytesLeft } = deps
   const copies = 1 + table.localIndexes.length + table.globalIndexes.length
   const allowedBytes = ((await bytesLeft?.(accountOf(table))) ?? Number.POSITIVE_INFINITY) / copies
   const reading = { request: record.request, table, bucket, encryption, run: sharing.onThread, signal }
+  // Servers of version 0.5 can skip input. They get no parts, and what they have read is read again.
+  const isUpgrading = !(await isKnownEverywhere(deps.metadata, 'accounted imports'))
   const loaded = await loadTable(
     {
       ...{ id, kind: 'import', table, signal },
-      isLocal: sharing.hasOwnStore || sharing.hasOwnBuckets,
-      source: () => importSource(record, reading),
+      isLocal: sharing.hasOwnStore || sharing.hasOwnBuckets || isUpgrading,
+      source: async () => importSource(record, await plan.files(), reading),
       onProgress(tallies: (Tally | undefined)[]) {
+        if (!plan.inventory) throw new WorkLost('an earlier version has planned the import')
         Object.assign(counts, countsOf(tallies))
         if (tallies.reduce((sum, tally) => sum + (tally?.itemBytes ?? 0), 0) > allowedBytes) throw new NearQuota()
       },
-      outcomeOf: (tallies: Tally[]) => ({ counts: countsOf(tallies), failure: failureOf(tallies) }),
+      async outcomeOf(states: ImportState[]) {
+        const read = states.reduce((sum, { read = NO_FILES }) => sumOf(sum, read), NO_FILES)
+        if (read.files < plan.inventory!.files)
+          throw new WorkLost('the parts of the import do not account for all files')
+        await plan.checkConsumed(read)
+        return { counts: countsOf(states), failure: failureOf(states) }
+      },
       onLackOfSpace(what) {
         throw new NoSpace(`The table does not fit: ${what}. Enlarge the disks or add nodes, and start a new import.`)
       },
@@ -83,15 +96,20 @@ async function load(filling: Filling, deps: FillingDeps & { sharing: Sharing }):
 }
 
 /** After a crash, all items are written again. */
-async function write({ record, table, bucket, counts, signal }: Filling, deps: FillingDeps): Promise<Filled> {
+async function write(
+  { record, table, bucket, counts, signal }: Filling,
+  plan: ImportPlan,
+  deps: FillingDeps,
+): Promise<Filled> {
   const reading = { request: record.request, table, bucket, encryption: deps.encryption, run: runHere, signal }
   const tallier = new Tallier(newTally(), record, deps)
   const recount = () => Object.assign(counts, countsOf([tallier.tally]))
   const fill = new Fill(deps, table, signal)
-  recount()
-  for await (const { name } of filesOf(reading)) {
+  let read = NO_FILES
+  for (const file of await plan.files()) {
+    const { name } = file
     let records = 0
-    const { refusal } = await readFile(reading, { name }, async page => {
+    const { refusal } = await readFile(reading, { file }, async page => {
       tallier.addPage(name, page)
       records += page.places.length + page.refused.length
       recount()
@@ -101,9 +119,11 @@ async function write({ record, table, bucket, counts, signal }: Filling, deps: F
       }
     })
     if (refusal !== undefined) tallier.refuseFile(name, records, refusal)
+    read = withFile(read, file)
   }
   await fill.done()
   recount()
+  await plan.checkConsumed(read)
   await untilIndexed(deps, table, signal)
   return { table, failure: failureOf([tallier.tally]) }
 }

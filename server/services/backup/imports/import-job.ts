@@ -11,12 +11,13 @@ import { accountOf, inAccount, qualifiedName } from '../../../data/model/account
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { IMPORTS } from '../../../ports/metadata/keys.ts'
-import { BucketDenied, BucketMissing } from '../../../ports/objects/objects.ts'
+import { openExisting } from '../../../ports/objects/objects.ts'
 import { expectedOwner } from '../bucket-owner.ts'
 import type { DepsWith } from '../deps.ts'
 import { checkPartitions } from '../loading/load-table.ts'
 import { untilActive } from '../restores/readiness.ts'
 import { same } from '../restores/restore-job.ts'
+import { inputFailure } from '../storage-failure.ts'
 import { type FillingDeps, fillTable, NoSpace } from './import-fill.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
@@ -73,7 +74,8 @@ export class ImportJob implements JobSource {
       return await this.#createAndFill(key, record, stored, counts, signal)
     } catch (error) {
       if (signal.aborted) throw error
-      const failure = permanentFailure(error) ?? this.#retries.failure(record.id, error, counts.processed)
+      const progress = Math.max(counts.processed, record.counts.processed)
+      const failure = this.#retries.failure(record.id, error, progress, namedFailure(error))
       await this.#deleteUnfilled(record.table)
       return failure
     }
@@ -97,14 +99,11 @@ export class ImportJob implements JobSource {
       await untilActive(this.#deps, present, signal)
       return record.failure
     }
-    const bucket = await buckets.open(
+    const bucket = await openExisting(
+      buckets,
       record.request.bucket,
       expectedOwner(record.request.bucketOwner, accountOf(record.table)),
     )
-    if (!bucket) {
-      await this.#deleteUnfilled(record.table)
-      return { code: 'S3NoSuchBucket', message: 'The specified bucket does not exist' }
-    }
     const refusal = present ? undefined : await this.#create(record.table)
     if (refusal) return refusal
     await tables.refresh(name)
@@ -148,9 +147,7 @@ export class ImportJob implements JobSource {
   }
 }
 
-/** Returns the import's failure if a retry cannot help. */
-function permanentFailure(error: unknown): JobFailure | undefined {
+function namedFailure(error: unknown): JobFailure | undefined {
   if (error instanceof NoSpace) return { code: 'LimitExceededException', message: error.message }
-  if (!(error instanceof BucketDenied)) return undefined
-  return { code: error instanceof BucketMissing ? 'S3NoSuchBucket' : 'S3AccessDenied', message: error.message }
+  return inputFailure(error)
 }

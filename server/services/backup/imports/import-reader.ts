@@ -1,9 +1,12 @@
 /** Lists the files of an import, and passes their bytes to the parser. */
+
+import { invariant } from '../../../base/invariant.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
+import { listSorted, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { decryptedFile } from '../encryption.ts'
+import { plannedBytes } from '../planned-files.ts'
 import type { RunWork } from '../sharing/job-threads.ts'
 import { type ImportPage, importFile } from './import-file.ts'
 import type { ImportRequest } from './imports.ts'
@@ -18,7 +21,7 @@ export type ImportReading = {
 }
 
 /** `maxBytes` ends the file early, for a sample. */
-export type FileRange = { name: string; skip?: number; maxBytes?: number }
+export type FileRange = { file: ObjectEntry; skip?: number; maxBytes?: number }
 
 /** `readBytes` is how much of the stored file has been read so far. */
 export type TakePage = (page: ImportPage, readBytes: number) => Promise<void>
@@ -27,23 +30,23 @@ export type TakePage = (page: ImportPage, readBytes: number) => Promise<void>
 const PIECE_BYTES = 256 * 1024
 
 /** S3's console stores a folder as an empty object, and Spark marks a finished job with one. */
-export async function* filesOf({
-  bucket,
-  request,
-}: Pick<ImportReading, 'bucket' | 'request'>): AsyncGenerator<ObjectEntry> {
-  for await (const entry of bucket.list(request.keyPrefix ?? '')) if (entry.size > 0) yield entry
+export function filesOf(
+  { bucket, request }: Pick<ImportReading, 'bucket' | 'request'>,
+  isWanted = (_name: string) => true,
+): Promise<ObjectEntry[]> {
+  return listSorted(bucket, request.keyPrefix ?? '', ({ name, size }) => size > 0 && isWanted(name))
 }
 
 /**
- * Returns the bytes that were read, and the cause if the rest of the file cannot be. Errors: Aborted; those of the bucket
- * and of `take`.
+ * Returns the bytes that were read, and the cause if the rest of the file cannot be. Errors: InputChanged; Aborted;
+ * those of the bucket and of `take`.
  */
 export async function readFile(
   { request, table, bucket, encryption, run, signal }: ImportReading,
-  { name, skip = 0, maxBytes = Number.POSITIVE_INFINITY }: FileRange,
+  { file, skip = 0, maxBytes = Number.POSITIVE_INFINITY }: FileRange,
   take: TakePage,
 ): Promise<{ readBytes: number; refusal: string | undefined }> {
-  const pieces = joined(decryptedFile(bucket.get(name), encryption?.settings.outputKeys))
+  const pieces = joined(decryptedFile(plannedBytes(bucket, file), encryption?.settings.outputKeys))
   let readBytes = 0
   async function read(): Promise<Uint8Array | undefined> {
     signal.throwIfAborted()
@@ -53,6 +56,7 @@ export async function readFile(
   }
   try {
     const refusal = await run(importFile, { request, table, skip }, { read, take: page => take(page, readBytes) })
+    if (refusal === undefined) invariant(!(await read()), `${file.name} was not read to its end`)
     return { readBytes, refusal }
   } finally {
     // This releases the connection of a file that was not read to its end.

@@ -1,6 +1,7 @@
 /** Counts the records of an import, logs those that it refuses, and remembers the first one for its FailureMessage. */
 import type { Logger } from '../../../base/logger.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
+import { compareStrings } from '../../../data/model/compare.ts'
 import type { ImportPage, RecordPlace } from './import-file.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
@@ -67,7 +68,7 @@ export class Tallier {
   refuseItem(file: string, { line, index }: RecordPlace, cause: string): void {
     this.#count(file, index, cause)
     const first = this.tally.firstItem
-    if (first && (Buffer.compare(Buffer.from(first.file), Buffer.from(file)) || first.index - index) < 0) return
+    if (first && (compareStrings(first.file, file) || first.index - index) < 0) return
     const message = `${SOME_FAILED} First error: ${file}, line ${line}: ${shortened(cause)}`
     this.tally.firstItem = { file, index, message }
   }

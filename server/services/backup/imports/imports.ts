@@ -4,6 +4,7 @@ import { type AccountJobDeps, AccountJobs, type RequestedJob } from '../../../cl
 import { requireEverywhere } from '../../../cluster/state/protocol.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { IMPORTS } from '../../../ports/metadata/keys.ts'
+import type { Inventory } from '../planned-files.ts'
 
 export type ImportRequest = {
   bucket: string
@@ -24,6 +25,8 @@ export type ImportRecord = RequestedJob<ImportRequest> & {
   /** The table to be made. */
   table: TableRecord
   counts: ImportCounts
+  /** The files with which the import began. Versions up to 0.5 do not set it. */
+  input?: Inventory
 }
 
 export class Imports extends AccountJobs<ImportRecord> {

@@ -5,8 +5,9 @@
 
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
-import { gunzip, gzip } from 'node:zlib'
+import { gzip } from 'node:zlib'
 import type { Clock } from '../../../base/clock.ts'
+import { decompressWhole } from '../../../base/decompress.ts'
 import { COPY_CONTEXT, type CopyKey, type Encryption } from '../../../cluster/recovery/copies.ts'
 import { type Installation, readInstallationRecord } from '../../../cluster/state/installation.ts'
 import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
@@ -55,7 +56,7 @@ export async function getCopy(store: ObjectStore, id: string): Promise<StoredCop
 /** Errors: KeyUnavailable; NotAuthentic. */
 export async function openCopy({ id, keys, body }: StoredCopy, { wrapper }: Encryption): Promise<MetadataCopy> {
   const packed = keys ? (await wrapper.unwrap(COPY_CONTEXT, keys))[0]!.decrypt(body, copyName(id)) : body
-  return JSON.parse(String(await promisify(gunzip)(packed))) as MetadataCopy
+  return JSON.parse(String(await decompressWhole(packed, 'GZIP'))) as MetadataCopy
 }
 
 /** Returns the copies of other installations that have tables and that no third one has taken over, newest first. */
@@ -96,13 +97,23 @@ export function fencedStore(
   { metadata, clock }: { metadata: Metadata; clock: Clock },
 ): ObjectStore {
   let validUntil = Number.NEGATIVE_INFINITY
+  let isReadable = false
+  async function readFence(id: string): Promise<StoreFence> {
+    try {
+      const fence = await getFence(store, id)
+      isReadable = true
+      return fence
+    } catch (error) {
+      // Permissions that were written for an earlier version may not cover the folder. A passing refusal lifts no fence.
+      if (error instanceof BucketDenied && !isReadable) return {}
+      throw error
+    }
+  }
   const check = async () => {
     const now = clock.monotonic()
     if (now < validUntil) return
     const own = await readInstallationRecord(metadata)
-    // Permissions that were written for an earlier version may not cover the folder.
-    const tolerate = (error: Error) => (error instanceof BucketDenied ? {} : Promise.reject(error))
-    if (own) checkFence(await getFence(store, own.id).catch(tolerate), own)
+    if (own) checkFence(await readFence(own.id), own)
     validUntil = now + FENCE_MS
   }
   return {

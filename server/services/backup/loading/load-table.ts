@@ -34,8 +34,8 @@ export type LoadRequest<State, Outcome> = Pick<JobAbout, 'id' | 'kind'> & {
   source(): Promise<Source<unknown>>
   /** Sees the states of the source's parts while they run. It may throw. */
   onProgress(states: (State | undefined)[]): void
-  /** Condenses their final states. */
-  outcomeOf(states: State[]): Outcome
+  /** Condenses their final states. It may throw. */
+  outcomeOf(states: State[]): Outcome | Promise<Outcome>
   /** Is called while a node lacks the space. Unless it throws, the job waits. */
   onLackOfSpace?(what: string): void
 }
@@ -53,15 +53,15 @@ const CALLS_AT_ONCE = 8
 /** Plans are made one at a time, so that each knows the space that the others need. */
 const inPlanningTurn = pLimit(1)
 
-/** Returns undefined if the table is filled through its leaders. `bytes` is the stored size of its source. */
+/** Returns undefined if the table is filled through its leaders. `bytes` returns the stored size of its source. */
 export function sharingForLoad(
   table: TableRecord,
   id: string,
-  bytes: number,
+  bytes: () => number | Promise<number>,
   { sharing, ...deps }: Omit<PlanDeps, 'sharing'> & DepsWith<'sharing'>,
 ): Promise<Sharing | undefined> {
   const canBuild = async () => (await spacesFor(table, { ...deps, sharing: sharing! })) !== undefined
-  return sharingFor({ ...deps, sharing }, id, () => bytes <= SMALL_BYTES, canBuild)
+  return sharingFor({ ...deps, sharing }, id, async () => (await bytes()) <= SMALL_BYTES, canBuild)
 }
 
 /**
@@ -87,7 +87,7 @@ async function runSteps<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: 
   const [loaded, read, indexed] = milestonesOf(table)
 
   if (![READ_TABLE, READ_INDEXES, REPLICATE].includes(job.step!.name)) {
-    const outcome = request.outcomeOf(await job.runParts<S>(signal, request.onProgress))
+    const outcome = await request.outcomeOf(await job.runParts<S>(signal, request.onProgress))
     await job.advance(stepOver(table.partitions, READ_TABLE, { ...planned(), input: null, outcome }, [loaded, read]))
   }
   if (job.step!.name === READ_TABLE) {

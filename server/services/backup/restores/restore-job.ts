@@ -4,10 +4,12 @@ import type { Signal } from '../../../base/signal.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
+import { problemEntry } from '../../../cluster/state/service-problems.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { isRestoring, type Restoring, type TableRecord } from '../../../data/model/table.ts'
 import { itemDigest } from '../../../engine/detached/row-batch.ts'
 import { TABLES } from '../../../ports/metadata/keys.ts'
+import { DAY_MS } from '../archives/archives.ts'
 import type { DepsWith } from '../deps.ts'
 import { checkPartitions, loadTable, sharingForLoad } from '../loading/load-table.ts'
 import { countingParts, type Sharing } from '../sharing/sharing.ts'
@@ -52,7 +54,7 @@ export class RestoreJob implements JobSource {
     if (table?.id !== cached.id || !table.filling) return
     try {
       const moment = await momentOf(filling, this.#deps, signal)
-      const shared = await sharingForLoad(table, jobId(table), storedBytesOf(moment), this.#deps)
+      const shared = await sharingForLoad(table, jobId(table), () => storedBytesOf(moment), this.#deps)
       await this.#activate(
         await (shared ? this.#load(table, moment, shared, signal, count) : this.#write(table, moment, signal, count)),
       )
@@ -62,6 +64,7 @@ export class RestoreJob implements JobSource {
         { err: error, table: qualifiedName(table) },
         'deleting a table that cannot be restored because its source is damaged',
       )
+      await this.#report(table, `was deleted, because its source is damaged: ${error.message}`)
       await tables.delete(qualifiedName(table), current => {
         same(current, table)
         if (!current.filling) throw new Error(`the table ${table.name} was filled meanwhile`)
@@ -99,10 +102,29 @@ export class RestoreJob implements JobSource {
     return { table, matchedSource: digest === (await tableDigest(this.#deps, table, signal)) }
   }
 
+  /** DynamoDB has no status for a failed restore, so the cluster status shows it for a day. */
+  async #report(record: TableRecord, outcome: string): Promise<void> {
+    const { metadata, clock } = this.#deps
+    const table = qualifiedName(record)
+    const what = `the restored table ${table} ${outcome}`
+    const doing = 'check the backup store, and restore the table again, or from another backup or time'
+    const entry = problemEntry({
+      reason: 'BackupFailed',
+      table,
+      level: 'note',
+      what,
+      doing,
+      expiresAt: clock.now() + DAY_MS,
+    })
+    await metadata.commit({ guards: [], puts: [entry] })
+  }
+
   async #activate({ table, matchedSource }: Restored): Promise<void> {
     const { tables, logger } = this.#deps
-    if (!matchedSource)
+    if (!matchedSource) {
       logger.error({ table: qualifiedName(table) }, 'a restored table differs from its source; restore it again')
+      await this.#report(table, 'differs from its source')
+    }
     await tables.change(qualifiedName(table), current => {
       same(current, table)
       const { filling, ...filled } = current

@@ -12,7 +12,7 @@ import type { BackupRecord } from '../records.ts'
 import type { Sharing } from '../sharing/sharing.ts'
 import { readManifest, rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
-import { type Moment, withKeyring } from '../snapshots/state.ts'
+import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { type RestoredBatch, restoredRows } from './restored-rows.ts'
 
@@ -88,6 +88,7 @@ export async function sendRestoredRows(
   const { table, input } = part.plan
   const { part: number, from, to } = input.pieces[part.number]!
   const moment = await momentOf(table.filling as Restoring, deps, part.signal, input.base)
+  checkBase(moment, input.base)
   const [copy, host] = copyOfMoment(moment, moment.manifest.parts[number]!, part.signal)
   const sender = new RowSender(part, deps)
   const state = part.state ?? { next: from, items: 0, digest: '0' }
@@ -95,11 +96,13 @@ export async function sendRestoredRows(
     await sender.add(table.partitions, bytes)
     state.items += items
     state.digest = String(BigInt(state.digest) + digest)
+    if (next === state.next + 1) state.next = next
     if (next === undefined || !part.isSaveDue()) return
     await sender.sync()
-    await part.save({ ...state, next }, (next - from) / (to - from))
+    await part.save({ ...state }, (next - from) / (to - from))
   }
   await deps.sharing.onThread(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
+  if (state.next !== to) throw new Damaged(`${state.next - from} of ${to - from} planned objects were read`)
   await sender.sync()
   return state
 }

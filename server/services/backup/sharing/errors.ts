@@ -9,10 +9,11 @@ import { BucketDenied, BucketMissing, NameRefused, ObjectMissing } from '../../.
 import { NoExportKey } from '../encryption.ts'
 import { NotUnicode } from '../formats/ion-writer.ts'
 import { FileRefused } from '../formats/lines.ts'
+import { InputChanged } from '../planned-files.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 
 /** Those that end a job come first. */
 export const JOB_ERRORS: ErrorClass[] = [
-  ...[Damaged, NotUnicode, NoExportKey, NameRefused, BucketMissing, BucketDenied, WorkLost],
+  ...[Damaged, InputChanged, NotUnicode, NoExportKey, NameRefused, BucketMissing, BucketDenied, WorkLost],
   ...[FileRefused, ObjectMissing, NotAuthentic, KeyUnavailable, MetadataUnavailable, NotLeading, Interrupted, Aborted],
 ]

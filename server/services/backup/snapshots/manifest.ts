@@ -51,7 +51,11 @@ export function folderOf({ name }: ObjectRef): string {
 
 /** Errors: Damaged. */
 export async function rowObjectsOf(objects: ObjectStore, { rows }: Pick<SnapshotPart, 'rows'>): Promise<ObjectRef[]> {
-  return Array.isArray(rows) ? rows : getJson(objects, rows)
+  if (Array.isArray(rows)) return rows
+  const refs = await getJson<ObjectRef[]>(objects, rows)
+  if (refs.length !== rows.objects || sizeOf(refs) !== rows.bytes)
+    throw new Damaged(`${rows.name} does not list the ${rows.objects} objects and ${rows.bytes} bytes of its manifest`)
+  return refs
 }
 
 /** Returns the number and the stored size of a part's row objects. */

@@ -52,6 +52,11 @@ export function storedBytesOf({ manifest, laterBytes = 0 }: Moment): number {
   return bytesOf(manifest) + laterBytes
 }
 
+/** The parts of a job are numbered by the snapshot of the time `base`, and fit no other one. Errors: Damaged. */
+export function checkBase({ manifest }: Moment, base: number | undefined): void {
+  if (base !== undefined && manifest.time !== base) throw new Damaged('the snapshot with which the job began is gone')
+}
+
 export type ItemRow = { key: Buffer; item: Item; json: string }
 
 /** With `next`, the page ends a row object, and that is the number of the following one. */
@@ -70,7 +75,7 @@ export async function* itemsAt(moment: Moment): AsyncGenerator<ItemRow> {
   for (const part of moment.manifest.parts) for await (const { rows } of pagesOfPart(moment, part)) yield* rows
 }
 
-/** Yields the items of one part. Items changed by log entries come last. Errors: Damaged. */
+/** Yields the items of one part. Items changed by log entries come last. Errors: Damaged (INV-B8). */
 export async function* pagesOfPart(
   moment: Moment,
   part: SnapshotPart,
@@ -83,10 +88,15 @@ export async function* pagesOfPart(
   }
   const refs = await rowObjectsOf(moment.objects, part)
   const { from = 0, to = refs.length } = range
+  const planned = refs.slice(from, to)
+  if (planned.length !== to - from)
+    throw new Damaged(
+      `the snapshot of the partition ${part.partition} has ${refs.length} objects, but ${to} were planned`,
+    )
   const changed = new TempRows(moment.keyring?.wrapped !== undefined)
   try {
     await collectChanges(moment, part, changed)
-    for await (const { lines, objects } of linesOf(moment.objects, refs.slice(from, to))) {
+    for await (const { lines, objects } of linesOf(moment.objects, planned)) {
       const rows = lines.map(rowOf)
       const isChanged = await changed.has(() => rows.map(({ key }) => key))
       yield { rows: rows.filter((_, at) => !isChanged[at]), next: objects && from + objects }
@@ -113,6 +123,7 @@ async function* linesOf(store: ObjectStore, refs: ObjectRef[]): AsyncGenerator<{
       if (fetched.status === 'rejected') throw fetched.reason
       fetching = fetch(refs[objects])
       const bytes = fetched.value
+      if (bytes.length === 0) yield { lines: [], objects }
       for (let start = 0; start < bytes.length; await setImmediate()) {
         const lines: string[] = []
         for (const limit = Math.min(bytes.length, start + PAGE_BYTES); start < limit && lines.length < PAGE_ROWS; ) {

@@ -2,7 +2,8 @@
 
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
-import { zstdCompress, zstdDecompress } from 'node:zlib'
+import { zstdCompress } from 'node:zlib'
+import { decompressWhole, Undecodable } from '../../../base/decompress.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import { getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
 
@@ -15,7 +16,6 @@ export class Damaged extends Error {
 }
 
 const compress = promisify(zstdCompress)
-const decompress = promisify(zstdDecompress)
 
 /** `nameOf` may put the hash into the name. */
 export async function putVerified(
@@ -45,8 +45,9 @@ export async function getJson<T>(objects: ObjectStore, ref: ObjectRef): Promise<
 
 /** Errors: Damaged. */
 export async function getVerified(objects: ObjectStore, ref: ObjectRef): Promise<Buffer> {
-  // Each chunk is a trip to the thread pool.
-  return decompress(await getIntact(objects, ref), { chunkSize: 256 * 1024 })
+  return decompressWhole(await getIntact(objects, ref), 'ZSTD').catch(error => {
+    throw error instanceof Undecodable ? new Damaged(`the object ${ref.name} cannot be read: ${error.message}`) : error
+  })
 }
 
 /** Returns the verified bytes without decompressing them. Errors: Damaged. */

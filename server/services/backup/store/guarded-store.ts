@@ -45,6 +45,8 @@ export class GuardedStore implements StoreGuard {
   readonly #checks = new SingleFlight(() => this.#check())
   readonly #marks = new SingleFlight(() => this.#advance())
   #writer: string | undefined
+  /** The code of the loss that this process has last reported. */
+  #code: string | undefined
 
   constructor(store: ObjectStore, { metadata, random }: { metadata: Metadata; random: Random }) {
     this.unguarded = store
@@ -102,8 +104,13 @@ export class GuardedStore implements StoreGuard {
       const { mark, version } = await this.#recorded()
       if (!mark || (await this.#has(mark))) break
       if (await this.#isNeeded()) {
+        const code = codeOf(mark)
+        // A mark from just before the exchange may be on its way, and would change the code. This makes its commit fail.
+        const isReported = this.isOutdated && code === this.#code
+        if (!isReported && !(await this.#record(mark, version))) continue
         this.isOutdated = true
-        throw new StoreOutdated(codeOf(mark))
+        this.#code = code
+        throw new StoreOutdated(code)
       }
       // Nothing is lost with the previous store, so nobody has to decide.
       await this.#metadata.commit({ guards: [{ key: STORE_MARK, version }], deletes: [STORE_MARK] })

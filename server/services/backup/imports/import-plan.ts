@@ -1,0 +1,51 @@
+/** Fixes the files of an import in its record, so that every attempt reads the same ones (INV-B8). */
+import { changeRecord } from '../../../cluster/jobs/job-record.ts'
+import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import type { ObjectEntry, ObjectStore } from '../../../ports/objects/objects.ts'
+import { checkInventory, checkNotReplaced, type Inventory, inventoryOf } from '../planned-files.ts'
+import { filesOf } from './import-reader.ts'
+import type { ImportRecord } from './imports.ts'
+
+/** `key` is that of the record. */
+type Planned = { key: string; record: ImportRecord; bucket: ObjectStore }
+
+/** The methods throw InputChanged, and the errors of the bucket and the metadata. */
+export class ImportPlan {
+  /** It is undefined until an attempt has listed the files. */
+  inventory: Inventory | undefined
+  readonly #planned: Planned
+  readonly #metadata: Metadata
+  #files: Promise<ObjectEntry[]> | undefined
+
+  constructor(planned: Planned, metadata: Metadata) {
+    this.inventory = planned.record.input
+    this.#planned = planned
+    this.#metadata = metadata
+  }
+
+  /** Returns the files in the order of their names. */
+  files(): Promise<ObjectEntry[]> {
+    return (this.#files ??= this.#list())
+  }
+
+  /** `read` has the files that were read to their ends, or reported as errors. */
+  async checkConsumed(read: Inventory): Promise<void> {
+    const { bucket, record } = this.#planned
+    await checkNotReplaced(bucket, record.request.keyPrefix ?? '', await this.files())
+    checkInventory(this.inventory!, read)
+  }
+
+  async #list(): Promise<ObjectEntry[]> {
+    const { key, record, bucket } = this.#planned
+    const files = await filesOf({ bucket, request: record.request })
+    const found = inventoryOf(files)
+    const saved = await changeRecord<ImportRecord>(this.#metadata, key, current => ({
+      ...current,
+      input: current.input ?? found,
+    }))
+    if (!saved) throw new Error('the record of the import is gone')
+    this.inventory = saved.input!
+    checkInventory(this.inventory, found)
+    return files
+  }
+}

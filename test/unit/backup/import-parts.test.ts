@@ -1,0 +1,97 @@
+/** The parts of a large import, and what the controller accepts from them. */
+import test from 'ava'
+import { silent } from '../../../server/base/logger.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { NEVER_ABORTED } from '../../../server/base/signal.ts'
+import type { DetachedStores } from '../../../server/cluster/state/detached-stores.ts'
+import { WorkLost } from '../../../server/engine/detached/errors.ts'
+import { rowsIn } from '../../../server/engine/detached/row-batch.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { type FillingDeps, fillTable } from '../../../server/services/backup/imports/import-fill.ts'
+import { filesOf } from '../../../server/services/backup/imports/import-reader.ts'
+import {
+  type ImportState,
+  importSource,
+  sendImportedRows,
+} from '../../../server/services/backup/imports/import-source.ts'
+import type { ImportRecord } from '../../../server/services/backup/imports/imports.ts'
+import { InputChanged, inventoryOf, NO_FILES } from '../../../server/services/backup/planned-files.ts'
+import { runHere } from '../../../server/services/backup/sharing/job-threads.ts'
+import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
+import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
+import { quickClock, sharedJobs, startServer } from '../jobs/sharing.ts'
+import { item } from '../partition/fixtures.ts'
+import { tableRecord } from './fixtures.ts'
+
+const NAMES = ['eu-west', 'eu', 'us'].flatMap(folder => [`in/${folder}/1`, `in/${folder}/2`])
+
+/** Each file has one item, whose key is the file's name. */
+async function planned() {
+  const buckets = new AwkwardBuckets()
+  const bucket = await buckets.open('b')
+  for (const name of NAMES) await bucket.put(name, Buffer.from(JSON.stringify({ Item: item(name, 1) })))
+  const record = { request: { bucket: 'b', format: 'DYNAMODB_JSON', compression: 'NONE' } } as ImportRecord
+  const reading = { request: record.request, table: tableRecord(), bucket, run: runHere, signal: NEVER_ABORTED }
+  const files = await filesOf(reading)
+  const source = await importSource(record, files, reading)
+  const plan = { table: reading.table, replicas: { source: ['n'] }, input: source.input }
+  const sent: string[] = []
+  const stores: Partial<DetachedStores> = {
+    async load({ bytes }) {
+      for (const { json } of rowsIn(bytes)) sent.push(JSON.parse(String(json)).p.S)
+      return { session: 's' }
+    },
+    sync: async () => ({ session: 's' }),
+  }
+  const [metadata, clock] = [new LocalMetadata(':memory:', systemRandom), quickClock()]
+  const sharing = { onThread: runHere, jobs: sharedJobs(metadata, clock) } as Partial<Sharing> as Sharing
+  const leaders = { find: () => undefined, detachedOn: () => stores as DetachedStores }
+  const deps = { metadata, clock, buckets, leaders, sharing, logger: silent }
+  async function run(state?: ImportState) {
+    const saved: ImportState[] = []
+    const save = async (state: ImportState) => void saved.push(structuredClone(state))
+    const part = { attempt: 'a', number: 0, plan, state, signal: NEVER_ABORTED, isSaveDue: () => true, save }
+    return { end: await sendImportedRows(part, deps), saved, sent: sent.splice(0) }
+  }
+  return { ...reading, record, source, plan, deps, inventory: inventoryOf(files), run }
+}
+
+test('a part reads each file once, from any checkpoint and with any order of the listing', async t => {
+  const { run, inventory } = await planned()
+  const { end, saved, sent } = await run()
+  t.deepEqual(sent, NAMES)
+  t.like(end, { processed: 6, read: inventory })
+  t.is(saved.length, 6)
+  for (const [at, state] of saved.entries()) {
+    const resumed = await run(state)
+    t.deepEqual([resumed.end, resumed.sent], [end, NAMES.slice(at + 1)])
+  }
+})
+
+test('a part begins again if version 0.5 has saved or advanced its checkpoint', async t => {
+  const { run } = await planned()
+  const { end, saved } = await run()
+  for (const read of [undefined, NO_FILES]) t.like(await run({ ...saved[3]!, read }), { end, sent: NAMES })
+})
+
+test('a part fails if its listing lacks a planned file', async t => {
+  const { run, bucket } = await planned()
+  await bucket.delete(NAMES[2]!)
+  await t.throwsAsync(run(), { instanceOf: InputChanged, message: 'The number of files is 5 instead of 6.' })
+})
+
+for (const what of ['planned', 'read'])
+  test(`a new controller begins an import again that version 0.5 has ${what}`, async t => {
+    const { run, deps, source, plan, record, inventory, ...reading } = await planned()
+    const { jobs } = deps.sharing
+    await jobs.run({ id: 'key', kind: 'import', table: 'Plain', tableId: 'plain' }, false, job =>
+      job.advance({ name: source.step, plan, weights: source.weights, span: [0, 1] }),
+    )
+    if (what === 'read') {
+      record.input = inventory
+      await startServer(t, deps.metadata, async () => ({ ...(await run()).end, read: undefined }))
+    }
+    const filling = { ...reading, key: 'key', record, counts: { bytes: 0, processed: 0, imported: 0, errors: 0 } }
+    await t.throwsAsync(fillTable(filling, deps as Partial<FillingDeps> as FillingDeps), { instanceOf: WorkLost })
+    t.is(await jobs.find('key'), undefined)
+  })
