@@ -1,8 +1,10 @@
 /** Reads and checks a file for an upload. The formats and their rules are those of `tavola load`. */
+
+import { AppliedChoices } from '../../server/data/item-files/applied-choices.ts'
 import type { CsvPreview } from '../../server/data/item-files/csv-items.ts'
 import { checkEntry, schemaOfDescription } from '../../server/data/item-files/entry-check.ts'
 import { type ItemFile, openItemFile } from '../../server/data/item-files/item-file.ts'
-import { addTypes } from '../../server/data/item-files/known-types.ts'
+import type { Sample } from '../../server/data/item-files/known-types.ts'
 import type { Choices, ColumnType, OptionName } from '../../server/data/item-files/options.ts'
 import { number } from './format.ts'
 import { keyNames } from './schema.ts'
@@ -16,8 +18,8 @@ export type Source = {
   file: Blob
   table: Table
   choices: Choices
-  /** Resolves with the same items of the table each time, or with undefined if they cannot be read. */
-  sample?(): Promise<Item[] | undefined>
+  /** Resolves with the same sample of the table each time. */
+  sample?(): Promise<Sample>
 }
 export type FileItem = { line: number; item: Item }
 export type FileColumn = { count: number; types: Set<ValueType>; examples: Value[] }
@@ -89,7 +91,8 @@ export async function previewFile(source: Source, signal?: AbortSignal, report?:
   }
   for (const name of source.choices.types?.keys() ?? []) preview.columns.set(name, emptyColumn())
   try {
-    const { csv, entries } = await open(source, suggest, signal, note => preview.notes.push(note))
+    const choices = new AppliedChoices(source.choices, suggest)
+    const { csv, entries } = await open(source, choices, signal, note => preview.notes.push(note))
     const schema = schemaOfDescription(source.table)
     Object.assign(preview, { csv, format: csv ? 'CSV' : 'JSON' })
     if (csv) preview.columns = new Map(csv.columns.slice(0, MAX_COLUMNS).map(({ name }) => [name, emptyColumn()]))
@@ -108,6 +111,7 @@ export async function previewFile(source: Source, signal?: AbortSignal, report?:
       if (++preview.count % REPORT_EVERY_ITEMS === 0) report?.({ ...preview })
     }
     if (preview.count === 0) throw new Error('The file contains no items.')
+    preview.notes.push(...choices.unused())
     preview.isComplete = true
   } catch (error) {
     preview.problem = error as Error
@@ -117,7 +121,8 @@ export async function previewFile(source: Source, signal?: AbortSignal, report?:
 
 /** Reads the file again, and yields the last item with each key. */
 export async function* itemsOf(source: Source, { replaced }: Preview): AsyncGenerator<FileItem> {
-  const { entries } = await open(source, (option, value, column) => OPTION_NAMES[option](value, column))
+  const choices = new AppliedChoices(source.choices, (option, value, column) => OPTION_NAMES[option](value, column))
+  const { entries } = await open(source, choices)
   let count = 0
   for await (const entry of entries) if (!replaced.has(count++)) yield entry as FileItem
 }
@@ -136,18 +141,17 @@ function addValues(columns: Preview['columns'], item: Item): void {
 }
 
 function open(
-  { file, table, choices, sample }: Source,
-  optionName: OptionName,
+  { file, table, sample }: Source,
+  choices: AppliedChoices,
   signal?: AbortSignal,
   onNote?: (note: string) => void,
 ): Promise<ItemFile> {
   async function knownTypes() {
-    const items = sample ? await sample() : []
-    if (!items)
-      onNote?.('The types of the attributes are not compared with those in the table, because it could not be scanned.')
-    return addTypes(new Map(), items ?? [])
+    const found = await sample?.()
+    if (found?.note) onNote?.(found.note)
+    return found?.known ?? new Map()
   }
-  return openItemFile(bytesOf(file, signal), { ...choices, table, optionName, onNote, knownTypes })
+  return choices.open(options => openItemFile(bytesOf(file, signal), options), { table, onNote, knownTypes })
 }
 
 async function* bytesOf(file: Blob, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {

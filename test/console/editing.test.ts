@@ -12,6 +12,7 @@ import { statementProblem } from '../../console/model/statement-problem.ts'
 import { problemOf, type TextProblem } from '../../console/model/text-problem.ts'
 import type { Item, Table, Value } from '../../console/model/types.ts'
 import { changedNames, mergeChanges } from '../../console/model/values.ts'
+import { sampleTable } from '../../server/data/item-files/known-types.ts'
 
 const DIGITS = '12345678901234567890123456789012345678'
 const table = {
@@ -157,8 +158,16 @@ test('a preview has the columns of a file, and only the last item with a key is 
   t.deepEqual(lines, [2, 4])
 })
 
+test('an upload applies each option, or says that it has no effect', async t => {
+  const choices = { delimiter: ';', types: new Map([['mail', 'SKIP' as const]]) }
+  const source = { ...sourceOf('{"id": {"S": "a"}, "mail": {"S": "x"}}'), choices }
+  const preview = await previewFile(source)
+  t.deepEqual(preview.notes, ['Using the option Delimiter has no effect, because no file is read as CSV.'])
+  t.deepEqual((await itemsOf(source, preview).next()).value.item, { id: { S: 'a' } })
+})
+
 test('a preview compares plain JSON with the table, and names what it skips', async t => {
-  const sample = async () => [{ id: { S: 'a' }, tags: { SS: ['x'] } }]
+  const sample = () => sampleTable(async () => ({ Items: [{ id: { S: 'a' }, tags: { SS: ['x'] } }] }))
   const { notes } = await previewFile({ ...sourceOf('{"Table": {}, "Seeds": [{"id": "a", "tags": ["x"]}]}'), sample })
   t.regex(notes.join('\n'), /"Table" is skipped.*\n.*use the type String set for "tags"/)
 })

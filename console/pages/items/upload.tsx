@@ -1,10 +1,10 @@
 /** Uploads a file: it shows the file's columns and types, and then writes its items. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { SAMPLED_ITEMS } from '../../../server/data/item-files/known-types.ts'
+import { noSample, type Sample, sampleTable } from '../../../server/data/item-files/known-types.ts'
 import { type UploadProgress, upload } from '../../api/upload.ts'
 import { bytes, number, plural } from '../../model/format.ts'
 import { type Choices, itemsOf, type Preview, previewFile } from '../../model/item-file.ts'
-import type { Item, ItemPage, Table } from '../../model/types.ts'
+import type { ItemPage, Table } from '../../model/types.ts'
 import { Button, Checkbox } from '../../ui/controls.tsx'
 import { Dialog } from '../../ui/dialog.tsx'
 import { useAction, useClient } from '../../ui/hooks.ts'
@@ -29,14 +29,11 @@ export function UploadDialog({ table, file, onChange, onClose }: Props) {
   const [overwrites, setOverwrites] = useState(false)
   const [progress, setProgress] = useState<UploadProgress>()
   const running = useRef<AbortController>()
-  const sampled = useRef<Promise<Item[] | undefined>>()
+  const sampled = useRef<Promise<Sample>>()
   // The preview says if the scan has failed.
   function sample() {
-    const input = { TableName: table.TableName, Limit: SAMPLED_ITEMS, ConsistentRead: true }
-    return (sampled.current ??= client.call<ItemPage>('Scan', input).then(
-      page => page.Items,
-      () => undefined,
-    ))
+    const scan = (input: object) => client.call<ItemPage>('Scan', { TableName: table.TableName, ...input })
+    return (sampled.current ??= sampleTable(scan).catch(() => noSample('it could not be scanned')))
   }
   useUnsavedEdit(action.isBusy, 'Stop the upload? The items that have been written stay in the table.')
   useEffect(() => () => running.current?.abort(), [])

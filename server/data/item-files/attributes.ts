@@ -12,15 +12,18 @@ export class Attributes {
   /** The types of the keys of the table and its indexes, and of indexed vectors. */
   readonly defined: Map<string, ScalarType | 'L'>
 
-  /** Errors: FileProblem if the user's types contradict the table's. */
   constructor(options: ReadOptions) {
     const { KeySchema, AttributeDefinitions } = options.table
     this.#options = options
     this.keyNames = KeySchema.map(key => key.AttributeName)
     this.defined = new Map(AttributeDefinitions.map(key => [key.AttributeName, key.AttributeType]))
     for (const index of options.table.VectorIndexes ?? []) this.defined.set(index.VectorAttribute.AttributeName, 'L')
+  }
+
+  /** Errors: FileProblem if the user's types contradict the table's. */
+  checkChoices(): void {
     for (const [name, type] of this.defined) {
-      const chosen = options.types?.get(name) ?? type
+      const chosen = this.#options.types?.get(name) ?? type
       if (type === 'L' && chosen === 'JSON') continue
       if (chosen !== type && (chosen !== 'SKIP' || this.keyNames.includes(name)))
         throw new FileProblem(undefined, `The table gives ${quoted(name)} the type ${type}, not ${chosen}.`)
@@ -29,7 +32,9 @@ export class Attributes {
 
   /** Returns undefined if the type depends on the values. */
   typeOf(name: string): ColumnType | undefined {
-    return this.#options.types?.get(name) ?? this.defined.get(name)
+    const chosen = this.#options.types?.get(name)
+    if (chosen) this.#options.onUse?.('types', name)
+    return chosen ?? this.defined.get(name)
   }
 
   isChosen(name: string): boolean {
@@ -72,7 +77,7 @@ export class Attributes {
       if (!Object.hasOwn(item, name)) throw new BadValue(`The item lacks the key ${quoted(name)}.`)
     for (const [name, type] of this.defined) {
       const value = getOwn(item, name)
-      if (value === undefined) continue
+      if (value === undefined || this.typeOf(name) === 'SKIP') continue
       if (value[type] === undefined)
         throw new BadValue(`The table gives ${quoted(name)} the type ${type}, but it is ${typeOf(value)} here.`)
       // An inline filter of a vector index may be empty, so the keys of indexes are left to `checkEntry`.

@@ -1,9 +1,9 @@
 /** Reads lists, maps and sets from the text of a cell. The functions throw BadValue, or FileProblem for invalid JSON. */
 import type { AttributeValue } from '../model/item.ts'
-import { tagOf, typedValue } from './dynamodb-json.ts'
+import { typedValue } from './dynamodb-json.ts'
 import { isJsonObject, type Json, parseExactJson } from './json-parser.ts'
 import { BadValue, FileProblem, quoted } from './options.ts'
-import { plainValue } from './plain-json.ts'
+import { plainValue, tagOf } from './plain-json.ts'
 import { looksTagged } from './typed-csv.ts'
 
 /** This spares most other texts the cost of a failed parse. */

@@ -140,15 +140,23 @@ export class Columns {
     const inferred = inferType(cells)
     const { type } = inferred
     const known = this.#known?.get(name)?.types
-    if (!type || !known || known.has(type)) return inferred
+    if (!type || !known) return inferred
+    const option = (choice: string) => this.#options.optionName('types', choice, name)
+    const other = [...known].find(each => each !== type)
+    if (!other) return inferred
+    if (known.has(type)) {
+      this.#notes.once('types', name, () => {
+        const doubt = `${quoted(name)} is stored as ${type}, but also has the type ${other} in the table or in an earlier file.`
+        return `${doubt} To choose, use ${option(other)} or ${option(type)}.`
+      })
+      return inferred
+    }
     if (known.has('S') && (type === 'N' || type === 'BOOL'))
       return { type: 'S', note: 'other items of the table have text there' }
-    const [other] = known
-    const option = (choice: string) => this.#options.optionName('types', choice, name)
     const reason = inferred.note ? `, because ${inferred.note}` : ''
     const problem =
       `${quoted(name)} has the type ${other} in the table or in an earlier file, but ${type} here${reason}. ` +
-      `Use ${option(other!)} or ${option(type)}.`
+      `Use ${option(other)} or ${option(type)}.`
     this.#conflicts.set(name, new BadValue(problem))
     return inferred
   }

@@ -3,10 +3,10 @@ import { getOwn, type Item, setOwn } from '../model/item.ts'
 import { Attributes } from './attributes.ts'
 import { type Column, Columns } from './csv-columns.ts'
 import { type Header, readHeader } from './csv-header.ts'
+import { laterHeaderTest } from './csv-later-headers.ts'
 import { nextRow, type Row } from './csv-rows.ts'
 import { atLine, BadValue, type Entry, FileProblem, quoted, type ReadOptions } from './options.ts'
 import type { TextWindow } from './text-window.ts'
-import { parseTitle } from './typed-csv.ts'
 
 /** What was found out about a CSV file. `headerLine` is missing if the user has given the names. */
 export type CsvPreview = { delimiter: string; headerLine?: number; columns: Column[] }
@@ -23,13 +23,12 @@ export async function openCsv(
 ): Promise<{ csv: CsvPreview; entries: AsyncGenerator<Entry> }> {
   const attributes = new Attributes(options)
   const header = await readHeader(window, attributes, options)
-  const repeatsHeader = headerTest(header, attributes)
-  let repeatedHeaders = 0
+  for (const option of ['delimiter', 'header', 'decimal'] as const) options.onUse?.(option)
+  const repeatsHeader = laterHeaderTest(header, attributes, options)
   async function nextItemRow(): Promise<Row | undefined> {
     for (;;) {
       const row = await nextRow(window, header)
       if (!row || !repeatsHeader(row)) return row
-      if (repeatedHeaders++ === 0) options.onNote?.(`Line ${row.line} repeats the header. Such lines are skipped.`)
     }
   }
   const sample: Row[] = []
@@ -94,24 +93,5 @@ function checkTotal(
         line,
         `The last row has the key ${quoted(text)}. Remove it, or if it is an item, use ${optionName('types', 'S', name)}.`,
       )
-  }
-}
-
-/** Files that were joined have their header several times. The test throws a FileProblem for a different typed header. */
-function headerTest({ names, types }: Header, { keyNames }: Attributes): (row: Row) => boolean {
-  const keyIndex = names.indexOf(keyNames[0]!)
-  // After a byte-order mark, the quotes of a field are part of its text.
-  const textOf = (field = '') => (field[0] === '\ufeff' ? field.replace(/^."(.*)"$/s, '$1') : field).trim()
-  const hasName = (field: string | undefined, name: string) => textOf(field).toLowerCase() === name.toLowerCase()
-  // In a single column, the name may be an item.
-  if (!types) return ({ fields }) => names.length > 1 && names.every((name, i) => hasName(fields[i], name))
-  return ({ fields, line }) => {
-    const isTitle = (i: number) => {
-      const { name, type } = parseTitle(textOf(fields[i]))
-      return type === types[i] && name.toLowerCase() === names[i]!.toLowerCase()
-    }
-    if (!isTitle(keyIndex)) return false
-    if (fields.length === names.length && names.every((_, i) => isTitle(i))) return true
-    throw new FileProblem(line, 'A header with other columns begins here. Load each part as a file of its own.')
   }
 }

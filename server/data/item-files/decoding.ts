@@ -2,7 +2,7 @@
 import { FileProblem, type ReadOptions } from './options.ts'
 
 export type Bytes = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
-type Options = Pick<ReadOptions, 'encoding' | 'optionName'>
+type Options = Pick<ReadOptions, 'encoding' | 'optionName' | 'onUse'>
 
 const [LF, CR] = [0x0a, 0x0d]
 const PIECE_BYTES = 64 * 1024
@@ -10,7 +10,7 @@ const SIGNATURE_BYTES = 4
 
 /** The first bytes, in hexadecimal, of files that are not text. */
 const REFUSED: [RegExp, string][] = [
-  [/^(1f8b|28b52ffd)/, 'The file is compressed. Unpack it first.'],
+  [/^(1f8b|28b52ffd|5.2a4d18)/, 'The file is compressed. Unpack it first.'],
   [/^504b0304/, 'The file is a ZIP archive or a workbook. Unpack it, or save the sheet as CSV.'],
   [/^d0cf11e0/, 'The file is an Excel workbook. Save the sheet as CSV.'],
   [/^(fffe0000|0000feff)/, 'The file is encoded in UTF-32. Save it as UTF-8.'],
@@ -78,11 +78,13 @@ async function* evenPieces(bytes: Bytes): AsyncGenerator<Uint8Array> {
   if (head) yield Uint8Array.from(head)
 }
 
-function decoderFor(head: Uint8Array, { encoding = 'utf-8' }: Options): InstanceType<typeof TextDecoder> {
+function decoderFor(head: Uint8Array, { encoding = 'utf-8', onUse }: Options): InstanceType<typeof TextDecoder> {
   const hex = Array.from(head, byte => byte.toString(16).padStart(2, '0')).join('')
   for (const [signature, problem] of REFUSED) if (signature.test(hex)) throw new FileProblem(undefined, problem)
+  const marked = MARKS.find(([mark]) => mark.test(hex))?.[1]
+  if (!marked) onUse?.('encoding')
   try {
-    return new TextDecoder(MARKS.find(([mark]) => mark.test(hex))?.[1] ?? encoding, { fatal: true })
+    return new TextDecoder(marked ?? encoding, { fatal: true })
   } catch {
     throw new FileProblem(undefined, `The encoding ${encoding} is unknown. Examples are windows-1252 and shift_jis.`)
   }

@@ -2,42 +2,50 @@
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
 import { isJsonObject, type Json, JsonNumber, type JsonObject } from './json-parser.ts'
 import { BadValue, quoted } from './options.ts'
-import { plainValue } from './plain-json.ts'
+import { bufferIn, plainValue, tagOf } from './plain-json.ts'
 import { base64, exactNumber } from './scalars.ts'
 import { ATTRIBUTE_TYPES } from './typed-csv.ts'
 
 const TYPES = new Set<string>(ATTRIBUTE_TYPES)
 
+/** Further names of the types. */
+type Spelling = ReadonlyMap<string, string>
+
+/** AWS Data Pipeline begins each type with a small letter. */
+const DATA_PIPELINE: Spelling = new Map([
+  ...ATTRIBUTE_TYPES.map(type => [type[0]!.toLowerCase() + type.slice(1), type] as const),
+  ['nULLValue', 'NULL'],
+])
+
+/** The value of an item's key decides, because `{"s": "small"}` among other types is more likely a map in plain JSON. */
+export function spellingOf(key: JsonObject): Spelling | undefined {
+  return 's' in key || 'n' in key || 'b' in key ? DATA_PIPELINE : undefined
+}
+
 /** Errors: BadValue. */
-export function typedItem(json: JsonObject): Item {
+export function typedItem(json: JsonObject, spelling?: Spelling): Item {
   const item: Item = {}
-  for (const name in json) setOwn(item, name, typedValue(json[name]!, name))
+  for (const name in json) setOwn(item, name, typedValue(json[name]!, name, spelling))
   return item
 }
 
 /** Errors: BadValue. */
-export function typedValue(json: Json, name: string): AttributeValue {
+export function typedValue(json: Json, name: string, spelling?: Spelling): AttributeValue {
   const types = isJsonObject(json) ? Object.keys(json) : []
   if (types.length !== 1) throw malformed(name)
-  const type = types[0]!
-  const content = (json as JsonObject)[type]!
+  const type = spelling?.get(types[0]!) ?? types[0]!
+  const content = (json as JsonObject)[types[0]!]!
   if (type === 'S') return { S: scalar(type, content, name) }
   if (type === 'N') return { N: scalar(type, content, name) }
   if (type === 'B') return { B: scalar(type, content, name) }
   if (type === 'BOOL' && typeof content === 'boolean') return { BOOL: content }
   if (type === 'NULL' && content === true) return { NULL: true }
-  if (type === 'M' && isJsonObject(content)) return { M: typedItem(content) }
+  if (type === 'M' && isJsonObject(content)) return { M: typedItem(content, spelling) }
   if (!TYPES.has(type)) throw unknownType(type, name)
   if (!Array.isArray(content)) throw malformed(name)
-  if (type === 'L') return { L: content.map(element => typedValue(element, name)) }
+  if (type === 'L') return { L: content.map(element => typedValue(element, name, spelling)) }
   if (!/^[SNB]S$/.test(type)) throw malformed(name)
   return { [type]: content.map(member => scalar(type[0]!, member, name)) }
-}
-
-/** Returns the type of an object whose only member is named after a type. */
-export function tagOf(json: Json | undefined): string | undefined {
-  const names = isJsonObject(json) ? Object.keys(json) : []
-  return names.length === 1 && TYPES.has(names[0]!) ? names[0] : undefined
 }
 
 /** Reads plain JSON within DynamoDB JSON, and maps that are wrapped in `M` twice. Errors: BadValue. */
@@ -58,9 +66,11 @@ function repairedValue(json: Json, name: string): AttributeValue {
   return { M: repairedItem(isJsonObject(inner) ? inner : content) }
 }
 
-/** A number may lack its quotes. */
+/** A number may lack its quotes, and a binary value may be a buffer of Node.js. */
 function scalar(type: string, content: Json, name: string): string {
   if (type === 'N' && content instanceof JsonNumber) return exactNumber(content.text)
+  const buffer = type === 'B' ? bufferIn(content) : undefined
+  if (buffer !== undefined) return buffer
   if (typeof content !== 'string') throw malformed(name)
   return type === 'S' ? content : type === 'N' ? exactNumber(content) : base64(content)
 }

@@ -22,7 +22,12 @@ const SNIFFED = 4096
 /** A title such as `[Draft] Orders` is not JSON. */
 const JSON_START = /^\s*(\{\s*(["'}/]|\w+\s*:|$)|\[\s*([[\]{"/]|(-?[\d.]+|null|true|false)\s*[,\]]|$))/
 /** JSON after a comment or a Markdown fence is invalid, but should not get the errors of CSV. */
-const PREAMBLE = /^(\s*(\/\/|\/\*|#|```)[^\r\n]*[\r\n])+/
+const PREAMBLE = /^(\s*(\/\*[\s\S]*?\*\/|(\/\/|\/\*|#|```)[^\r\n]*[\r\n]))+/
+
+export function looksLikeJson(text: string): boolean {
+  const start = text.slice(0, SNIFFED)
+  return start.trim() === '' || JSON_START.test(start.replace(PREAMBLE, ''))
+}
 
 /** Reads the start of a file, which must not be compressed. Errors: FileProblem, and those of `bytes`. */
 export async function openItemFile(bytes: Bytes, options: ReadOptions): Promise<ItemFile> {
@@ -35,9 +40,8 @@ export async function openItemFile(bytes: Bytes, options: ReadOptions): Promise<
       throw new FileProblem(1, 'The file is in Amazon Ion, which cannot be read here. Use DynamoDB JSON.')
     if (!options.format && window.isFinal && window.text.trim() === '')
       throw new FileProblem(undefined, 'The file contains no items.')
-    const isJson = options.format
-      ? options.format === 'json'
-      : start.trim() === '' || JSON_START.test(start.replace(PREAMBLE, ''))
+    const isJson = options.format ? options.format === 'json' : looksLikeJson(start)
+    options.onUse?.('format')
     const { csv, entries } = isJson
       ? { csv: undefined, entries: new JsonItems(new JsonStream(window), options).entries() }
       : await openCsv(window, options)

@@ -4,38 +4,30 @@
  */
 import { getOwn, type Item } from '../model/item.ts'
 import { Attributes } from './attributes.ts'
-import { repairedItem, typedItem } from './dynamodb-json.ts'
+import { repairedItem, spellingOf, typedItem } from './dynamodb-json.ts'
 import { isJsonObject, type Json, type JsonObject } from './json-parser.ts'
 import { type JsonStream, tooLarge } from './json-stream.ts'
 import { Notes } from './notes.ts'
 import { atLine, BadValue, type Entry, FileProblem, quoted, type ReadOptions } from './options.ts'
 import { PlainItems } from './plain-items.ts'
-
-const CONTINUATIONS = ['LastEvaluatedKey', 'NextToken']
-/** These members describe a request or an answer, and hold no data. */
-export const ENVELOPE = new Set([
-  ...CONTINUATIONS,
-  ...['Count', 'ScannedCount', 'ConsumedCapacity', 'ResponseMetadata', '$metadata'],
-  ...['ReturnConsumedCapacity', 'ReturnItemCollectionMetrics'],
-])
-const CHANGE_MEMBERS = ['Metadata', 'Keys', 'NewImage', 'OldImage']
+import { Wrappers } from './wrappers.ts'
 
 export class JsonItems {
   readonly #stream: JsonStream
   readonly #options: ReadOptions
   readonly #attributes: Attributes
   readonly #notes: Notes
+  readonly #wrappers: Wrappers
   #plain: PlainItems | undefined
   #hasFoundList = false
   #hasRepaired = false
-  /** The member of the latest page of a scan which says that another page follows. */
-  #continuation: string | undefined
 
   constructor(stream: JsonStream, options: ReadOptions) {
     this.#stream = stream
     this.#options = options
     this.#attributes = new Attributes(options)
     this.#notes = new Notes(options.onNote)
+    this.#wrappers = new Wrappers(options.onNote)
   }
 
   /** Errors: FileProblem. */
@@ -51,7 +43,9 @@ export class JsonItems {
       const ahead = next === '[' || list !== undefined ? undefined : await stream.lookAhead()
       if (ahead && !this.#isWrapper(ahead.value)) {
         stream.consume(ahead)
-        yield this.#entry(ahead.value, line)
+        if (isFirst && this.#isDefinition(ahead.value) && (await stream.peek()) !== undefined)
+          this.#options.onNote?.(`Line ${line}: The definition of a table is skipped.`)
+        else yield this.#entry(ahead.value, line)
       } else if (next === '[' && list === undefined) yield* this.list()
       else if (next === '{') yield* this.#wrapper(isFirst)
       else if (list === undefined) throw tooLarge(line)
@@ -63,15 +57,17 @@ export class JsonItems {
     }
     if (list !== undefined && !this.#hasFoundList)
       throw new FileProblem(undefined, `The file has no list named ${quoted(list)}.`)
-    if (this.#continuation && !this.#options.isContinued)
-      this.#options.onNote?.(
-        `The file may be only a part of the table, because its last page has a ${this.#continuation}.`,
-      )
+    this.#options.onUse?.('list')
+    if (!this.#options.isContinued) this.#wrappers.end()
   }
 
   /** Reads the array at the stream's position. Errors: FileProblem. */
   async *list(): AsyncGenerator<Entry> {
     for await (const line of this.#stream.elements()) yield this.#entry(await this.#stream.value(), line)
+  }
+
+  #isDefinition(json: Json): boolean {
+    return isJsonObject(json) && !this.#isEntry(json) && Array.isArray((objectIn(json.Table) ?? json).KeySchema)
   }
 
   #isWrapper(json: Json): boolean {
@@ -89,7 +85,6 @@ export class JsonItems {
     const { list, optionName } = this.#options
     let found: string | undefined
     let isGuessed = false
-    this.#continuation = undefined
     for await (const name of this.#lists(line)) {
       const isKnown = name === 'Items' || name === list
       this.#hasFoundList ||= isKnown
@@ -112,37 +107,29 @@ export class JsonItems {
           }
           if (skippedLine) throw new FileProblem(skippedLine, 'An item must be a JSON object.')
           found = name
-          isGuessed = !isKnown && !unwrapped(json as JsonObject)
+          isGuessed = !isKnown && !wrapsItem(json)
           if (isGuessed && !isFirst) throw this.#doubtfulWrapper(line, name)
         }
         yield this.#entry(json, at)
       }
       if (isKnown) found ??= name
-      if (skippedLine) this.#noteSkipped(skippedLine, name)
+      if (skippedLine) this.#wrappers.unused(name, { line: skippedLine })
     }
     if (found === undefined && list === undefined) throw tooLarge(line)
     if (isGuessed && (await stream.peek()) !== undefined) throw this.#doubtfulWrapper(line, found!)
   }
 
   /** Stops at each array in an object that may hold the items, and yields its name. */
-  async *#lists(line: number, isNested = false): AsyncGenerator<string> {
+  async *#lists(line: number, parent?: string): AsyncGenerator<string> {
     const stream = this.#stream
-    const { list } = this.#options
-    for await (const name of stream.members()) {
+    const { list, otherLists } = this.#options
+    for await (const name of this.#wrappers.members(stream, parent)) {
       const next = await stream.peek()
-      if (CONTINUATIONS.includes(name) && (next === '{' || next === '"')) this.#continuation = name
       if (next === '[' && (list ?? name) === name) yield name
-      else if (next === '{' && name === 'RequestItems' && !isNested) yield* this.#lists(line, true)
+      else if (next === '[' && otherLists?.includes(name)) await stream.skip()
+      else if (next === '{' && name === 'RequestItems' && !parent) yield* this.#lists(line, name)
       else if (list === undefined && name === this.#attributes.keyNames[0]) throw tooLarge(line)
-      else {
-        if (next !== '[' || !this.#options.otherLists?.includes(name)) this.#noteSkipped(stream.line, name)
-        await stream.skip()
-      }
     }
-  }
-
-  #noteSkipped(line: number, name: string): void {
-    if (!ENVELOPE.has(name)) this.#notes.skippedMember(line, name)
   }
 
   /** Among other values, an object with a list of any name is more likely an item that lacks its key. */
@@ -155,7 +142,7 @@ export class JsonItems {
   }
 
   #isEntry(json: Json): boolean {
-    return isJsonObject(json) && (this.#hasKey(json) || unwrapped(json) !== undefined)
+    return isJsonObject(json) && (this.#hasKey(json) || wrapsItem(json))
   }
 
   #hasKey(json: JsonObject): boolean {
@@ -169,12 +156,12 @@ export class JsonItems {
   #entry(json: Json, line: number): Entry | Promise<Entry> {
     try {
       if (!isJsonObject(json)) throw new BadValue('An item must be a JSON object.')
-      const { object, isDelete, members } = (this.#hasKey(json) ? undefined : unwrapped(json)) ?? { object: json }
+      const content = this.#hasKey(json) ? undefined : this.#wrappers.entry(json, objectIn, line)
+      const { object, isDelete } = content ?? { object: json }
       if (isDelete && !this.#options.allowDeletes)
         throw new BadValue('This deletes an item, and only puts are accepted here.')
       const isTyped = this.#isTyped(object)
       if (!isTyped && !this.#plain) return this.#firstPlainEntry(json, line)
-      if (members) for (const name in json) if (!members.includes(name)) this.#noteSkipped(line, name)
       const item = this.#attributes.checkKeys(isTyped ? this.#typedItem(object, line) : this.#plain!.item(object, line))
       return isDelete ? { line, item, isDelete } : { line, item, ...(isTyped && { isTyped }) }
     } catch (error) {
@@ -192,9 +179,8 @@ export class JsonItems {
   }
 
   #typedItem(json: JsonObject, line: number): Item {
-    if (this.#options.types?.size) throw new BadValue('DynamoDB JSON states its own types, so no others can be chosen.')
     try {
-      return typedItem(json)
+      return typedItem(json, spellingOf(json[this.#attributes.keyNames[0]!] as JsonObject))
     } catch (error) {
       if (!(error instanceof BadValue) || !this.#options.repairsValues) throw error
       const item = repairedItem(json)
@@ -209,18 +195,10 @@ export class JsonItems {
   }
 }
 
-/** `members` are those of the wrapper that were read. */
-type Unwrapped = { object: JsonObject; members?: string[]; isDelete?: true }
+export function wrapsItem(json: Json): boolean {
+  return isJsonObject(json) && new Wrappers().entry(json, objectIn) !== undefined
+}
 
-/** Recognizes a line of a full or incremental export, the answer of GetItem, and a request of BatchWriteItem. */
-export function unwrapped(json: JsonObject): Unwrapped | undefined {
-  const { Item, PutRequest, DeleteRequest, Keys, NewImage, Metadata } = json
-  if (isJsonObject(Item)) return { object: Item, members: ['Item'] }
-  if (isJsonObject(PutRequest) && isJsonObject(PutRequest.Item))
-    return { object: PutRequest.Item, members: ['PutRequest'] }
-  if (isJsonObject(DeleteRequest) && isJsonObject(DeleteRequest.Key))
-    return { object: DeleteRequest.Key, members: ['DeleteRequest'], isDelete: true }
-  if (!isJsonObject(Keys) || !isJsonObject(Metadata)) return undefined
-  if (NewImage === undefined) return { object: Keys, members: CHANGE_MEMBERS, isDelete: true }
-  return isJsonObject(NewImage) ? { object: { ...Keys, ...NewImage }, members: CHANGE_MEMBERS } : undefined
+function objectIn(json: Json | undefined): JsonObject | undefined {
+  return isJsonObject(json) ? json : undefined
 }

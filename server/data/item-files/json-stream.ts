@@ -27,6 +27,10 @@ export class JsonStream {
     return this.#window.line
   }
 
+  get offset(): number {
+    return this.#window.offset
+  }
+
   /** Skips blanks, and returns the next character without consuming it. */
   async peek(): Promise<string | undefined> {
     const window = this.#window

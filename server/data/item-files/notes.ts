@@ -1,5 +1,5 @@
 /** Tells the user once about each thing that may recur on every line of a file. */
-import { quoted, type ReadOptions } from './options.ts'
+import type { ReadOptions } from './options.ts'
 
 const MAX_NOTES = 50
 
@@ -20,9 +20,5 @@ export class Notes {
     // A part of a string keeps the whole string in memory, and a clone does not.
     names.add(structuredClone(name))
     this.#onNote?.(names.size < MAX_NOTES ? sentence() : `${sentence()} Further cases of this kind are not listed.`)
-  }
-
-  skippedMember(line: number, name: string): void {
-    this.once('member', quoted(name), () => `Line ${line}: The member ${quoted(name)} is skipped.`)
   }
 }

@@ -53,9 +53,13 @@ export type Choices = {
  */
 export type OptionName = (option: keyof Choices, value: string, column?: string) => string
 
+/** A reader reports each option that it follows. For `types`, it names the column. */
+export type OnUse = (option: keyof Choices, column?: string) => void
+
 export type ReadOptions = Choices & {
   table: TableKeys
   optionName: OptionName
+  onUse?: OnUse
   /** Deletions in batch files and incremental exports are errors unless this is set. */
   allowDeletes?: boolean
   /** Accepts the faulty DynamoDB JSON that models of NoSQL Workbench may have. */
@@ -70,7 +74,7 @@ export type ReadOptions = Choices & {
   onNote?(note: string): void
 }
 
-/** An item and the line on which it starts. The item of a deletion is only its key. `isTyped` marks DynamoDB JSON. */
+/** An item and its first line. The item of a deletion is only its key. `isTyped` marks DynamoDB JSON and Ion. */
 export type Entry = { line: number; item: Item; isDelete?: true; isTyped?: true }
 
 /** The file cannot be read. The message starts with the line, and names the cause and the fix. */

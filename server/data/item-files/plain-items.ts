@@ -1,12 +1,12 @@
 /** Converts items in plain JSON, and warns where a value gets another type than the file or the table suggests. */
-import { type AttributeType, type AttributeValue, type Item, setOwn, typeOf } from '../model/item.ts'
+import { type AttributeType, type AttributeValue, getOwn, type Item, setOwn, typeOf } from '../model/item.ts'
 import type { Attributes } from './attributes.ts'
-import { tagOf, typedValue } from './dynamodb-json.ts'
-import { type Json, JsonNumber, type JsonObject } from './json-parser.ts'
+import { typedValue } from './dynamodb-json.ts'
+import { isJsonObject, type Json, JsonNumber, type JsonObject } from './json-parser.ts'
 import { hasInnerSets, type KnownTypes } from './known-types.ts'
 import type { Notes } from './notes.ts'
 import { BadValue, type ColumnType, quoted, type ReadOptions } from './options.ts'
-import { bufferIn, plainValue } from './plain-json.ts'
+import { bufferIn, type Form, plainValue } from './plain-json.ts'
 
 const SETS = ['SS', 'NS', 'BS']
 /** The types that the user can choose for a value of each type. */
@@ -17,6 +17,8 @@ const CONVERSIONS: Partial<Record<AttributeType, string[]>> = {
   L: SETS,
   B: ['M'],
 }
+/** Plain JSON cannot tell these types apart. */
+const WRITTEN_ALIKE: Partial<Record<AttributeType, AttributeType[]>> = { S: ['B'], L: ['SS', 'NS', 'BS'] }
 
 export class PlainItems {
   readonly #attributes: Attributes
@@ -70,16 +72,27 @@ export class PlainItems {
   }
 
   #evidentValue(name: string, json: Json): AttributeValue {
-    const value = this.#converted(name, json, () =>
-      this.#note('buffer', name, () => {
-        const fix = `To keep it as a map, use ${this.#option(name, 'JSON')}.`
-        return `A buffer of Node.js in ${quoted(name)} is stored as a binary value. ${fix}`
-      }),
-    )
-    if (value.M && tagOf(json))
-      this.#note('tagged', name, () => `${quoted(name)} is stored as a map, because the item's key is in plain JSON.`)
+    const value = this.#converted(name, json, form => this.#note(form, name, () => this.#reading(form, name)))
+    if (Array.isArray(json) && this.#mayBeItems(name, json))
+      this.#note('list', name, () => {
+        const fix = `If it holds the items, use ${this.#options.optionName('list', name)}.`
+        return `The list ${quoted(name)} is stored within one item, because the object around it has the key. ${fix}`
+      })
     if (!value.NULL) this.#compare(name, value)
     return value
+  }
+
+  #reading(form: Form, name: string): string {
+    if (form === 'tagged')
+      return `DynamoDB JSON in ${quoted(name)} is stored as a map, because the item's key is in plain JSON.`
+    const [what, type] = form === 'set' ? ['set of the DocumentClient', 'set'] : ['buffer of Node.js', 'binary value']
+    return `A ${what} in ${quoted(name)} is stored as a ${type}. To keep it as a map, use ${this.#option(name, 'JSON')}.`
+  }
+
+  /** Many items have parts with an `id`, so the list must also have the name or the types of a scan. */
+  #mayBeItems(name: string, [first]: Json[]): boolean {
+    const key = isJsonObject(first) ? getOwn(first, this.#attributes.keyNames[0]!) : undefined
+    return key !== undefined && (name === 'Items' || isJsonObject(key))
   }
 
   /** JSON shows its types, and an attribute may have several, so a difference is no error. */
@@ -87,10 +100,11 @@ export class PlainItems {
     const known = this.#known.get(name)
     if (!known) return
     const type = typeOf(value)
-    if (!known.types.has(type))
+    const [first] = known.types
+    const other = known.types.has(type) ? WRITTEN_ALIKE[type]?.find(each => known.types.has(each)) : first
+    if (other)
       this.#note('type', name, () => {
-        const [other] = known.types
-        const fix = CONVERSIONS[type]?.includes(other!) ? ` To convert it, use ${this.#option(name, other!)}.` : ''
+        const fix = CONVERSIONS[type]?.includes(other) ? ` To convert it, use ${this.#option(name, other)}.` : ''
         return `${quoted(name)} is stored as ${type}, but has the type ${other} in the table or in an earlier file.${fix}`
       })
     else if (known.hasInnerSets && (value.L || value.M) && !hasInnerSets(value))
@@ -123,14 +137,14 @@ export class PlainItems {
     if (type === 'S' && typeof json === 'boolean' && attributes.isChosen(name)) return { S: String(json) }
     if (SETS.includes(type) && Array.isArray(json))
       return typedValue({ [type]: type === 'BS' ? json.map(member => bufferIn(member) ?? member) : json }, name)
-    const value = this.#converted(name, json, type === 'B' ? () => {} : undefined)
+    const value = this.#converted(name, json, type === 'B' || SETS.includes(type) ? () => {} : undefined)
     if (type === 'JSON' || type === 'MIXED' || json === null || type in value) return value
     throw new BadValue(`The value of ${quoted(name)} cannot have the type ${type}.`)
   }
 
-  #converted(name: string, json: Json, onBuffer: (() => void) | undefined): AttributeValue {
+  #converted(name: string, json: Json, onForm: ((form: Form) => void) | undefined): AttributeValue {
     try {
-      return plainValue(json, onBuffer)
+      return plainValue(json, onForm)
     } catch (error) {
       if (!(error instanceof BadValue)) throw error
       if (json instanceof JsonNumber) throw this.#attributes.refusal(name, error.message)

@@ -7,6 +7,7 @@ export const MAX_RECORD_TEXT = '8 MB'
 
 export class TextWindow {
   readonly #pieces: AsyncIterator<string>
+  #dropped = 0
   text = ''
   /** The index in `text` of the first unread character, and its line in the file. */
   position = 0
@@ -22,6 +23,19 @@ export class TextWindow {
 
   get unread(): number {
     return this.text.length - this.position
+  }
+
+  /** The number of characters that have been consumed. */
+  get offset(): number {
+    return this.#dropped + this.position
+  }
+
+  /** Consumes the text up to an offset, or to its end. */
+  async skipTo(offset: number): Promise<void> {
+    while (this.offset < offset && (this.unread > 0 || !this.isFinal)) {
+      await this.fill(1)
+      this.advance(Math.min(this.text.length, offset - this.#dropped))
+    }
   }
 
   advance(position: number): void {
@@ -46,6 +60,7 @@ export class TextWindow {
       }
     }
     this.text = parts.join('')
+    this.#dropped += this.position
     this.position = 0
   }
 

@@ -60,13 +60,14 @@ async function createTables(endpoint: Endpoint, templates: Input[], options: See
   let unused = values.map(([name]) => name)
   for (const { path } of templates) {
     const { createTemplateTable, readTemplateFile } = await import('./templates/convert.ts')
-    const { tables, skipped, notes, unusedValues } = await readTemplateFile(path, {
+    const { tables, skipped, leftOut, notes, unusedValues } = await readTemplateFile(path, {
       region,
       values,
       sharesValues: true,
     })
     unused = unused.filter(name => unusedValues.includes(name))
-    for (const sentence of skipped) say(`${path}: Skipped ${withSeedFlag(sentence)}`)
+    const ofTables = new Set(leftOut)
+    for (const sentence of skipped) (ofTables.has(sentence) ? warn : say)(`${path}: Skipped ${withSeedFlag(sentence)}`)
     for (const note of notes) warn(`${path}: ${withSeedFlag(note)}`)
     if (tables.length === 0) throw new FatalError(`${path} defines no table.`)
     for (const table of tables) {

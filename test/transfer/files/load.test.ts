@@ -5,49 +5,25 @@ import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
-import { toPlainJson } from '../../../scripts/harness/plain-json.ts'
 import { launchTavola } from '../../../scripts/harness/process.ts'
 import { eventually } from '../../../scripts/harness/wait.ts'
-import { FatalError } from '../../../server/base/fatal-error.ts'
 import { connect } from '../../../server/tools/transfer/endpoint.ts'
 import { dumpTable } from '../../../server/tools/transfer/files/dump.ts'
-import { type LoadOptions, loadPaths } from '../../../server/tools/transfer/files/load.ts'
 import { addIndexes } from '../../../server/tools/transfer/late-indexes.ts'
-import { scanTable } from '../../../server/tools/transfer/parallel-scan.ts'
 import { loadSeed } from '../../../server/tools/transfer/seed.ts'
-import { describeTable, findTable, readDefinition } from '../../../server/tools/transfer/tables.ts'
+import { describeTable, findTable } from '../../../server/tools/transfer/tables.ts'
 import { fill, makeTable, startApi, tableRequest } from '../../api/api.ts'
 import { itemsOf, protect, sorted } from '../../api/backups.ts'
 import { vectorIndex } from '../../api/vectors.ts'
 import { refusalOf, startApiProxy } from '../../helpers/api-proxy.ts'
 import { tempFolder } from '../../helpers/temp.ts'
+import { loaderFor } from './loading.ts'
 import { exportFiles, folderWith, writeLocalDatabase } from './samples.ts'
 
 const { node, db, docs } = await startApi()
 const endpoint = connect({ url: node.endpoint })
 const key = [{ AttributeName: 'id', AttributeType: 'S' as const }]
-
-/** Returns what the command would print, including its error. */
-async function load(path: string, options: LoadOptions = {}, target = endpoint): Promise<string> {
-  const lines: string[] = []
-  const progress = { say: (line: string) => void lines.push(line), show: () => () => {} }
-  await loadPaths(target, [path], { ...options, progress }).catch(error => {
-    if (!(error instanceof FatalError)) throw error
-    lines.push(error.message)
-  })
-  return lines.join('\n')
-}
-
-async function contentOf(table: string): Promise<string[]> {
-  const lines: string[] = []
-  await scanTable(endpoint, { table }, ({ items }) => void lines.push(...items.map(item => toPlainJson(item))))
-  return lines.sort()
-}
-
-async function definitionOf(name: string) {
-  const { table, settings } = (await readDefinition(endpoint, await describeTable(endpoint, name))).definition
-  return { ...table, ...settings, TableName: undefined }
-}
+const { load, contentOf, definitionOf } = loaderFor(endpoint)
 
 const item = (id: string, n = 1) => ({ id: { S: id }, n: { N: `${n}` } })
 const plain = (id: string, n = 1) => `{"id":"${id}","n":${n}}`
@@ -205,7 +181,7 @@ test('a Workbench model gives tables, indexes and the items of facets', async t 
   })
   t.regex(
     await load(await folderWith(t, { 'bad.json': { DataModel: [{ TableName: 'x' }] } })),
-    /needs its name, its keys/,
+    /DataModel\[0\]: KeyAttributes is missing/,
   )
 })
 
@@ -413,7 +389,7 @@ test('a definition gives its items and settings, and its other members are named
     'beside.json': { Table: { ...shape('beside'), ...input }, Seeds: [{ id: 'a', n: 1 }], Alarms: [{ on: 1 }] },
     'inside.json': [{ Table: { items: [item('b')], ...shape('inside') } }, { ...shape('flat'), data: large }],
   })
-  t.regex(await load(folder), /"Alarms" is skipped for the table beside.*Loaded 4 items into the new table flat/s)
+  t.regex(await load(folder), /"Alarms" is skipped.*Loaded 4 items into the new table flat/s)
   t.deepEqual([await contentOf('beside'), await contentOf('inside')], [[plain('a')], [plain('b')]])
   t.like(await definitionOf('beside'), {
     tags: Tags,

@@ -1,6 +1,7 @@
 /** CSV as spreadsheets and people save it. */
 import test from 'ava'
 import { csvLines } from '../../../console/model/csv.ts'
+import { sampleTable } from '../../../server/data/item-files/known-types.ts'
 import fc from '../../helpers/fast-check.ts'
 import { hardItems } from './hard-items.ts'
 import { entriesOf, notesOn, open, read } from './reading.ts'
@@ -244,4 +245,25 @@ test('a header that lacks some names is not skipped as a title', async t => {
     t.regex(await read(file), /^Line 1: .*header with the key "id".*If line 2 is the header/, file)
   for (const title of ['Sales,,', 'Exported:,today,', 'Year,2026'])
     t.is(await read(`${title}\nID,2025,2026\na,1,2`), '{"2025":1,"2026":2,"id":"a"}')
+})
+
+test('a later header with other columns is refused, and a row that may be one gets a note', async t => {
+  const joined = (header: string) => `id,city,name\na,Rome,Ann\n${header}\nb,Bob,Oslo`
+  for (const header of ['id,name,city', 'Name,City,ID', '\ufeff"id",name,town', 'id (S),name (S),city (S)'])
+    t.regex(await read(joined(header)), /^Line 3: A header with other columns.*<types id S>/, header)
+  t.regex(await read('id (S),a (S)\n1,2\na (S),id (S)\n3,4'), /^Line 3: A header with other columns/)
+  t.regex(await notesOn(joined('id,Jakarta,Sari')), /^Line 3 .*may be another header/)
+  t.regex(await notesOn(joined('id,name,city'), { types: { id: 'S' } }), /^Line 3 .*may be another header/)
+})
+
+test('an attribute with several types in the table gets a warning', async t => {
+  const present = [{ v: { S: '12' } }, { v: { N: '5' } }]
+  t.regex(await notesOn('id,v\na,12\nb,5', { present }), /"v" is stored as N, but also has the type S.*<types v S>/)
+  t.regex(await notesOn('{"id":"a","v":["x"]}', { present: [{ v: { L: [] } }, { v: { SS: ['x'] } }] }), /<types v SS>/)
+})
+
+test('the sample of a table ends after 1,000 items, or with a note after 16 pages', async t => {
+  const pagesOf = (count: number) => sampleTable(async () => ({ Items: Array(count).fill({}), LastEvaluatedKey: {} }))
+  t.is((await pagesOf(100)).note, undefined)
+  t.regex((await pagesOf(3)).note!, /only 48 items/)
 })

@@ -85,7 +85,7 @@ test('faults are reported at their lines', async t => {
     ['{"id":"a"', /cut off/],
     ['{"id":{"S":"a"},"n":1}', /"n" is not/],
     ['{"id":{"S":"a"},"b":{"B":"*"}}', /not base64/],
-    ['{"id":{"s":"a"}}', /"id" has the unknown type "s". Write it as "S"/],
+    ['{"id":{"S":"a"},"size":{"s":"small"}}', /"size" has the unknown type "s". Write it as "S"/],
     ['7', /must be a JSON object/],
   ] as const
   for (const [line, pattern] of cases) {
@@ -182,4 +182,37 @@ test('the members of a wrapper that are not read are named', async t => {
   t.regex(await notesOn('{"l":[{"id":"a"}]}\n[{"id":"b"}]', { list: 'l' }), /^Line 2: Values outside the list "l"/)
   const many = Array.from({ length: 500 }, (_, i) => `"m${i}":1`)
   t.regex(await notesOn(`{${many},"Items":[{"id":"a"}]}`), /^(.*\n){49}.*are not listed\.$/)
+})
+
+test('an attribute that has slipped out of its item is named, whatever it is called', async t => {
+  const file = '{"t":[{"PutRequest":{"Item":{"id":{"S":"a"}},"price":{"N":"5"}},"Count":{"N":"1"}}]}'
+  t.regex(await notesOn(file), /"Count" is skipped.*"price" of PutRequest is skipped/s)
+})
+
+test('a wrapper that has the key is one item, with a note on its list', async t => {
+  for (const items of [TYPED, PLAIN])
+    t.regex(await notesOn(`{"id":"export-7","Items":[${items}],"Count":2}`), /<list Items>/)
+  t.regex(await notesOn('{"id":"a","m":{"l":[{"N":"1"}]}}'), /DynamoDB JSON in "m"/)
+  t.is(await notesOn('{"id":"a","parts":[{"id":"b"}]}'), '')
+})
+
+test('a set of the DocumentClient is a set, unless the user wants the map', async t => {
+  const set = (type: string, value: unknown) => ({ wrapperName: 'Set', values: [value], type })
+  const file = JSON.stringify({ id: 'a', s: set('String', 'x'), l: [set('Number', 1), set('Binary', Buffer.of(1))] })
+  const item = { s: { SS: ['x'] }, l: { L: [{ NS: ['1'] }, { BS: ['AQ=='] }] } }
+  for (const types of [undefined, { s: 'SS' }]) t.like(await entriesOf(file, { types }), [{ item }])
+  t.regex(await notesOn(file), /"s" is stored as a set.*<types s JSON>/)
+  t.is(await read(file, { types: { s: 'JSON', l: 'JSON' } }), file)
+})
+
+test('the DynamoDB JSON of other backup tools is read', async t => {
+  const small = '{"id":{"s":"a"},"t":{"sS":["x"]},"m":{"m":{"s":{"l":[{"bOOL":true},{"nULLValue":true}]}}}}'
+  t.like(await entriesOf(small), [
+    { item: { id: { S: 'a' }, t: { SS: ['x'] }, m: { M: { s: { L: [{ BOOL: true }, { NULL: true }] } } } } },
+  ])
+  const buffers = JSON.stringify({ id: { S: 'a' }, b: { B: Buffer.of(1, 2) }, set: { BS: [Buffer.of(1)] } })
+  t.like(await entriesOf(buffers), [{ item: { b: { B: 'AQI=' }, set: { BS: ['AQ=='] } } }])
+  const defined = `{"KeySchema":[{"AttributeName":"id"}]}\n${TYPED[0]}`
+  t.is(await read(defined), PLAIN[0])
+  t.regex(await notesOn(defined), /^Line 1: The definition of a table is skipped/)
 })

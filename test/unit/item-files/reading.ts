@@ -1,6 +1,7 @@
 /** Reads a text with the reader of item files. */
 
 import { toPlainJson } from '../../../scripts/harness/plain-json.ts'
+import { AppliedChoices } from '../../../server/data/item-files/applied-choices.ts'
 import { openItemFile } from '../../../server/data/item-files/item-file.ts'
 import { addTypes } from '../../../server/data/item-files/known-types.ts'
 import { type Choices, type Entry, FileProblem, type ReadOptions } from '../../../server/data/item-files/options.ts'
@@ -20,22 +21,25 @@ export type Settings = Omit<Choices, 'types'> & {
 
 export function open(
   file: string | Uint8Array,
-  { keys, types, present = [], piece = 1 << 16, ...choices }: Settings = {},
+  { keys, types, present = [], piece = 1 << 16, allowDeletes, onNote, ...choices }: Settings = {},
 ) {
   const bytes = Buffer.from(file)
   const pieces = Array.from({ length: Math.ceil(bytes.length / piece) }, (_, i) =>
     bytes.subarray(i * piece, (i + 1) * piece),
   )
   const definitions = Object.entries<ScalarType>({ id: 'S', ...keys })
-  return openItemFile(pieces, {
-    ...choices,
-    types: types && (new Map(Object.entries(types)) as ReadOptions['types']),
+  const applied = new AppliedChoices(
+    { ...choices, types: types && (new Map(Object.entries(types)) as ReadOptions['types']) },
+    (option, value, column) => `<${[option, column, value].filter(Boolean).join(' ')}>`,
+  )
+  return applied.open(options => openItemFile(pieces, options), {
+    allowDeletes,
+    onNote,
     knownTypes: async () => addTypes(new Map(), present),
     table: {
       KeySchema: [{ AttributeName: 'id' }],
       AttributeDefinitions: definitions.map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
     },
-    optionName: (option, value, column) => `<${[option, column, value].filter(Boolean).join(' ')}>`,
   })
 }
 

@@ -1,163 +1,78 @@
-/**
- * Reads definitions of tables from JSON: that of a dump, the input or output of CreateTable, or that of DescribeTable.
- * A list of items may stand beside or in a definition. Any other member is reported as skipped.
- */
-import { JsonItems } from '../../../data/item-files/json-items.ts'
-import type { JsonStream } from '../../../data/item-files/json-stream.ts'
-import { type Choices, type Entry, FileProblem, quoted, type ReadOptions } from '../../../data/item-files/options.ts'
-import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
-import type { TableDefinition } from '../tables.ts'
-import { walkJson, windowOn } from './bytes.ts'
-import { type Outline, objectsOf, outlinesOf } from './definition-outline.ts'
-import { flagName, type Source, skippedMembers } from './source.ts'
-
-type Extras = Partial<TableDefinition> & {
-  TimeToLiveSpecification?: { AttributeName: string; Enabled?: boolean | string }
-  PointInTimeRecoverySpecification?: { PointInTimeRecoveryEnabled?: boolean | string; RecoveryPeriodInDays?: number }
-}
+/** Reads a file with definitions of tables. Items may stand in a definition, beside it, or on the lines below it. */
+import { FileProblem, quoted } from '../../../data/item-files/options.ts'
+import { ENVELOPE } from '../../../data/item-files/wrappers.ts'
+import type { Property } from '../templates/property.ts'
+import { DEFINITION_LAYOUT, readDefinition } from './definition.ts'
+import { defining, InvalidDefinition, type ItemList, OtherLayout, Outline } from './outline.ts'
+import { flagName, type Source, type SourceOptions } from './source.ts'
 
 /** A list with such a name holds items even if they lack the key, which is then an error. */
 const ITEM_LIST = /^(seeds?|items|data)$/i
-/** A description has other names for these, or lacks them. */
-const INPUT_MEMBERS = ['Tags', 'TableClass', 'SSESpecification', 'ResourcePolicy', 'WarmThroughput']
+const { objects: wrappers = [], settings, ignored } = DEFINITION_LAYOUT
+const USUAL_MEMBERS = new Set([...wrappers, ...settings, ...ignored, ...ENVELOPE])
 
 /**
- * Returns undefined unless the file is a definition or a list of them. `asItems` is the file as a source of items,
- * because these may describe tables too. Errors: FileProblem, and those of the file system.
+ * Returns undefined unless the file begins with a definition or is a list of them. `asItems` is the file as a source of
+ * items, because these may describe tables too. Errors: FileProblem, and those of the file system.
  */
 export async function definitionsIn(
   path: string,
-  { encoding, list }: Choices,
-  asItems?: Source,
+  options: SourceOptions,
+  asItems: Source,
 ): Promise<Source[] | undefined> {
-  for await (const outlines of walkJson(windowOn(path, encoding), outlinesOf)) {
-    const hasOthers = outlines.some(({ others }) => others.length > 0)
-    const sources: Source[] = []
-    try {
-      for (const outline of outlines) sources.push(sourceOf(path, () => definitionOf(outline)))
-    } catch (error) {
-      if (asItems && hasOthers && error instanceof FileProblem && outlines.every(({ wrapper }) => !wrapper))
-        return undefined
-      throw error
-    }
-    const members = outlines[0]?.names.filter(name => outlines.every(({ names }) => names.includes(name))) ?? []
-    const alternative = asItems && { source: asItems, members, hasOthers }
-    const bytes = (asItems?.parts[0]?.bytes ?? 0) / sources.length
-    return sources.map((source, index): Source => {
-      const chosen = itemListOf(outlines[index]!, source.definition!.table, list)
-      const skipped = outlines[index]!.others.filter(({ name, isList }) => !isList || name !== chosen)
-      const notes = [
-        ...(source.notes ?? []),
-        ...skippedMembers(
-          skipped.map(({ name }) => name),
-          source.table,
-        ),
-      ]
-      const open = async (options: ReadOptions, onBytes: (count: number) => void) => ({
-        entries: walkJson(windowOn(path, encoding, onBytes), json =>
-          itemsOf(json, index, outlines[index]!.wrapper, chosen!, options),
-        ),
-      })
-      return { ...source, notes, alternative, parts: chosen === undefined ? [] : [{ path, bytes, open }] }
-    })
+  const outline = await Outline.read(path, DEFINITION_LAYOUT, options).catch(error => {
+    if (!(error instanceof OtherLayout)) throw error
+  })
+  if (!outline || (outline.rest && outline.objects.length > 1)) return undefined
+  const { objects, rest } = outline
+  const hasOthers = objects.some(object => object.names().some(name => !USUAL_MEMBERS.has(name)))
+  let sources: Source[]
+  try {
+    sources = objects.map(object => sourceOf(path, outline, object, options))
+  } catch (error) {
+    const mayBeItems = rest || (hasOthers && objects.every(object => object.has('KeySchema')))
+    if (!mayBeItems || !(error instanceof InvalidDefinition)) throw error
+    return [{ ...asItems, invalidDefinition: error.message, notes: [`It is read as items. ${error.message}`] }]
   }
-  return undefined
+  // A first line that has the key itself is an item like those below it.
+  if (rest && objects[0]!.has(sources[0]!.definition!.table.KeySchema[0]!.AttributeName) && hasOthers) return undefined
+  const members = objects[0]!.names().filter(name => objects.every(object => object.has(name)))
+  // Without other members, only the table's name or ARN can be a key. This spares most definitions a request.
+  const isLikely =
+    Boolean(rest) || (sources.every(({ parts }) => parts.length === 0) && (hasOthers || sources.length > 1))
+  const alternative = { source: asItems, members, hasOthers, isLikely }
+  return sources.map(source => ({ ...source, alternative }))
 }
 
 /** Errors: FileProblem, and those of the file system. */
-export async function readDefinitionFile(path: string, encoding?: string): Promise<Source> {
-  const sources = await definitionsIn(path, { encoding })
-  if (sources?.length === 1) return sources[0]!
-  throw malformed()
+export async function readDefinitionFile(path: string, options: SourceOptions = {}): Promise<Source> {
+  const outline = await Outline.read(path, DEFINITION_LAYOUT, options)
+  if (outline.objects.length !== 1) throw new FileProblem(undefined, 'The file must define one table.')
+  return sourceOf(path, outline, outline.objects[0]!, options)
 }
 
-function definitionOf({ table, wrapper, extras }: Outline): { definition: TableDefinition; notes?: string[] } {
-  const { TimeToLiveSpecification: expiry, PointInTimeRecoverySpecification: recovery, ...dumped } = extras as Extras
-  const settings = { ...dumped.settings }
-  if (expiry && String(expiry.Enabled) !== 'false') settings.timeToLive = { AttributeName: expiry.AttributeName }
-  if (String(recovery?.PointInTimeRecoveryEnabled) === 'true')
-    settings.recovery = { RecoveryPeriodInDays: recovery!.RecoveryPeriodInDays }
-  const input = table as CreateTableInput
-  if (wrapper === 'table' || !(wrapper || table.TableStatus))
-    return { definition: { table: input, settings, lateIndexes: dumped.lateIndexes?.map(String) } }
-  // People also wrap the input of CreateTable, and shorten descriptions, so the members of both are read.
-  const { BillingMode, StreamSpecification: stream } = input
-  const described: TableDescription = {
-    BillingModeSummary: table.TableStatus ? undefined : { BillingMode },
-    ...input,
-    StreamSpecification: stream && { ...stream, StreamEnabled: stream.StreamEnabled ?? Boolean(stream.StreamViewType) },
-  }
-  const given = INPUT_MEMBERS.filter(name => name in table && !(name === 'WarmThroughput' && isDescribed(table[name])))
-  const complete = { ...createInputOf(described), ...Object.fromEntries(given.map(name => [name, table[name]])) }
-  return { definition: { table: complete, settings }, notes: omissionsOf(described) }
+function sourceOf(path: string, outline: Outline, object: Property, options: SourceOptions): Source {
+  const { definition, notes } = defining(() => readDefinition(object))
+  const { TableName, KeySchema } = definition.table
+  const lists = takeItems(outline, object, KeySchema[0]!.AttributeName, options)
+  const tables = outline.objects.length
+  const parts = outline.parts(outline.rest ? [...lists, outline.rest] : lists, tables)
+  const skipped = outline.notes(object).map(note => (tables > 1 ? `${quoted(TableName)}: ${note}` : note))
+  return { path, table: TableName, definition, notes: [...notes, ...skipped], parts }
 }
 
-/** DescribeTable shows a warm throughput for every table, with its status. */
-function isDescribed(warmThroughput: unknown): boolean {
-  return (warmThroughput as { Status?: string } | null)?.Status !== undefined
-}
-
-/** Returns the name of the list that holds the table's items. Errors: FileProblem. */
-function itemListOf(
-  { others }: Outline,
-  { KeySchema }: CreateTableInput,
-  list: string | undefined,
-): string | undefined {
-  const lists = others.filter(({ isList }) => isList)
-  if (lists.some(({ name }) => name === list)) return list
-  const filled = lists.filter(
-    ({ name, first }) =>
-      first && (ITEM_LIST.test(name) || first.wrapsItem || first.names.includes(KeySchema[0]!.AttributeName)),
-  )
-  const [one, other] = new Set(filled.map(({ name }) => name))
-  if (other === undefined) return one
+/** Errors: FileProblem. */
+function takeItems(outline: Outline, object: Property, key: string, options: SourceOptions): ItemList[] {
+  const lists = outline.unread(object).filter(({ list }) => list)
+  let chosen = lists.filter(({ name }) => name === options.list)
+  if (chosen.length > 0) options.onUse?.('list')
+  else
+    chosen = lists.filter(({ name, list }) => {
+      const first = list!.first
+      return first && (ITEM_LIST.test(name) || first.wrapsItem || first.names.includes(key))
+    })
+  const [one, other] = new Set(chosen.map(({ name }) => name))
+  if (other === undefined) return chosen.flatMap(({ parent, name }) => outline.takeList(parent, name))
   const choice = `To choose one, use ${flagName('list', one!)}.`
   throw new FileProblem(undefined, `The definition has the lists ${quoted(one!)} and ${quoted(other)}. ${choice}`)
-}
-
-async function* itemsOf(
-  json: JsonStream,
-  index: number,
-  wrapper: string | undefined,
-  list: string,
-  options: ReadOptions,
-): AsyncGenerator<Entry> {
-  const items = new JsonItems(json, options)
-  async function* within(isInner: boolean): AsyncGenerator<Entry> {
-    for await (const name of json.members()) {
-      const next = await json.peek()
-      if (next === '[' && name === list) yield* items.list()
-      else if (next === '{' && name === wrapper && !isInner) yield* within(true)
-      else await json.skip()
-    }
-  }
-  let current = 0
-  for await (const _ of objectsOf(json)) {
-    if (current++ === index) return yield* within(false)
-    await json.skip()
-  }
-}
-
-/** Checks as much of a definition as the readers need. The server checks the rest. Errors: FileProblem. */
-export function sourceOf(path: string, convert: () => { definition: TableDefinition; notes?: string[] }): Source {
-  try {
-    const { definition, notes } = convert()
-    const { TableName, KeySchema, AttributeDefinitions } = definition.table
-    const names = AttributeDefinitions.map(({ AttributeName, AttributeType }) =>
-      typeof AttributeName === 'string' && ['S', 'N', 'B'].includes(AttributeType) ? AttributeName : null,
-    )
-    const hasKeys = KeySchema.length > 0 && KeySchema.every(key => names.includes(key.AttributeName))
-    if (typeof TableName !== 'string' || !hasKeys || names.includes(null)) throw malformed()
-    return { path, table: TableName, definition, notes, parts: [] }
-  } catch (error) {
-    // A member is missing or has another type.
-    throw error instanceof TypeError ? malformed() : error
-  }
-}
-
-function malformed(): FileProblem {
-  return new FileProblem(
-    undefined,
-    'The definition of a table needs its name, its keys and their types S, N or B, in at most 1 MB.',
-  )
 }

@@ -12,8 +12,7 @@ import type { StreamViewType } from '../../../data/model/schema.ts'
 import type { AttributeDefinition, KeySchemaElement } from '../../../data/model/table.ts'
 import { createInputOf, type TableDescription } from '../table-definition.ts'
 import type { TableDefinition } from '../tables.ts'
-import { sourceOf } from './definition-file.ts'
-import type { Source } from './source.ts'
+import type { Part, Source } from './source.ts'
 
 /** Older versions lack the optional columns. */
 type TableRow = {
@@ -47,11 +46,12 @@ export function readLocalDatabase(path: string, bytes: number): Source[] {
     const streams = database.prepare("SELECT * FROM sm WHERE StreamStatus = 'ENABLED'").all() as StreamRow[]
     return tables.map(row => {
       const stream = streams.find(({ TableName }) => TableName === row.TableName)
-      const open = async () => ({ entries: itemsOf(path, row.TableName) })
-      return {
-        ...sourceOf(path, () => ({ definition: definitionOf(row, stream) })),
-        parts: [{ path, bytes: bytes / tables.length, unit: 'row', isFromTable: true, open }],
-      }
+      const table = row.TableName
+      const { rows } = database!.prepare(`SELECT count(*) AS rows FROM ${sqlName(table)}`).get() as { rows: number }
+      // SQLite does not tell which bytes it has read, so the rows stand for them.
+      const open: Part['open'] = async (_, onBytes) => ({ entries: itemsOf(path, table, rows, () => onBytes(bytes)) })
+      const part = { path, bytes, tables: tables.length, unit: 'row', isFromTable: true, open }
+      return { path, table, definition: definitionOf(row, stream), parts: [part] }
     })
   } catch (error) {
     throw explained(error)
@@ -88,18 +88,18 @@ function viewTypeOf({ StreamInfo }: StreamRow): StreamViewType {
   return info.StreamViewType ?? info.streamViewType
 }
 
-async function* itemsOf(path: string, table: string): AsyncGenerator<Entry> {
+async function* itemsOf(path: string, table: string, rows: number, onEnd: () => void): AsyncGenerator<Entry> {
   let database: DatabaseSync | undefined
   let line = 0
   try {
     database = new DatabaseSync(path, { readOnly: true })
     const column = `iif(length(ObjectJSON) <= ${MAX_RECORD}, ObjectJSON, NULL) AS json`
-    const statement = database.prepare(`SELECT ${column} FROM "${table.replaceAll('"', '""')}"`)
+    const statement = database.prepare(`SELECT ${column} FROM ${sqlName(table)}`)
     for (const row of statement.iterate()) {
       line += 1
       const json = row.json instanceof Uint8Array ? parseExactJson(textOf(row.json)) : undefined
       if (!isJsonObject(json)) throw new BadValue(`An item must be a JSON object of at most ${MAX_RECORD_TEXT}.`)
-      yield { line, item: typedItem(json) }
+      yield { line, item: typedItem(json), isTyped: true }
     }
   } catch (error) {
     if (!(error instanceof BadValue || error instanceof FileProblem)) throw explained(error)
@@ -107,6 +107,16 @@ async function* itemsOf(path: string, table: string): AsyncGenerator<Entry> {
   } finally {
     database?.close()
   }
+  if (line !== rows)
+    throw new FileProblem(
+      undefined,
+      `The table ${quoted(table)} had ${rows} rows when the load began, but ${line} were read.`,
+    )
+  onEnd()
+}
+
+function sqlName(table: string): string {
+  return `"${table.replaceAll('"', '""')}"`
 }
 
 function textOf(bytes: Uint8Array): string {

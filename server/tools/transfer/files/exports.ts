@@ -65,7 +65,7 @@ export async function readExport(folder: string): Promise<Export> {
     const { size } = await inFile(path, () => stat(path))
     const part = isIon
       ? ionPart(path, size, isFull ? 'Item' : 'Record')
-      : textPart(path, size, { format: 'json', encoding: 'utf-8', types: undefined, list: undefined })
+      : textPart(path, size, { format: 'json', encoding: 'utf-8', list: undefined })
     parts.push({ ...verified(part, file), isIncremental: !isFull })
   }
   const path = join(folder, DEFINITION)

@@ -1,8 +1,10 @@
 /** Recognizes the format of a single file by its content. */
 import { stat } from 'node:fs/promises'
 import { basename } from 'node:path'
+import { looksLikeJson } from '../../../data/item-files/item-file.ts'
+import { JsonFault, JsonParser, parseExactJson } from '../../../data/item-files/json-parser.ts'
 import type { JsonStream } from '../../../data/item-files/json-stream.ts'
-import { bytesOf, STANDARD_INPUT, startOf, walkJson, windowOn } from './bytes.ts'
+import { bytesOf, contains, MAX_SMALL_FILE, STANDARD_INPUT, startOf, walkJson, windowOn } from './bytes.ts'
 import { definitionsIn } from './definition-file.ts'
 import { ionPart, textPart } from './item-parts.ts'
 import type { Part, Source, SourceOptions } from './source.ts'
@@ -13,28 +15,34 @@ import { isWorkbenchModel, readWorkbenchModel } from './workbench.ts'
 export const DATA_FILE = /\.(csv|tsv|json|jsonl|ndjson|ion|db)(\.gz|\.zst)?$/i
 
 const SQLITE = 'SQLite format 3\0'
+const KEY_SCHEMA = '"KeySchema"'
+const NAMES_TABLES = /"(KeySchema|DataModel|Resources|PutRequest)"/
 const BATCH_REQUESTS = /"[\w.:/-]+"\s*:\s*\[\s*\{\s*"(Put|Delete)Request"\s*:/
 
-/** Errors: FileProblem, FatalError, and those of the file system. */
+/** An empty file gives no source. Errors: FileProblem, FatalError, and those of the file system. */
 export async function sourcesInFile(path: string, options: SourceOptions): Promise<Source[]> {
   const { encoding, format, list, templateRegion } = options
   const named = (part: Part): Source[] => [{ path, table: tableNameOf(path), isNamedByFile: true, parts: [part] }]
   const file = path === STANDARD_INPUT ? undefined : await stat(path)
   if (!file?.isFile()) return named(textPart(path, Number.POSITIVE_INFINITY))
   const { size } = file
-  if (format === 'csv') return named(textPart(path, size))
-  if (await isSqlite(path)) return (await import('./dynamodb-local.ts')).readLocalDatabase(path, size)
+  if (format !== 'csv' && (await isSqlite(path)))
+    return (await import('./dynamodb-local.ts')).readLocalDatabase(path, size)
   const text = await startOf(path, encoding)
+  if (!format && isTemplate(path, text)) return templateSources(path, templateRegion)
+  if (format !== 'json' && text.length < MAX_SMALL_FILE && text.trim() === '') return []
+  if (format === 'csv') return named(textPart(path, size))
   if (/^\s*(\$ion_1_0\s*\{|\{\s*(Item|Record)\s*:)/.test(text))
     return named(ionPart(path, size, /^[^{]*\{\s*Record/.test(text) ? 'Record' : 'Item'))
-  if (isWorkbenchModel(text)) return readWorkbenchModel(path, size, encoding)
-  if (!format && isTemplate(path, text)) return templateSources(path, templateRegion)
-  const mayDefine = /^\s*(\[\s*)?\{/.test(text) && text.includes('"KeySchema"')
-  const definitions = mayDefine ? await definitionsIn(path, options, named(textPart(path, size))[0]) : undefined
+  // This names the comment above the JSON. Otherwise the user would only hear that a table is missing.
+  if (!/^\s*[[{]/.test(text) && looksLikeJson(text) && NAMES_TABLES.test(text)) parseExactJson(text)
+  if (isWorkbenchModel(text)) return readWorkbenchModel(path, options)
+  const definitions =
+    (await mayDefine(path, text, encoding)) && (await definitionsIn(path, options, named(textPart(path, size))[0]!))
   if (definitions) return definitions
   if (!text.trimStart().startsWith('{') || !BATCH_REQUESTS.test(text.slice(0, 4096))) return named(textPart(path, size))
   const lists = new Set<string>()
-  for await (const name of walkJson(windowOn(path, encoding), batchTables)) lists.add(name)
+  for await (const name of walkJson(windowOn(path, { encoding }), batchTables)) lists.add(name)
   const chosen = list === undefined ? [...lists] : [list]
   if (chosen.length === 0) return named(textPart(path, size))
   return chosen.map(list => ({
@@ -42,6 +50,19 @@ export async function sourcesInFile(path: string, options: SourceOptions): Promi
     table: list.split('/').at(-1)!,
     parts: [textPart(path, size, { list, otherLists: chosen })],
   }))
+}
+
+/** If the first object reaches beyond the file's start, a definition may follow its items. */
+async function mayDefine(path: string, start: string, encoding: string | undefined): Promise<boolean> {
+  if (!/^\s*(\[\s*)?\{/.test(start)) return false
+  if (start.includes(KEY_SCHEMA)) return true
+  try {
+    new JsonParser(start, start.indexOf('{'), false).value()
+    return false
+  } catch (error) {
+    if (!(error instanceof JsonFault)) throw error
+    return contains(path, KEY_SCHEMA, encoding)
+  }
 }
 
 /** `orders.csv.gz` belongs to the table `orders`. */

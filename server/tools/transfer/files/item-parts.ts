@@ -2,18 +2,33 @@
 
 import { Attributes } from '../../../data/item-files/attributes.ts'
 import { openItemFile } from '../../../data/item-files/item-file.ts'
-import { Notes } from '../../../data/item-files/notes.ts'
-import { atLine, BadValue, type Entry, FileProblem, type ReadOptions } from '../../../data/item-files/options.ts'
-import { getOwn } from '../../../data/model/item.ts'
+import {
+  atLine,
+  BadValue,
+  type Entry,
+  FileProblem,
+  type OnUse,
+  type ReadOptions,
+} from '../../../data/item-files/options.ts'
+import { Wrappers } from '../../../data/item-files/wrappers.ts'
+import type { AttributeValue } from '../../../data/model/item.ts'
 import { RowRefused } from '../../../services/backup/formats/csv.ts'
 import { loadIonStructs } from '../../../services/backup/formats/ion-reader.ts'
 import { FileRefused, linesOf } from '../../../services/backup/formats/lines.ts'
 import { bytesOf } from './bytes.ts'
 import type { Part } from './source.ts'
 
-/** `fixed` overrides the user's choices. */
-export function textPart(path: string, bytes: number, fixed?: Partial<ReadOptions>): Part {
-  return { path, bytes, open: (options, onBytes) => openItemFile(bytesOf(path, onBytes), { ...options, ...fixed }) }
+/** `fixed` overrides the user's choices, which then do not count as used. */
+export function textPart(path: string, bytes: number, fixed: Partial<ReadOptions> = {}): Part {
+  return {
+    path,
+    bytes,
+    open(chosen, onBytes) {
+      const options = { ...chosen, ...fixed }
+      const onUse: OnUse = (option, column) => options[option] === chosen[option] && chosen.onUse?.(option, column)
+      return openItemFile(bytesOf(path, onBytes), { ...options, onUse })
+    },
+  }
 }
 
 /** Each line of an incremental export is a `Record`, and each line of a full one an `Item`. */
@@ -31,21 +46,19 @@ async function* ionEntries(
   options: ReadOptions,
 ): AsyncGenerator<Entry> {
   const parse = await loadIonStructs(wrapper)
-  const notes = new Notes(options.onNote)
+  const wrappers = new Wrappers(options.onNote)
+  const open = (value?: AttributeValue) => value?.M
   const attributes = new Attributes(options)
   let line: number | undefined
   try {
     for await (const found of linesOf(bytes, 'NONE', { format: 'ION', endsAtLongLine: true })) {
       line = found.number
       if (found.text === undefined) throw new RowRefused(found.problem)
-      const members = parse(found.text)
-      const content = getOwn(members, wrapper)?.M
-      if (!content) throw new RowRefused(`The line has no ${wrapper}`)
-      for (const name in members) if (name !== wrapper) notes.skippedMember(line, name)
-      const { Keys, NewImage } = content
-      if (wrapper === 'Item') yield { line, item: attributes.checkKeys(content) }
-      else if (NewImage) yield { line, item: attributes.checkKeys({ ...Keys?.M, ...NewImage.M }) }
-      else yield { line, item: attributes.checkKeys(Keys?.M ?? {}), isDelete: true }
+      const object = open(wrappers.member(parse(found.text), wrapper, line))
+      const content =
+        object && (wrapper === 'Item' ? { object } : wrappers.change(object, open, { line, parent: wrapper }))
+      if (!content) throw new RowRefused(`The line has no valid ${wrapper}`)
+      yield { line, item: attributes.checkKeys(content.object), isDelete: content.isDelete, isTyped: true }
     }
   } catch (error) {
     if (error instanceof RowRefused || error instanceof FileRefused) throw new FileProblem(line, `${error.message}.`)

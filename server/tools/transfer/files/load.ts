@@ -1,6 +1,7 @@
 /** Loads files and folders into tables. Loading the same files again has the same result, so a failed load is repeated. */
 import { FatalError } from '../../../base/fatal-error.ts'
-import type { Entry } from '../../../data/item-files/options.ts'
+import { AppliedChoices } from '../../../data/item-files/applied-choices.ts'
+import { type Entry, FileProblem } from '../../../data/item-files/options.ts'
 import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
 import type { Endpoint } from '../endpoint.ts'
 import { addIndexes } from '../late-indexes.ts'
@@ -26,7 +27,7 @@ export type LoadOptions = SourceOptions &
 /** `problems` has a sentence for each setting that the server refused. */
 export type Loaded = Counts & { table: string; isNew: boolean; problems: string[] }
 
-type Load = Target & { types: TableTypes }
+type Load = Target & { types: TableTypes; choices: AppliedChoices }
 type Warn = (sentence: string) => void
 type Consumer = (entry: Entry, part: Part) => Promise<void> | void
 
@@ -40,14 +41,15 @@ export async function loadPaths(
   options: LoadOptions = {},
 ): Promise<Loaded[]> {
   const inputs = paths.map(path => (typeof path === 'string' ? { path } : path))
-  const { sources, warnings } = await findSources(inputs, options)
+  const choices = new AppliedChoices(options, flagName)
+  const { sources, warnings } = await findSources(inputs, { ...options, onUse: choices.onUse })
   const { progress } = options
   const warn = (sentence: string) => (progress?.warn ? progress.warn(sentence) : progress?.say(sentence))
   for (const warning of warnings) warn(warning)
   if (sources.length === 0)
     throw new FatalError(`There is nothing to load in ${inputs.map(({ path }) => path).join(', ')}.`)
   const found = await targetsOf(endpoint, sources, options)
-  const targets = found.map((target): Load => ({ ...target, types: new TableTypes(endpoint, target) }))
+  const targets = found.map((target): Load => ({ ...target, choices, types: new TableTypes(endpoint, target) }))
   for (const target of targets) {
     for (const { path, notes = [] } of target.sources) for (const note of notes) warn(`${path}: ${note}`)
     for (const note of target.notes) warn(note)
@@ -68,6 +70,7 @@ export async function loadPaths(
   }
   for (const target of options.dryRun ? [] : targets)
     results.push(report(target, await write(endpoint, target, options, isCheckedFirst ? undefined : warn), options))
+  for (const sentence of choices.unused()) warn(sentence)
   return results
 }
 
@@ -121,9 +124,8 @@ async function createdTable(endpoint: Endpoint, { table, exists }: Target): Retu
 /** Passes all entries of a target's files to `consume`, in order. Only the first reading has `warn`, and reports. */
 async function read(target: Load, options: LoadOptions, warn: Warn | undefined, consume: Consumer): Promise<Counts> {
   const { progress } = options
-  const { table, types } = target
+  const { table, types, choices } = target
   types.startOver()
-  const readOptions = { ...options, table, optionName: flagName, allowDeletes: true }
   const parts = partsOf([target])
   const size = sizeOf(parts)
   const meter = new Meter('item')
@@ -131,14 +133,19 @@ async function read(target: Load, options: LoadOptions, warn: Warn | undefined, 
     target.sources.filter(each => each.parts.length > 0).length <= 1 && parts.every(part => part.isFromTable)
   const tally = new KeyTally(table.KeySchema, parts, !isOneTable)
   let bytes = 0
-  const estimate = () => (size < Number.POSITIVE_INFINITY ? (meter.count * size) / bytes : 0)
+  const estimate = () => (size < Number.POSITIVE_INFINITY && bytes > 0 ? (meter.count * size) / bytes : 0)
   const hide = progress?.show(() => `${table.TableName}: ${meter.text(estimate())}`)
   try {
     for (const [index, part] of parts.entries()) {
       const onNote = (note: string) => warn?.(`${part.path}: ${note}`)
       await inFile(part.path, async () => {
-        const listeners = { onNote, knownTypes: () => types.known(onNote) }
-        const { csv, entries } = await part.open({ ...readOptions, ...listeners }, count => (bytes += count))
+        let consumed = 0
+        function onBytes(count: number): void {
+          consumed += count
+          bytes += count / (part.tables ?? 1)
+        }
+        const context = { table, allowDeletes: true, onNote, knownTypes: () => types.known(onNote) }
+        const { csv, entries } = await choices.open(chosen => part.open(chosen, onBytes), context)
         let position = 0
         if (csv?.columns.some(column => column.note)) onNote(describeColumns(csv))
         else if (csv && warn) progress?.say(`${part.path}: ${describeColumns(csv)}`)
@@ -148,6 +155,7 @@ async function read(target: Load, options: LoadOptions, warn: Warn | undefined, 
           types.addItem(entry.item, position++)
           await consume(entry, part)
         }
+        checkConsumed(part, consumed)
         if (csv) types.addColumns(csv)
       })
     }
@@ -160,12 +168,19 @@ async function read(target: Load, options: LoadOptions, warn: Warn | undefined, 
   }
 }
 
+/** Every planned file passes this, so that neither a changed file nor a reader that ends early can look like a success. */
+function checkConsumed({ bytes }: Part, consumed: number): void {
+  if (consumed === bytes || bytes === Number.POSITIVE_INFINITY) return
+  const difference = `It had ${formatCount(bytes, 'byte')} when the load began, but ${formatCount(consumed)} were read.`
+  throw new FileProblem(undefined, `${difference} Load it again when nothing changes it.`)
+}
+
 function partsOf(targets: Target[]): Part[] {
   return targets.flatMap(({ sources }) => sources.flatMap(source => source.parts))
 }
 
 function sizeOf(parts: Part[]): number {
-  return parts.reduce((sum, part) => sum + part.bytes, 0)
+  return parts.reduce((sum, part) => sum + part.bytes / (part.tables ?? 1), 0)
 }
 
 function report(target: Target, result: Omit<Loaded, 'table'>, { dryRun, progress }: LoadOptions): Loaded {

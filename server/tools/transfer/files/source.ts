@@ -5,8 +5,8 @@ import type { ItemFile } from '../../../data/item-files/item-file.ts'
 import {
   type Choices,
   FileProblem,
+  type OnUse,
   type OptionName,
-  quoted,
   type ReadOptions,
 } from '../../../data/item-files/options.ts'
 import type { TableDefinition } from '../tables.ts'
@@ -14,8 +14,10 @@ import type { TableDefinition } from '../tables.ts'
 /** The items of one table in one file. */
 export type Part = {
   path: string
-  /** The size of the file. It is infinite for a pipe, which can be read only once. */
+  /** The size of the file, all of which `open` must consume. It is infinite for a pipe, which can be read only once. */
   bytes: number
+  /** The number of tables that share the file, if there are several. */
+  tables?: number
   /** A database wrote the file, so its items are valid and no key is repeated. */
   isFromTable?: boolean
   /** It holds changes, which are meant to replace earlier items. */
@@ -37,18 +39,21 @@ export type Source = {
   /** Sentences that the user must see, such as what the definition leaves out. */
   notes?: string[]
   parts: Part[]
+  /** Says why the file gives no definition, although it seems to have one. */
+  invalidDefinition?: string
   /**
    * The file of a definition as a source of items, which it is if its objects have the key of that source's table.
-   * They all have `members`. `hasOthers` says that some have members that no definition has.
+   * They all have `members`. `hasOthers` says that some have members that no definition has. Without `isLikely`, the
+   * table is not worth a request.
    */
-  alternative?: { source: Source; members: string[]; hasOthers: boolean }
+  alternative?: { source: Source; members: string[]; hasOthers: boolean; isLikely: boolean }
 }
 
 /** A path, and the table that gets its items instead of the one that it names. */
 export type Input = { path: string; table?: string }
 
 /** `templateRegion` is the region for templates, if the user has chosen one. */
-export type SourceOptions = Choices & { templateRegion?: string }
+export type SourceOptions = Choices & { templateRegion?: string; onUse?: OnUse }
 
 /** Words an option of the reader as a flag of `tavola load`. */
 export const flagName: OptionName = (option, value, column) => {
@@ -59,17 +64,6 @@ export const flagName: OptionName = (option, value, column) => {
 function shellWord(text: string): string {
   const printable = text.slice(0, 300).replace(/\p{Cc}/gu, '\ufffd')
   return /^[\p{L}\p{N}_=,.…-]+$/u.test(printable) ? printable : `'${printable.replaceAll("'", "'\\''")}'`
-}
-
-const LISTED_MEMBERS = 20
-
-/** Returns a note, or none if there are no names. `table` is the table whose definition has them. */
-export function skippedMembers(names: string[], table?: string): string[] {
-  if (names.length === 0) return []
-  const more = names.length > LISTED_MEMBERS ? ` and ${names.length - LISTED_MEMBERS} more` : ''
-  const listed = `${names.slice(0, LISTED_MEMBERS).map(quoted).join(', ')}${more}`
-  const subject = names.length === 1 ? `The member ${listed} is` : `The members ${listed} are`
-  return [`${subject} skipped${table === undefined ? '' : ` for the table ${table}`}.`]
 }
 
 /** Runs `work`, and puts the path in front of any error that concerns the file. */

@@ -2,7 +2,6 @@
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { FatalError } from '../../../base/fatal-error.ts'
-import type { Choices } from '../../../data/item-files/options.ts'
 import { STANDARD_INPUT } from './bytes.ts'
 import { readDefinitionFile } from './definition-file.ts'
 import { DEFINITION, EXPORTS_FOLDER, type Export, inSequence, MANIFEST, readExport, SUMMARY } from './exports.ts'
@@ -18,6 +17,7 @@ const EXPORT_PARTS = [SUMMARY, MANIFEST, DEFINITION, '_started', 'data']
 const MANIFEST_CHECKSUM = /manifest-(summary|files)\.(md5|checksum)$/
 const REASONS = {
   unknown: 'its name has no known ending',
+  empty: 'it has neither items nor tables',
   hidden: 'it is hidden',
   unlisted: 'no manifest lists it',
   foreign: 'it is no part of a dump of dynamodump',
@@ -38,7 +38,7 @@ export async function findSources(
   const exports: Export[] = []
   const others: Source[] = []
   const warnings: string[] = []
-  const skip = (path: string, reason: keyof typeof REASONS) => warnings.push(skipped(path, reason))
+  const skip = (path: string, reason: keyof typeof REASONS) => void warnings.push(skipped(path, reason))
   /** The entries in the folders of exports, which are loaded only if a manifest lists them. */
   const exported = new Set<string>()
   const visited = new Set<string>()
@@ -46,8 +46,10 @@ export async function findSources(
   async function visit(path: string, isNamed: boolean): Promise<void> {
     if (path !== STANDARD_INPUT && (await inFile(path, () => stat(path))).isDirectory()) return visitFolder(path)
     if ([SUMMARY, MANIFEST].includes(basename(path))) return visitFolder(dirname(path))
-    if (!isNamed && !DATA_FILE.test(path)) skip(path, 'unknown')
-    else for (const source of await inFile(path, () => sourcesInFile(path, choices))) others.push(source)
+    if (!isNamed && !DATA_FILE.test(path)) return skip(path, 'unknown')
+    const found = await inFile(path, () => sourcesInFile(path, choices))
+    if (found.length === 0) skip(path, 'empty')
+    for (const source of found) others.push(source)
   }
 
   async function visitFolder(folder: string): Promise<void> {
@@ -113,9 +115,9 @@ function redirect(sources: Source[], path: string, table: string): void {
     Object.assign(source, { table, isNamedByFile: false })
 }
 
-async function readDynamodump(folder: string, pages: string[], { encoding }: Choices): Promise<Source> {
+async function readDynamodump(folder: string, pages: string[], { encoding, onUse }: SourceOptions): Promise<Source> {
   const schema = join(folder, DYNAMODUMP_SCHEMA)
-  const source = await inFile(schema, () => readDefinitionFile(schema, encoding))
+  const source = await inFile(schema, () => readDefinitionFile(schema, { encoding, onUse }))
   const missing = missingPage(pages)
   if (missing)
     throw new FatalError(
@@ -126,7 +128,7 @@ async function readDynamodump(folder: string, pages: string[], { encoding }: Cho
     const path = join(folder, 'data', name)
     const { size } = await inFile(path, () => stat(path))
     const isContinued = name !== pages.at(-1)
-    parts.push(textPart(path, size, { format: 'json', list: 'Items', types: undefined, isContinued }))
+    parts.push(textPart(path, size, { format: 'json', list: 'Items', isContinued }))
   }
   const notes = [...(source.notes ?? []), ...(pages.length === 0 ? ['Its folder data has no pages.'] : [])]
   return { ...source, path: folder, notes, parts }

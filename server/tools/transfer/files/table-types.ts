@@ -1,7 +1,16 @@
 /** Knows the types that attributes have in a table and in the files that were read for it so far. */
 
 import type { CsvPreview } from '../../../data/item-files/csv-items.ts'
-import { addType, addTypes, type KnownTypes, SAMPLED_ITEMS } from '../../../data/item-files/known-types.ts'
+import {
+  addType,
+  addTypes,
+  type KnownTypes,
+  merged,
+  noSample,
+  SAMPLED_ITEMS,
+  type Sample,
+  sampleTable,
+} from '../../../data/item-files/known-types.ts'
 import { ATTRIBUTE_TYPES } from '../../../data/item-files/typed-csv.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { type Endpoint, hasCode } from '../endpoint.ts'
@@ -11,7 +20,7 @@ export class TableTypes {
   readonly #endpoint: Endpoint
   readonly #target: Target
   #known: KnownTypes = new Map()
-  #sample: Item[] | undefined
+  #sample: Sample | undefined
 
   constructor(endpoint: Endpoint, target: Target) {
     this.#endpoint = endpoint
@@ -38,18 +47,14 @@ export class TableTypes {
 
   /** The table is scanned at most once. The result is a copy, which the file that is being read does not change. */
   async known(onNote: (note: string) => void): Promise<KnownTypes> {
-    this.#sample ??= this.#target.exists ? await this.#scan(onNote) : []
-    return addTypes(structuredClone(this.#known), this.#sample)
-  }
-
-  async #scan(onNote: (note: string) => void): Promise<Item[]> {
-    const input = { TableName: this.#target.table.TableName, Limit: SAMPLED_ITEMS, ConsistentRead: true }
-    try {
-      return (await this.#endpoint.call<{ Items: Item[] }>('Scan', input)).Items
-    } catch (error) {
-      if (!hasCode(error, 'AccessDeniedException')) throw error
-      onNote('The types of the attributes are not compared with those in the table, because Scan is denied.')
-      return []
+    if (!this.#sample && this.#target.exists) {
+      const { TableName } = this.#target.table
+      this.#sample = await sampleTable(input => this.#endpoint.call('Scan', { TableName, ...input })).catch(error => {
+        if (!hasCode(error, 'AccessDeniedException')) throw error
+        return noSample('Scan is denied')
+      })
+      if (this.#sample.note) onNote(this.#sample.note)
     }
+    return merged(this.#known, this.#sample?.known ?? new Map())
   }
 }

@@ -64,9 +64,7 @@ export async function targetsOf(endpoint: Endpoint, found: Source[], options: Ta
 async function withoutFalseDefinitions(endpoint: Endpoint, all: Source[], options: TargetOptions): Promise<Source[]> {
   const replaced = new Map<Source, Source[]>()
   for (const [alternative, sources] of Map.groupBy(all, source => source.alternative)) {
-    if (!alternative || sources.some(({ parts }) => parts.length > 0)) continue
-    // Without other members, only the table's name or ARN can be a key. This spares most definitions a request.
-    if (!alternative.hasOthers && sources.length === 1) continue
+    if (!alternative?.isLikely) continue
     const name = options.table ?? alternative.source.table
     if (!TABLE_NAME.test(name) || sources.some(({ definition }) => definition!.table.TableName === name)) continue
     const defined = all.find(source => source.table === name && source.definition && !sources.includes(source))
@@ -110,19 +108,23 @@ function checkFileNames(name: string, sources: Source[]): void {
 
 async function targetOf(endpoint: Endpoint, name: string, sources: Source[], options: TargetOptions): Promise<Target> {
   const { path, isNamedByFile } = sources[0]!
-  if (isNamedByFile && options.table === undefined && !TABLE_NAME.test(name))
-    throw new MissingTable(sources[0]!, `Name the table for ${path} with --table NAME.`)
-  const present = await findTable(endpoint, name)
+  const isUnnamed = isNamedByFile && options.table === undefined && !TABLE_NAME.test(name)
+  const present = isUnnamed ? undefined : await findTable(endpoint, name)
+  const invalid = sources.find(source => source.invalidDefinition)
+  if (invalid && !present && !options.key && !sources.some(source => source.definition))
+    throw new FatalError(`${invalid.path}: ${invalid.invalidDefinition}`)
+  if (isUnnamed) throw new MissingTable(sources[0]!, `Name the table for ${path} with --table NAME.`)
   const definitions = sources.flatMap(({ path, definition }) => (definition ? { origin: path, ...definition } : []))
   if (!present && definitions.length === 0 && options.table === undefined) checkFileNames(name, sources)
   const notes = unusedDefinitions(sources, Boolean(present))
   if (options.key) definitions.push({ origin: '--key', table: tableWithKey(name, options.key), settings: {} })
   if (present) definitions.unshift({ origin: 'the existing table', table: createInputOf(present), settings: {} })
   const [first] = definitions
+  const isPipe = sources[0]!.parts[0]?.bytes === Number.POSITIVE_INFINITY
   if (!first)
     throw new MissingTable(
       sources[0]!,
-      `There is no table ${name} at ${endpoint.url}, and ${path} does not define one. ` +
+      `There is no table ${name} at ${endpoint.url}, and ${isPipe ? 'no definition is read from a pipe' : `${path} does not define one`}. ` +
         'Name an existing table with --table NAME, or create one with --key NAME:TYPE.',
     )
   // With another key, items that are distinct in the source could overwrite each other.
@@ -132,6 +134,8 @@ async function targetOf(endpoint: Endpoint, name: string, sources: Source[], opt
       `The key of ${name} is ${keyOf(first.table)} according to ${first.origin}, but ${keyOf(other.table)} according ` +
         `to ${other.origin}. Choose another table with --table NAME.`,
     )
+  if (options.onDemand && present && first.table.BillingMode === 'PROVISIONED')
+    notes.push(`Using --on-demand has no effect on ${name}, because the table exists.`)
   const { table, settings } = options.onDemand ? onDemand(first) : first
   const { hasInsights, lateIndexes } = first
   const finalTable = { ...table, TableName: name }

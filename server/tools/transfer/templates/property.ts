@@ -1,4 +1,4 @@
-/** Reads a part of a template as the type that its place requires, and remembers which fields nobody has read. */
+/** Reads a part of a template or definition as the type that its place requires, and remembers what nobody has read. */
 import type { Tree } from '../../../base/tagged-yaml.ts'
 import { InvalidFile } from '../../../base/text-file.ts'
 import type { Functions } from './functions.ts'
@@ -7,18 +7,21 @@ import { MissingValue, quoted } from './inputs.ts'
 /** The message begins with the place in the template. */
 class InvalidProperty extends InvalidFile {}
 
+/** A field of `parent` that was never read, or all of `parent` with the reason why it was skipped. */
+type LeftOut = { parent: Property } & ({ name: string; value: Tree } | { reason: string })
+
 /** All methods throw InvalidProperty. */
 export class Property {
   readonly path: string
   readonly #value: Tree
-  readonly #functions: Functions
+  readonly #functions: Functions | undefined
   /** The members that have been asked for. Those without a value are undefined. */
   readonly #members = new Map<string | number, Property | undefined>()
   readonly #seen = new Set<string>()
   #skipped: string | undefined
 
-  /** The outermost function of `value` has been evaluated. */
-  constructor(path: string, value: Tree, functions: Functions) {
+  /** The outermost function of `value` has been evaluated. Only a template has `functions`. */
+  constructor(path: string, value: Tree, functions?: Functions) {
     this.path = path
     this.#value = value
     this.#functions = functions
@@ -33,6 +36,23 @@ export class Property {
     return this.get(name) ?? this.fail(`${name} is missing`)
   }
 
+  /** CloudFormation requires some fields that the API's requests and answers may lack. */
+  requiredInTemplate(name: string): Property | undefined {
+    return this.#functions ? this.required(name) : this.get(name)
+  }
+
+  /** Follows a path of names, without evaluating or reading any field. */
+  has(...path: string[]): boolean {
+    let tree: Tree | undefined = this.#value
+    for (const name of path) tree = tree instanceof Map ? tree.get(name) : undefined
+    return tree !== undefined && tree !== null
+  }
+
+  /** These fields say nothing about the new table, so they do not count as left out. */
+  ignore(names = this.names()): undefined {
+    for (const name of names) this.#seen.add(name)
+  }
+
   /** Returns a field without evaluating it. It no longer counts as left out. */
   raw(name: string): Tree | undefined {
     this.#seen.add(name)
@@ -42,7 +62,7 @@ export class Property {
   /** Returns a text field, or skips it if it needs a value that was not given. */
   textIfKnown(name: string): string | undefined {
     try {
-      return this.#functions.assuming(false, () => this.get(name)?.text())
+      return this.#withoutAssumptions(() => this.get(name)?.text())
     } catch (error) {
       const { cause } = error as Error
       if (!(cause instanceof MissingValue)) throw error
@@ -53,8 +73,9 @@ export class Property {
 
   /** Returns the document of a resource policy, in which nothing may be assumed. */
   policy(): unknown {
-    this.evaluate(() => this.#functions.checkRegionForPolicy())
-    return this.#functions.assuming(false, () => this.required('PolicyDocument').json())
+    if (!this.#functions && typeof this.#value === 'string') return this.#value
+    this.evaluate(() => this.#functions?.checkRegionForPolicy())
+    return this.#withoutAssumptions(() => this.required('PolicyDocument').json())
   }
 
   names(): string[] {
@@ -69,7 +90,7 @@ export class Property {
   text(): string {
     const value = this.#value
     if (typeof value !== 'string') this.fail('it must be a text')
-    return this.evaluate(() => this.#functions.replaceDynamicReferences(value))
+    return this.evaluate(() => this.#functions?.replaceDynamicReferences(value) ?? value)
   }
 
   /** `010` and `1.000` are refused, because they may mean 8 and 1000. */
@@ -108,30 +129,33 @@ export class Property {
     return this
   }
 
-  /** Describes each part that was skipped or never read. */
-  leftOut(): string[] {
-    if (this.#skipped !== undefined) return [`${this.path}: ${this.#skipped}.`]
-    const names = this.#value instanceof Map ? this.names() : []
-    const unread = names.filter(name => !this.#members.has(name) && !this.#seen.has(name))
-    this.evaluate(() => this.#functions.budget.spend(names.length))
+  leftOut(): LeftOut[] {
+    if (this.#skipped !== undefined) return [{ parent: this, reason: this.#skipped }]
+    const fields = this.#value instanceof Map ? [...this.#value] : []
+    const unread = fields.filter(([name]) => !this.#members.has(name) && !this.#seen.has(name))
+    this.evaluate(() => this.#functions?.budget.spend(fields.length))
     return [
-      ...unread.map(name => `${this.path}.${quoted(name)}: this property is not supported.`),
+      ...unread.map(([name, value]) => ({ parent: this, name, value })),
       ...[...this.#members.values()].flatMap(member => member?.leftOut() ?? []),
     ]
   }
 
   fail(problem: string): never {
-    throw new InvalidProperty(`${this.path}: ${problem}`)
+    throw new InvalidProperty(this.path ? `${this.path}: ${problem}` : problem)
   }
 
   /** Adds the place to the errors of `work`. */
   evaluate<T>(work: () => T, path = this.path): T {
     try {
-      return this.#functions.budget.step(work)
+      return this.#functions ? this.#functions.budget.step(work) : work()
     } catch (error) {
       if (!(error instanceof InvalidFile) || error instanceof InvalidProperty) throw error
       throw new InvalidProperty(`${path}: ${error.message}`, { cause: error })
     }
+  }
+
+  #withoutAssumptions<T>(work: () => T): T {
+    return this.#functions ? this.#functions.assuming(false, work) : work()
   }
 
   #fields(): Map<string, Tree> {
@@ -140,8 +164,8 @@ export class Property {
 
   #member(key: string | number, tree: Tree | undefined): Property | undefined {
     if (tree === undefined || this.#members.has(key)) return this.#members.get(key)
-    const path = typeof key === 'number' ? `${this.path}[${key}]` : `${this.path}.${quoted(key)}`
-    const value = this.evaluate(() => this.#functions.resolve(tree), path)
+    const path = typeof key === 'number' ? `${this.path}[${key}]` : `${this.path && `${this.path}.`}${quoted(key)}`
+    const value = this.evaluate(() => (this.#functions ? this.#functions.resolve(tree) : tree), path)
     this.#members.set(key, value === null ? undefined : new Property(path, value, this.#functions))
     return this.#members.get(key)
   }

@@ -1,4 +1,7 @@
-/** Reads AWS::DynamoDB::Table and AWS::Serverless::SimpleTable, and the parts that global tables share with them. */
+/**
+ * The one reader of a table's settings: for AWS::DynamoDB::Table, for the parts that simple and global tables share with
+ * it, and for definitions, which spell a few members as the API does.
+ */
 import { collect, SIMPLE_SETTINGS, type SimpleRequest } from '../../../data/model/simple-settings.ts'
 import type { Property } from './property.ts'
 import type { TableInput, TableProperties, WarmThroughput } from './template-table.ts'
@@ -57,41 +60,45 @@ export function readSimpleTable(TableName: string, table: Property, globals: Pro
 
 /** A global table has the properties of `regional` in each region. The API's validation checks the enumerations. */
 export function readShared(table: Property, regional: Property) {
-  const stream = table.get('StreamSpecification')
   const policy = regional.get('ResourcePolicy')?.policy()
   const input = {
-    AttributeDefinitions: table
-      .required('AttributeDefinitions')
-      .list()
-      .map(attribute => ({
-        AttributeName: attribute.required('AttributeName').text(),
-        AttributeType: attribute.required('AttributeType').text() as 'S',
-      })),
+    AttributeDefinitions: table.required('AttributeDefinitions').list().map(attributeOf),
     KeySchema: keySchemaOf(table),
     LocalSecondaryIndexes: each(table.get('LocalSecondaryIndexes'), indexOf),
     VectorIndexes: each(table.get('VectorIndexes'), vectorIndexOf),
     BillingMode: (table.get('BillingMode')?.text() ?? 'PROVISIONED') as TableInput['BillingMode'],
-    StreamSpecification: stream && {
-      StreamEnabled: true,
-      StreamViewType: stream.required('StreamViewType').text() as 'KEYS_ONLY',
-    },
+    StreamSpecification: streamOf(table.get('StreamSpecification')),
     SSESpecification: encryptionOf(table.get('SSESpecification'), regional.get('SSESpecification')),
     ...collect<SimpleRequest>(SIMPLE_SETTINGS, 'member', ({ member, values }) =>
       values ? regional.get(member)?.text() : regional.get(member)?.boolean(),
     ),
-    Tags: each(regional.get('Tags'), tag => ({
-      Key: tag.required('Key').text(),
-      Value: tag.get('Value')?.text() ?? '',
-    })),
+    Tags: tagsOf(regional.get('Tags')),
   }
   const settings = {
-    timeToLive: timeToLiveOf(table),
+    timeToLive: timeToLiveOf(table.get('TimeToLiveSpecification')),
     recovery: recoveryOf(regional),
     policy:
       policy === undefined ? undefined : { document: typeof policy === 'string' ? policy : JSON.stringify(policy) },
   }
   const hasInsights = regional.get('ContributorInsightsSpecification')?.required('Enabled').boolean() ?? false
   return { input, settings, hasInsights }
+}
+
+export function attributeOf(attribute: Property): TableInput['AttributeDefinitions'][number] {
+  return {
+    AttributeName: attribute.required('AttributeName').text(),
+    AttributeType: attribute.required('AttributeType').text() as 'S',
+  }
+}
+
+export function tagsOf(tags: Property | undefined): TableInput['Tags'] {
+  return each(tags, tag => ({ Key: tag.required('Key').text(), Value: tag.get('Value')?.text() ?? '' }))
+}
+
+function streamOf(stream: Property | undefined): TableInput['StreamSpecification'] {
+  const isEnabled = stream?.get('StreamEnabled')?.boolean() ?? stream?.requiredInTemplate('StreamViewType')
+  if (!isEnabled) return stream?.ignore(['StreamViewType'])
+  return { StreamEnabled: true, StreamViewType: stream!.required('StreamViewType').text() as 'KEYS_ONLY' }
 }
 
 export function indexOf(index: Property): Index {
@@ -116,7 +123,7 @@ function vectorIndexOf(index: Property): VectorIndex {
   }
 }
 
-function projectionOf(index: Property): Index['Projection'] {
+export function projectionOf(index: Property): Index['Projection'] {
   const projection = index.required('Projection')
   return {
     ProjectionType: projection.required('ProjectionType').text() as 'ALL',
@@ -126,6 +133,8 @@ function projectionOf(index: Property): Index['Projection'] {
 
 export function warmThroughputOf(owner: Property): WarmThroughput | undefined {
   const warm = owner.get('WarmThroughput')
+  // DescribeTable shows a warm throughput for every table, with its status.
+  if (warm?.has('Status')) return warm.ignore()
   return (
     warm && {
       ReadUnitsPerSecond: warm.get('ReadUnitsPerSecond')?.integer(1),
@@ -163,27 +172,30 @@ function capacityOf(owner: Property): Capacity {
 }
 
 /** Templates of on-demand tables often give zero units. */
-function provisionedOf(units: Property | undefined): Capacity['ProvisionedThroughput'] {
-  const ReadCapacityUnits = units?.required('ReadCapacityUnits').integer(0) ?? 0
-  const WriteCapacityUnits = units?.required('WriteCapacityUnits').integer(0) ?? 0
+export function provisionedOf(units: Property | undefined): Capacity['ProvisionedThroughput'] {
+  const ReadCapacityUnits = units?.requiredInTemplate('ReadCapacityUnits')?.integer(0) ?? 0
+  const WriteCapacityUnits = units?.requiredInTemplate('WriteCapacityUnits')?.integer(0) ?? 0
   return ReadCapacityUnits + WriteCapacityUnits > 0 ? { ReadCapacityUnits, WriteCapacityUnits } : undefined
 }
 
 /** A key that the same stack creates is not known, so the table then gets the default key. */
 function encryptionOf(encryption: Property | undefined, key: Property | undefined): TableInput['SSESpecification'] {
-  if (!encryption?.required('SSEEnabled').boolean()) return undefined
+  const enabled = encryption?.requiredInTemplate('SSEEnabled') ?? encryption?.get('Enabled')
+  if (!encryption || !enabled?.boolean()) return undefined
   const SSEType = encryption.get('SSEType')?.text() ?? 'KMS'
   return { Enabled: true, SSEType, KMSMasterKeyId: key?.textIfKnown('KMSMasterKeyId') }
 }
 
-function timeToLiveOf(table: Property): TableProperties['settings']['timeToLive'] {
-  const timeToLive = table.get('TimeToLiveSpecification')
-  if (timeToLive?.required('Enabled').boolean()) return { AttributeName: timeToLive.required('AttributeName').text() }
-  timeToLive?.raw('AttributeName')
-  return undefined
+/** A definition may name only the attribute. With any other member, `Enabled` could be misspelled. */
+export function timeToLiveOf(expiry: Property | undefined): TableProperties['settings']['timeToLive'] {
+  if (!expiry) return undefined
+  const isBare = expiry.names().join() === 'AttributeName'
+  const enabled = isBare ? expiry.requiredInTemplate('Enabled') : expiry.required('Enabled')
+  if (enabled && !enabled.boolean()) return expiry.ignore(['AttributeName'])
+  return { AttributeName: expiry.required('AttributeName').text() }
 }
 
-function recoveryOf(owner: Property): TableProperties['settings']['recovery'] {
+export function recoveryOf(owner: Property): TableProperties['settings']['recovery'] {
   const recovery = owner.get('PointInTimeRecoverySpecification')
   const RecoveryPeriodInDays = recovery?.get('RecoveryPeriodInDays')?.integer(1, 35)
   return recovery?.get('PointInTimeRecoveryEnabled')?.boolean() ? { RecoveryPeriodInDays } : undefined

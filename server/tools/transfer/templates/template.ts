@@ -23,6 +23,8 @@ export type Template = {
   tables: TemplateTable[]
   /** A sentence for each resource and property that the tables lack. */
   skipped: string[]
+  /** Those of `skipped` that concern a part of a table or of its auto scaling. */
+  leftOut: string[]
   /** A sentence for each value that was assumed, and each fault that does not affect the tables. */
   notes: string[]
   unusedValues: string[]
@@ -41,6 +43,15 @@ const TARGET = 'AWS::ApplicationAutoScaling::ScalableTarget'
 const POLICY = 'AWS::ApplicationAutoScaling::ScalingPolicy'
 const TABLES = [TABLE, GLOBAL_TABLE, SIMPLE_TABLE]
 const UNUSED_SECTIONS = ['Description', 'Metadata', 'Outputs', 'functions', 'package', 'plugins']
+/** These attributes of a resource only tell CloudFormation how to manage it. */
+const STACK_ATTRIBUTES = [
+  'DependsOn',
+  'Metadata',
+  'CreationPolicy',
+  'DeletionPolicy',
+  'UpdatePolicy',
+  'UpdateReplacePolicy',
+]
 
 const NESTED = 'is a nested stack. Convert its template separately'
 const REASONS = new Map([
@@ -109,13 +120,20 @@ class TemplateReader {
     const ofType = (type: string) =>
       new Map(used.filter(each => each.type === type).map(({ id, body }) => [id, body.required('Properties')]))
     addScaling(tables, ofType(TARGET), ofType(POLICY))
-    const leftOut = used.flatMap(({ body }) => body.get('Properties')?.leftOut() ?? [])
+    const leftOut = used
+      .flatMap(({ body }) => body.leftOut())
+      .map(part =>
+        'reason' in part
+          ? `${part.parent.path}: ${part.reason}.`
+          : `${part.parent.path}.${quoted(part.name)}: this property is not supported.`,
+      )
     const notes = [...this.#inputs.assumptions]
-    return { tables, skipped: [...leftOut, ...this.#skipped], notes, unusedValues: this.#unusedValues() }
+    return { tables, skipped: [...leftOut, ...this.#skipped], leftOut, notes, unusedValues: this.#unusedValues() }
   }
 
   #addResource(id: string, tree: Tree): void {
     const body = new Property(quoted(id), tree, this.#functions)
+    body.ignore(STACK_ATTRIBUTES)
     const type = body.required('Type').text()
     if ([...TABLES, TARGET, POLICY].includes(type)) this.#resources.set(id, { id, type, body })
     else this.#skip(id, `${quoted(type)} ${REASONS.get(type) ?? 'is not a table'}`)

@@ -1,0 +1,140 @@
+/** Reads the definition of one table: that of a dump, the input or output of CreateTable, or that of DescribeTable. */
+import { quoted } from '../../../data/item-files/options.ts'
+import { SIMPLE_SETTINGS } from '../../../data/model/simple-settings.ts'
+import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
+import type { TableSettings } from '../table-settings.ts'
+import type { TableDefinition } from '../tables.ts'
+import type { Property } from '../templates/property.ts'
+import { each, readTable, recoveryOf, tagsOf, timeToLiveOf } from '../templates/table-properties.ts'
+import type { TableInput } from '../templates/template-table.ts'
+import type { Layout } from './outline.ts'
+
+const WRAPPERS = ['Table', 'TableDescription', 'table']
+const words = (text: string) => text.split(/\s+/)
+
+export const DEFINITION_LAYOUT: Layout = {
+  objects: WRAPPERS,
+  settings: [
+    ...SIMPLE_SETTINGS.map(({ member }) => member),
+    ...words(`TableName AttributeDefinitions KeySchema LocalSecondaryIndexes GlobalSecondaryIndexes VectorIndexes Tags
+      BillingMode ProvisionedThroughput OnDemandThroughput WarmThroughput StreamSpecification SSESpecification
+      ResourcePolicy GlobalTableSourceArn GlobalTableSettingsReplicationMode TimeToLiveSpecification
+      PointInTimeRecoverySpecification ContributorInsightsSpecification BillingModeSummary TableClassSummary
+      SSEDescription Replicas settings lateIndexes`),
+  ],
+  ignored:
+    words(`TableStatus TableArn TableId CreationDateTime TableSizeBytes ItemCount LatestStreamLabel LatestStreamArn
+    GlobalTableVersion GlobalTableWitnesses MultiRegionConsistency RestoreSummary ArchivalSummary
+    DisassociationProtectionEnabled IndexStatus IndexArn IndexSizeBytes Backfilling NumberOfDecreasesToday
+    LastIncreaseDateTime LastDecreaseDateTime LastUpdateToPayPerRequestDateTime LastUpdateDateTime`),
+  accepts: object => tableIn(object).has('KeySchema'),
+}
+
+/** Errors: InvalidFile. */
+export function readDefinition(object: Property): { definition: TableDefinition; notes: string[] } {
+  const table = tableIn(object)
+  /** What CreateTable lacks may stand in the table or beside it. */
+  const holder = (name: string) => (table.has(name) ? table : object)
+  const { input, hasInsights, settings: own } = readTable(table.required('TableName').text(), table)
+  const dumped = dumpedSettings(holder('settings').get('settings'))
+  const settings = {
+    ...dumped,
+    timeToLive: timeToLiveOf(holder('TimeToLiveSpecification').get('TimeToLiveSpecification')) ?? dumped.timeToLive,
+    recovery: recoveryOf(holder('PointInTimeRecoverySpecification')) ?? dumped.recovery,
+  }
+  const replication = {
+    GlobalTableSourceArn: table.get('GlobalTableSourceArn')?.text(),
+    GlobalTableSettingsReplicationMode: table.get('GlobalTableSettingsReplicationMode')?.text(),
+  }
+  const isDescribed =
+    (table !== object && !object.has('table')) ||
+    ['TableStatus', 'TableArn', 'BillingModeSummary'].some(name => table.has(name))
+  const { created, notes } = isDescribed
+    ? fromDescription(table, input)
+    : { created: { ...input, ...replication }, notes: [] }
+  const request = { ...withValidKeys(table, created), ResourcePolicy: own.policy?.document }
+  const lateIndexes = each(holder('lateIndexes').get('lateIndexes'), name => name.text())
+  return { definition: { table: request, settings, hasInsights, lateIndexes }, notes }
+}
+
+/** Checks as much as the readers of items need. The server checks the rest. Errors: InvalidFile. */
+export function withValidKeys(table: Property, input: CreateTableInput): CreateTableInput {
+  const { KeySchema, AttributeDefinitions } = input
+  const types = new Map(AttributeDefinitions.map(each => [each.AttributeName, each.AttributeType]))
+  if (KeySchema.length === 0) table.fail('KeySchema is empty')
+  for (const { AttributeName: name } of [...KeySchema, ...AttributeDefinitions])
+    if (!/^[SNB]$/.test(types.get(name) ?? '')) table.fail(`${quoted(name)} needs the type S, N or B`)
+  return input
+}
+
+function tableIn(object: Property): Property {
+  const wrapper = WRAPPERS.find(name => object.has(name, 'KeySchema'))
+  return wrapper ? object.required(wrapper) : object
+}
+
+function dumpedSettings(settings: Property | undefined): TableSettings {
+  const [expiry, recovery, policy, scaling] = ['timeToLive', 'recovery', 'policy', 'scaling'].map(name =>
+    settings?.get(name),
+  )
+  if (scaling && !/^\[[{\]]/.test(scaling.text())) scaling.fail('it must be a list of objects')
+  return {
+    timeToLive: timeToLiveOf(expiry),
+    recovery: recovery && { RecoveryPeriodInDays: recovery.get('RecoveryPeriodInDays')?.integer() },
+    tags: tagsOf(settings?.get('tags')),
+    policy: policy && { document: policy.required('document').text(), tableArn: policy.get('tableArn')?.text() },
+    scaling: scaling && JSON.parse(scaling.text()),
+  }
+}
+
+/** People also wrap the input of CreateTable, and shorten descriptions, so the members of both are read. */
+function fromDescription(table: Property, input: TableInput): { created: TableInput; notes: string[] } {
+  const inner = (name: string, member: string) => table.get(name)?.get(member)?.text()
+  const withStatus = <Index>(name: string, indexes: Index[] | undefined) =>
+    each(table.get(name), index => index.get('IndexStatus')?.text())?.map((IndexStatus, i) => ({
+      ...indexes![i]!,
+      IndexStatus,
+    }))
+  const mode = inner('BillingModeSummary', 'BillingMode') ?? (table.has('TableStatus') ? undefined : input.BillingMode)
+  const described: TableDescription = {
+    ...input,
+    BillingModeSummary: { BillingMode: mode as TableInput['BillingMode'] },
+    TableClassSummary: { TableClass: input.TableClass ?? inner('TableClassSummary', 'TableClass') },
+    SSEDescription: {
+      SSEType: inner('SSEDescription', 'SSEType'),
+      KMSMasterKeyArn: inner('SSEDescription', 'KMSMasterKeyArn'),
+    },
+    GlobalSecondaryIndexes: withStatus('GlobalSecondaryIndexes', input.GlobalSecondaryIndexes),
+    VectorIndexes: withStatus('VectorIndexes', input.VectorIndexes),
+    Replicas: each(table.get('Replicas'), replica => ({ RegionName: replica.required('RegionName').text() })),
+  }
+  // `omissionsOf` speaks for all of their members.
+  for (const part of [table.get('SSEDescription'), ...(table.get('Replicas')?.list() ?? [])]) part?.ignore()
+  const { Tags, WarmThroughput, SSESpecification } = input
+  const created = {
+    ...createInputOf(described),
+    Tags,
+    WarmThroughput,
+    ...(table.has('SSESpecification') && { SSESpecification }),
+  }
+  const given = { ...input, BillingMode: table.has('BillingMode') ? input.BillingMode : created.BillingMode }
+  return { created, notes: [...omissionsOf(described), ...changesOf(given, created)] }
+}
+
+/** `createInputOf` settles contradictions, such as capacity units in an on-demand table. This names what it has changed. */
+function changesOf(given: TableInput, created: TableInput): string[] {
+  const shown = (value: unknown) => JSON.stringify(value ?? {})
+  const changes = (owner: string, before: object, after: object | undefined) => {
+    if (!after) return [`The ${owner} is left out, because it was being deleted.`]
+    return ['BillingMode', 'ProvisionedThroughput', 'OnDemandThroughput', 'WarmThroughput'].flatMap(name => {
+      const value = Reflect.get(after, name)
+      if (shown(value) === shown(Reflect.get(before, name))) return []
+      return `The ${name} of the ${owner} ${value ? `becomes ${shown(value)}` : 'is left out'}.`
+    })
+  }
+  const indexesOf = (table: TableInput) => [...(table.GlobalSecondaryIndexes ?? []), ...(table.VectorIndexes ?? [])]
+  const kept = new Map(indexesOf(created).map(index => [index.IndexName, index]))
+  return [
+    ...changes(`table ${quoted(given.TableName)}`, given, created),
+    ...indexesOf(given).flatMap(index => changes(`index ${quoted(index.IndexName)}`, index, kept.get(index.IndexName))),
+  ]
+}
