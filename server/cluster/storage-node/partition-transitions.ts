@@ -141,7 +141,9 @@ export function afterStep(state: State, step: Step, facts: Facts): Transition {
 /** Each reconciliation gets as far as it can now, and a later event or the timer begins again at the top. */
 function reconcile(state: State, facts: Facts, handler: Handler<Condition, Step>): Next {
   const { ownership, condition } = state
-  // While leaving, a leader waits for its transfer and no store is opened. A follower still follows.
+  // A leader that waits for its transfer still adopts schemas, because a sealed partition may be waiting for that.
+  if (ownership === 'leaving' && condition.kind === 'open' && facts.isLeading) return elect(condition, facts)
+  // While leaving, no store is opened. A follower still follows.
   const isFollower = 'replica' in condition && !facts.isLeading
   if (hasEnded(state) || (ownership !== 'hosting' && !isFollower)) return [condition]
   const [next, ...actions]: Next = facts.log.hasChanged
