@@ -58,6 +58,11 @@ export class NatsCluster {
     for (let i = 0; i < servers * perZone; i++) this.#define(i)
   }
 
+  /** The URLs of the monitoring ports. */
+  get monitors(): string[] {
+    return this.urls.map((url, i) => `http://${placeOf(url, 2, zoneAt(this.#options.zones, i).host)}`)
+  }
+
   /** Starts all servers and waits until JetStream has a leader. */
   async start(): Promise<void> {
     // NATS deletes this folder when a server is removed.
@@ -81,6 +86,7 @@ export class NatsCluster {
   async dropSet(): Promise<void> {
     this.urls.splice(-SET_SIZE)
     for (const server of this.servers.splice(-SET_SIZE)) await server.stop().then(() => this.wipe(server))
+    await this.#configure()
   }
 
   #define(i: number): Server {
@@ -99,11 +105,14 @@ export class NatsCluster {
     return server
   }
 
+  async #configure(): Promise<void> {
+    for (const [i, { name }] of this.servers.entries())
+      await writeFile(join(this.#folder, `${name}.conf`), this.#config(i))
+  }
+
   async #launch(servers: Server[]): Promise<void> {
-    for (const server of servers) {
-      await writeFile(join(this.#folder, `${server.name}.conf`), this.#config(this.servers.indexOf(server)))
-      server.launch()
-    }
+    await this.#configure()
+    for (const server of servers) server.launch()
     await Promise.all(servers.map(server => server.serves()))
   }
 
@@ -139,10 +148,10 @@ export class NatsCluster {
       ...(this.#options.roundTripMs ? ['ping_interval: "1s"', 'ping_max: 2'] : []),
       'pool_size: 3',
     ]
-    // A set dials the sets up to its own, so adding one changes no other's configuration.
     const set = Math.floor(i / SET_SIZE) + 1
     const tags = [`az:zone-${(i % SET_SIZE) + 1}`, ...(set > 1 ? [ADDED_TAG, ...tagsOfSet(set)] : [])]
-    const routes = this.urls.slice(0, set * SET_SIZE).map(url => `nats://${placeOf(url, 1)}`)
+    // With fewer routes than servers, empty servers could elect a leader of their own.
+    const routes = this.urls.map(url => `nats://${placeOf(url, 1)}`)
     const server = this.servers[i]!
     return `
 server_name: ${server.name}

@@ -183,6 +183,7 @@ export class TavolaCluster {
       Object.entries({ ...all, ...(this.nats && { nats: this.nats.urls.join() }) }).map(
         ([flag, value]) => `--${flag}=${value}`,
       )
+    const monitors = () => this.nats?.monitors.join()
     const program = {
       name,
       get command() {
@@ -192,8 +193,12 @@ export class TavolaCluster {
       ready: () => isReady(`http://${flags.host}:${flags.port}`),
       // A campaign may change its variables between two starts.
       get environment() {
-        // Earlier versions would refuse this setting as a flag.
-        return { TAVOLA_NATS_STORE_MB: `${limits?.storeMb ?? STORE_MB}`, ...environment }
+        // Earlier versions would refuse these settings as flags.
+        return {
+          TAVOLA_NATS_STORE_MB: `${limits?.storeMb ?? STORE_MB}`,
+          TAVOLA_NATS_MONITORS: monitors(),
+          ...environment,
+        }
       },
       patienceMs,
     }

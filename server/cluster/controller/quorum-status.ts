@@ -1,7 +1,7 @@
 /** The part of the status that concerns the members of etcd and NATS. */
 
 import type { Clock } from '../../base/clock.ts'
-import { isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
+import { disagreementText, isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Problem } from '../state/problems/problem.ts'
 import { isKnownTo } from '../state/protocol.ts'
@@ -30,10 +30,21 @@ export async function askForQuorum(
     asked.map(node => withTimeout(clock, ANSWER_MS, reporters.quorum!(node, store))),
   )
   const views = results.flatMap(result => (result.status === 'fulfilled' && result.value) || [])
-  return views.sort((a, b) => b.spare - a.spare || Number(b.hasLeader) - Number(a.hasLeader))[0]
+  const [best] = views.sort((a, b) => b.spare - a.spare || Number(b.hasLeader) - Number(a.hasLeader))
+  // A zone that reaches only some servers may find that those agree.
+  const disagreement = views.find(view => view.disagreement)?.disagreement
+  return best && { ...best, ...(disagreement && { disagreement }) }
 }
 
 export function quorumProblems(quorum: QuorumStatus): Problem[] {
+  const problems = availabilityProblems(quorum)
+  if (!quorum.disagreement) return problems
+  const doing =
+    'if servers were just added or emptied, start all others and check their routes; otherwise see docs/reference/nats.md'
+  return [{ reason: 'NatsSplit', level: 'risk', what: disagreementText(quorum.disagreement), doing }, ...problems]
+}
+
+function availabilityProblems(quorum: QuorumStatus): Problem[] {
   const { service, store, spare } = quorum
   const isNats = service === 'NATS'
   const name = serviceName(quorum)
@@ -51,12 +62,15 @@ export function quorumProblems(quorum: QuorumStatus): Problem[] {
     return [{ reason, level: 'down', what, doing }]
   }
   const member = isNats ? 'server' : 'member'
+  const remedy = quorum.members.some(({ isStopped }) => isStopped)
+    ? 'check its log and the free space of its volume, and restart it'
+    : 'start it, or check its log and network'
   return [
     {
       reason: isNats ? 'NatsServerDown' : 'EtcdMemberDown',
       level: 'risk',
       what: `${name} lacks a ${member}: ${absences}`,
-      doing: `start it, or check its log and network${spare === 0 ? `; stop no other ${member} until it is back` : ''}`,
+      doing: `${remedy}${spare === 0 ? `; stop no other ${member} until it is back` : ''}`,
     },
   ]
 }
@@ -67,14 +81,20 @@ export function serviceName({ service, store }: QuorumStatus): string {
 
 /** Returns how many more members may fail, or null if some could not be asked. */
 export function toleranceOf(quorum: Quorum): number | null {
-  if (quorum.spare <= 0) return 0
+  if (quorum.spare <= 0 || quorum.disagreement) return 0
   return isComplete(quorum) ? quorum.spare : null
 }
 
 function absencesOf({ members }: Quorum): string {
-  const clause = (state: QuorumMember['state'], text: string) => {
-    const names = members.filter(member => member.state === state).map(({ name }) => name)
+  const clause = (state: QuorumMember['state'] | 'stopped', text: string) => {
+    const names = members
+      .filter(member => (member.isStopped ? 'stopped' : member.state) === state)
+      .map(({ name }) => name)
     return names.length === 0 ? [] : [`${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} ${text}`]
   }
-  return [...clause('down', 'down or unreachable'), ...clause('behind', 'cut off or catching up')].join(', and ')
+  return [
+    ...clause('down', 'down or unreachable'),
+    ...clause('stopped', 'running with JetStream stopped'),
+    ...clause('behind', 'cut off or catching up'),
+  ].join(', and ')
 }

@@ -1,6 +1,7 @@
 /** Finds the partitions whose logs are missing, outdated or forked, and the tables to which they belong. */
 
 import { FatalError } from '../../base/fatal-error.ts'
+import { disagreementText } from '../../base/quorum.ts'
 import { poll } from '../../base/retry.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import * as keys from '../../ports/metadata/keys.ts'
@@ -61,6 +62,7 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
     return lost && silentNodes(lost, answered)
   })
   const suspects = lostOf(survivors)
+  if (suspects?.length !== 0) await requireOneCluster(survivors, deps)
   if (!suspects)
     throw new FatalError(
       'No storage node of this version can list the logs. Start the storage nodes, and see that NATS answers. If most ' +
@@ -80,6 +82,17 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
   )
   const tables = findTables(tableEntries, partitions, new Set(lost.map(({ id }) => id)))
   return tables.length === 0 ? undefined : { survivors, silent: silentNodes(lost, survivors), tables, partitions }
+}
+
+/** One part of a split NATS calls the logs of the other lost, and may delete new ones. Errors: FatalError. */
+async function requireOneCluster(survivors: Survivors, { logQuorum }: RecoveryDeps): Promise<void> {
+  if (!logQuorum) return
+  // Nodes of earlier versions cannot answer.
+  for (const answer of await Promise.allSettled([...survivors.values()].map(({ address }) => logQuorum(address))))
+    if (answer.status === 'fulfilled' && answer.value?.disagreement)
+      throw new FatalError(
+        `No log can be recovered while ${disagreementText(answer.value.disagreement)}. See docs/reference/nats.md.`,
+      )
 }
 
 /** Returns the partitions whose logs exist but cannot be continued. A node that does not answer is named later. */

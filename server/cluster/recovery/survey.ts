@@ -1,6 +1,7 @@
 /** Finds the storage nodes that are left, and asks them what they have. */
 
 import { type Clock, sleep } from '../../base/clock.ts'
+import type { Quorum } from '../../base/quorum.ts'
 import type { Random } from '../../base/random.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { RpcCaller } from '../rpc/client.ts'
@@ -17,6 +18,8 @@ export type RecoveryDeps = {
   random: Random
   /** Returns the copy that an installation has left in the backup store, if there is one. */
   storedCopy?(installation: string): Promise<MetadataCopy | undefined>
+  /** Asks the storage node at an address about the service that holds the logs. */
+  logQuorum?(address: string): Promise<Quorum | null>
 }
 
 export type RecoveryOptions = {

@@ -8,6 +8,7 @@ import { Shutdown } from '../../base/shutdown.ts'
 import { untraced } from '../../base/tracer.ts'
 import { recover } from '../../cluster/recovery/recover.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
+import { quorum } from '../../cluster/rpc/methods/replicas.ts'
 import { unknownBackupsNote } from '../../services/backup/installations/predecessors.ts'
 import { planInstallation } from '../../services/backup/installations/restore-installation.ts'
 import { getCopy, openCopy } from '../../services/backup/installations/stored-copy.ts'
@@ -48,7 +49,8 @@ export async function runRecovery(config: RecoverConfig, logger: Logger): Promis
         return undefined
       }
     }
-    const deps = { metadata, client, encryption, clock, random, storedCopy }
+    const logQuorum = (address: string) => client.ask(address, quorum, '', 'log')
+    const deps = { metadata, client, encryption, clock, random, storedCopy, logQuorum }
     const store = storeAt(fromStore) ?? own
     const planStore = store && (() => planInstallation(deps, { ...config, store, foreignUrl: fromStore }))
     const storeNote = own && (() => unknownBackupsNote(metadata, own))

@@ -1,16 +1,19 @@
 /**
  * Finds out which NATS servers are up, with the rights of an ordinary client. There are two sources. The leader of a
  * stream knows when it last heard from each replica, which also reveals a server that runs but is cut off. Without a
- * majority there is no leader to ask, so each server is also pinged over a connection of its own.
+ * majority there is no leader to ask, so each server is also pinged over a connection of its own. The monitoring
+ * ports, if they are known, add what no client can see.
  */
 import type { ClusterInfo } from '@nats-io/jetstream'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
 import { systemClock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
 import { natsTlsOption } from '../../base/nats-tls.ts'
 import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
 import { addressOf, type Quorum, type QuorumMember, spareOf } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { NatsPlace } from './link.ts'
+import { type Membership, membershipOf, NatsMonitors } from './monitors.ts'
 
 /** Leaders send a heartbeat every second. NATS reports the time since the last answer in nanoseconds. */
 const SILENT_NS = 3e9
@@ -30,10 +33,20 @@ type Answer = { error?: { err_code: number }; streams?: string[] | null; cluster
 /** `name` is the server's own once it has answered, and its address before that. */
 export type Ping = { name: string; answers: boolean }
 
+export type MembersOptions = NatsPlace &
+  Distance & {
+    /** The URLs of the monitoring ports. */
+    monitors?: string[]
+    /** The number of copies of a new stream. */
+    replicas?: number
+    logger?: Logger
+  }
+
 export class NatsMembers {
-  readonly #place: NatsPlace
+  readonly #place: MembersOptions
   readonly #subject: string
   readonly #timeoutMs: number
+  readonly #monitors: NatsMonitors
   readonly #connections = new Map<string, NatsConnection>()
   readonly #names = new Map<string, string>()
   #streams: string[] = []
@@ -41,25 +54,29 @@ export class NatsMembers {
   #isClosed = false
 
   /** `subject` selects the streams that matter. Nothing is connected before the first reading. */
-  constructor(place: NatsPlace & Distance, subject: string) {
+  constructor(place: MembersOptions, subject: string) {
     this.#place = place
     this.#subject = subject
     this.#timeoutMs = networkTimeouts(place).natsRequestMs
+    this.#monitors = new NatsMonitors(place.monitors ?? [], this.#timeoutMs, place.logger)
   }
 
   /** It never rejects, because a failed request is itself the finding. Readings must not overlap. */
   async read(): Promise<Quorum> {
-    const { servers } = this.#place
+    const { servers, replicas } = this.#place
     const pinging = servers.map(url => this.#ping(url))
-    const [results, groups] = await Promise.all([
+    const [results, groups, views] = await Promise.all([
       Promise.allSettled(pinging),
       Promise.any(pinging)
         .then(nats => this.#groups(nats))
         .catch(() => [undefined]),
+      this.#monitors.read(),
     ])
     const nameOf = (url: string) => this.#names.get(url) ?? addressOf(url)
     const pings = servers.map((url, i) => ({ name: nameOf(url), answers: results[i]!.status === 'fulfilled' }))
-    return quorumOf(pings, groups)
+    const infos = results.flatMap(result => (result.status === 'fulfilled' && result.value.info) || [])
+    const names = new Map(infos.map(info => [info.server_id, info.server_name]))
+    return quorumOf(pings, groups, { ...membershipOf(views, names), replicas })
   }
 
   async close(): Promise<void> {
@@ -116,18 +133,30 @@ export class NatsMembers {
   }
 }
 
-/** Combines the two sources. The stream with the fewest usable replicas decides how many more servers may fail. */
-export function quorumOf(pings: Ping[], groups: (ClusterInfo | undefined)[]): Quorum {
-  const led = groups.flatMap(group => (group?.leader ? [membersOf(group, pings)] : []))
-  const hasLeader = led.length === groups.length
-  if (led.length === 0) {
-    const members = pings.map(({ name, answers }): QuorumMember => ({ name, state: answers ? 'up' : 'down' }))
-    return { service: 'NATS', members, spare: spareOf(members), hasLeader }
+/** Combines the sources. The stream with the fewest usable replicas decides how many more servers may fail. */
+export function quorumOf(
+  pings: Ping[],
+  groups: (ClusterInfo | undefined)[],
+  { stopped = [], disagreement, replicas = pings.length }: Partial<Membership> & { replicas?: number } = {},
+): Quorum {
+  const halted = stopped.map((name): QuorumMember => ({ name, state: 'down', isStopped: true }))
+  const corrected = (member: QuorumMember) => halted.find(({ name }) => name === member.name) ?? member
+  const led = groups.flatMap(group => (group?.leader ? [membersOf(group, pings).map(corrected)] : []))
+  const common = {
+    service: 'NATS' as const,
+    hasLeader: led.length === groups.length,
+    ...(disagreement && { disagreement }),
   }
-  const members = [...Map.groupBy(led.flat(), ({ name }) => name).values()]
+  if (led.length === 0) {
+    const members = pings.map(({ name, answers }) => corrected({ name, state: answers ? 'up' : 'down' }))
+    // All servers that are down may have copies of the same stream.
+    const ofStream = Math.floor((replicas - 1) / 2) - members.filter(({ state }) => state === 'down').length
+    return { ...common, members, spare: Math.min(spareOf(members), Math.max(0, ofStream)) }
+  }
+  const members = [...Map.groupBy([...led.flat(), ...halted], ({ name }) => name).values()]
     .map(views => views.find(({ state }) => state !== 'up') ?? views[0]!)
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-  return { service: 'NATS', members, spare: Math.min(...led.map(spareOf)), hasLeader }
+  return { ...common, members, spare: Math.min(...led.map(spareOf)) }
 }
 
 function membersOf({ leader, replicas = [] }: ClusterInfo, pings: Ping[]): QuorumMember[] {

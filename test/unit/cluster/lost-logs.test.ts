@@ -10,7 +10,7 @@ import { NODES, TABLES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 
 /** Examines a table whose index has no log. `meanwhile` runs just before the node lists the logs. */
-async function examine(meanwhile: (metadata: LocalMetadata) => unknown) {
+async function examine(meanwhile: (metadata: LocalMetadata) => unknown, logQuorum?: RecoveryDeps['logQuorum']) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const records = {
     [`${NODES}a`]: { node: 'a', address: 'a' },
@@ -25,7 +25,7 @@ async function examine(meanwhile: (metadata: LocalMetadata) => unknown) {
     await meanwhile(metadata)
     return { files: ['items'], logs: ['items'], hasCrashed: false }
   }
-  const deps = { metadata, client: { ask }, clock: systemClock } as unknown as RecoveryDeps
+  const deps = { metadata, client: { ask }, clock: systemClock, logQuorum } as unknown as RecoveryDeps
   return findDamage(deps, { without: [], patienceMs: 0 })
 }
 
@@ -33,6 +33,15 @@ test('a log that no node lists is lost', async t => {
   const damage = await examine(() => {})
   const lost = damage!.tables[0]!.partitions.filter(({ isLost }) => isLost).map(({ record }) => record.id)
   t.deepEqual(lost, ['index'])
+})
+
+test('no log counts as lost while the NATS servers disagree about their members', async t => {
+  const disagreement = [{ count: 3, names: ['a', 'b', 'c', 'd'] }]
+  const split = async () => ({ service: 'NATS' as const, members: [], spare: 1, hasLeader: true, disagreement })
+  await t.throwsAsync(
+    examine(() => {}, split),
+    { message: /^No log can be recovered while the NATS servers disagree/ },
+  )
 })
 
 test('the log of a partition that is deleted during the examination is not lost', async t => {

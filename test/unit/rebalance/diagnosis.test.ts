@@ -13,6 +13,7 @@ import { internalServerError } from '../../../server/data/model/errors.ts'
 import { withOutages } from '../../../server/main/api/outage-errors.ts'
 import { MemberReader } from '../../../server/ports/etcd/members.ts'
 import { quorumOf } from '../../../server/ports/nats/members.ts'
+import { membershipOf } from '../../../server/ports/nats/monitors.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { table } from '../cluster/fixtures.ts'
 
@@ -118,6 +119,28 @@ test('NATS servers are judged by their leaders, and by pings if there is none', 
   t.regex(said(pings(true, false, false), [undefined])!, /^NATS has no majority.*: n2, n3 are down/)
   t.regex(said(all, [group(), {}])!, /^NATS has no leader for some streams/)
   t.is(quorumOf(all, [{ leader: 'n1' }]).spare, 0, 'a stream with one replica')
+})
+
+test('NATS servers that disagree about their members, or have stopped JetStream, are named', t => {
+  /** Each server counts so many members, or runs without JetStream if that is 0. */
+  const statusOf = (...sizes: number[]) => {
+    const views = sizes.map((cluster_size, i) => ({
+      ...{ server_id: `${i}`, url: `http://n${i + 1}` },
+      ...(cluster_size ? { meta_cluster: { ...group(), cluster_size } } : { disabled: true }),
+    }))
+    const quorum = quorumOf(pings(...sizes.map(() => true)), [group()], membershipOf(views, new Map()))
+    const problems = quorumProblems({ ...quorum, store: 'log' }).map(({ reason, what }) => `${reason}: ${what}`)
+    return [`${toleranceOf(quorum)} may fail`, ...problems].join('; ')
+  }
+  t.is(statusOf(6, 6, 6, 6, 6), '1 may fail')
+  t.is(statusOf(3, 3, 3, 0, 0, 0), '1 may fail', 'a removed set')
+  t.regex(
+    statusOf(3, 3, 3, 6, 6, 6),
+    /^0 may fail; NatsSplit: .* 3 according to n1, n2, n3, and 6 according to n4, n5, n6$/,
+  )
+  t.regex(statusOf(3, 3, 3, 3, 3, 3), /NatsSplit/)
+  t.is(statusOf(3, 3, 0), '0 may fail; NatsServerDown: NATS lacks a server: n3 is running with JetStream stopped')
+  t.is(quorumOf(pings(...Array(6).fill(true)), [], { replicas: 3 }).spare, 1, 'two sets without streams')
 })
 
 test('the best view of the zones counts, and nodes of an earlier version are not asked', async t => {

@@ -68,12 +68,21 @@ export const QUORUM_REASONS = {
   },
   NatsServerDown: {
     concerns: 'cluster',
-    reportedWhen: 'a server does not answer, is cut off, or is more than 5,000 entries behind',
+    reportedWhen: 'a server does not answer, has stopped JetStream, is cut off, or is more than 5,000 entries behind',
     alert: { severity: 'warning', for: '5m' },
     summary: 'A NATS server is down or cut off.',
     action:
       'Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart ' +
       'another server until it is back, because writes stop without a majority.',
+  },
+  NatsSplit: {
+    concerns: 'cluster',
+    reportedWhen: 'the servers of `--nats-monitors` count different numbers of members, or fewer than are running',
+    alert: { severity: 'critical', for: '5m' },
+    summary: 'The NATS servers disagree about the members of their cluster.',
+    action:
+      'Run `tavola status` for their names. If servers were just added or emptied, start all others and check their ' +
+      'routes. Otherwise keep the storage nodes running, and follow docs/reference/nats.md.',
   },
   NatsBusy: {
     reportedWhen:

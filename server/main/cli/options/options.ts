@@ -209,6 +209,11 @@ export const storageOptions = () => [
     integer(0, 10_000),
   ).default(1),
   natsStoreOption(),
+  option(
+    '--nats-monitors <urls>',
+    'comma-separated monitoring URLs of all NATS servers, with which the status compares their memberships',
+    httpUrls,
+  ),
   vectorMemoryOption(),
   ...group('Calls from other processes:', [
     option('--rpc-port <port>', 'port for calls from servers and other storage nodes', integer(0, 65_535)).default(

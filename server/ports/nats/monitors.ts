@@ -1,0 +1,100 @@
+/**
+ * Asks the monitoring port of each NATS server about JetStream's membership. An ordinary client cannot see it, and
+ * streams may keep working while the servers form two clusters.
+ */
+import type { IncomingMessage } from 'node:http'
+import { json } from 'node:stream/consumers'
+import { sleep, systemClock } from '../../base/clock.ts'
+import { type Logger, silent } from '../../base/logger.ts'
+import { addressOf, type MemberCount } from '../../base/quorum.ts'
+
+/** The servers learn of a new member at slightly different times, so a difference must last this long. */
+const CONFIRM_MS = 500
+
+/** The part of the answer to `/jsz` that is used. A single server has no `meta_cluster`. */
+type Jsz = {
+  server_id: string
+  disabled?: boolean
+  meta_cluster?: { cluster_size: number; leader?: string; replicas?: { name: string }[] }
+}
+type View = Jsz & { url: string }
+
+export type Membership = {
+  /** The members that run without JetStream. */
+  stopped: string[]
+  disagreement?: MemberCount[]
+}
+
+export class NatsMonitors {
+  readonly #urls: string[]
+  readonly #timeoutMs: number
+  readonly #logger: Logger
+  readonly #failing = new Set<string>()
+
+  constructor(urls: string[], timeoutMs: number, logger: Logger = silent) {
+    this.#urls = urls
+    this.#timeoutMs = timeoutMs
+    this.#logger = logger
+  }
+
+  /** Returns the view of each server that answers. */
+  async read(): Promise<View[]> {
+    const views = await this.#askAll(this.#urls)
+    if (!disagree(views)) return views
+    await sleep(systemClock, CONFIRM_MS)
+    return this.#askAll(views.map(({ url }) => url))
+  }
+
+  async #askAll(urls: string[]): Promise<View[]> {
+    const asking = urls.map(async url => {
+      try {
+        const view = await ask(url, this.#timeoutMs)
+        this.#failing.delete(url)
+        return [view]
+      } catch (err) {
+        if (!this.#failing.has(url))
+          this.#logger.warn({ err, address: addressOf(url) }, 'a server of --nats-monitors does not answer')
+        this.#failing.add(url)
+        return []
+      }
+    })
+    // Several URLs may lead to one server.
+    return [...new Map((await Promise.all(asking)).flat().map(view => [view.server_id, view])).values()]
+  }
+}
+
+/** `names` has the names of the servers by their IDs. */
+export function membershipOf(views: View[], names: Map<string, string>): Membership {
+  const nameOf = ({ server_id, url }: View) => names.get(server_id) ?? addressOf(url)
+  const clustered = views.filter(view => view.meta_cluster)
+  const isMember = (name: string) =>
+    clustered.some(
+      ({ meta_cluster: meta }) => meta!.leader === name || meta!.replicas?.some(peer => peer.name === name),
+    )
+  // A removed server runs without JetStream too.
+  const disabled = views.filter(view => view.disabled).map(nameOf)
+  const stopped = clustered.length > 0 ? disabled.filter(isMember) : disabled
+  if (!disagree(views)) return { stopped }
+  const bySize = Map.groupBy(clustered, view => view.meta_cluster!.cluster_size)
+  return { stopped, disagreement: [...bySize].map(([count, group]) => ({ count, names: group.map(nameOf) })) }
+}
+
+/**
+ * Two clusters of the same size count fewer members than there are servers. Different leaders alone prove nothing,
+ * because a leader that is cut off takes seconds to notice.
+ */
+function disagree(views: View[]): boolean {
+  const sizes = views.flatMap(view => view.meta_cluster?.cluster_size ?? [])
+  return sizes.some(size => size !== sizes[0] || size < sizes.length)
+}
+
+async function ask(url: string, timeoutMs: number): Promise<View> {
+  const { get } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http')
+  const options = { agent: false, signal: AbortSignal.timeout(timeoutMs) }
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(`${url.replace(/\/$/, '')}/jsz`, options, resolve).on('error', reject)
+  })
+  const answer = (await json(response)) as Jsz
+  if (!answer.server_id) throw new Error('it is not the monitoring port of a NATS server')
+  return { ...answer, url }
+}
