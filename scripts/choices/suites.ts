@@ -92,6 +92,10 @@ export const LONG_SUITES: Choices = {
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
   chart: [onKubernetes(folders('chart', 'long/chart')), 'The chart, also with upgrades and accidents.'],
+  'nats-sets': [
+    fetching('kubernetes', `unshare --map-root-user --mount ${ava('--timeout=10m test/long/nats-sets.test.ts')}`),
+    "Sets of the chart's NATS are added, emptied and removed in awkward orders.",
+  ],
   platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
   'operator-crashes': [onKubernetes(folders('long/operator')), 'The operator is killed at every step of a Table.'],
   'simulated-kubelet': [

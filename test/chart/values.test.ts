@@ -44,14 +44,15 @@ test('by default, every component has a disruption budget and is spread over zon
   t.is(variables(only(all, 'Deployment', 'operator')).TAVOLA_POOL_NODES, '3')
 })
 
-test('each set of NATS servers is spread and protected on its own, and the first keeps its configuration', async t => {
+test('each set of NATS servers is spread and protected on its own, and has the routes of all', async t => {
   const [one, three] = await Promise.all([render(), render('nats.serversPerZone=3')])
   const ofKind = (all: Manifest[], kind: string) => all.filter(each => each.kind === kind && isOf(each, 'nats'))
   const configs = ofKind(three, 'ConfigMap').map(({ data }) => data!['nats.conf']!)
-  t.is(configs[0], ofKind(one, 'ConfigMap')[0]!.data!['nats.conf'])
+  const metadataOf = (all: Manifest[]) => ofKind(all, 'StatefulSet')[0]!.spec.template.metadata
+  t.deepEqual(metadataOf(three), metadataOf(one), 'further routes restart no pod')
   t.deepEqual(
     configs.map(config => config.match(/nats:\/\//g)!.length),
-    [3, 6, 9],
+    [9, 9, 9],
   )
   for (const part of [ADDED_TAG, ...tagsOfSet(3), `user: ${REMOVER}`]) t.true(configs[2]!.includes(part), part)
   const selectors = ofKind(three, 'StatefulSet').map(set => podSpec(set).topologySpreadConstraints[0].labelSelector)
@@ -63,13 +64,15 @@ test('each set of NATS servers is spread and protected on its own, and the first
     ofKind(three, 'PodDisruptionBudget').map(({ spec }) => spec.selector),
     selectors,
   )
+  const overHosts = ofKind(three, 'StatefulSet').map(set => podSpec(set).topologySpreadConstraints[1].labelSelector)
+  t.deepEqual(overHosts, selectors)
   t.is(new Set(variables(only(three, 'Deployment', 'operator')).TAVOLA_NATS!.split(',')).size, 9)
   // Only js-enabled-only fails on a removed server, which must become unready and must not be restarted.
   const { readinessProbe, livenessProbe } = podSpec(ofKind(three, 'StatefulSet')[1]!).containers[0]
-  t.deepEqual(
-    [readinessProbe.httpGet.path, livenessProbe.httpGet.path],
-    ['/healthz?js-enabled-only=true', '/healthz?js-server-only=true'],
-  )
+  t.is(readinessProbe.httpGet.path, '/healthz?js-enabled-only=true')
+  t.regex(livenessProbe.exec.command[2], /_meta_.*then check=js-enabled-only; else check=js-server-only/)
+  const withoutShell = only(await render('nats.serversPerZone=2,nats.image.tag=2.15.2'), 'StatefulSet', 'set2')
+  t.is(podSpec(withoutShell).containers[0].livenessProbe.httpGet.path, '/healthz?js-server-only=true')
 })
 
 test('only etcd and NATS are spread strictly, and only with unique zones', async t => {
@@ -201,6 +204,10 @@ test('pod settings apply globally or per component and reach the operator', asyn
       { name: 'TAVOLA_CHANGES_RETENTION_HOURS', value: '24' },
       { name: 'TAVOLA_CHANGES_RETENTION_MB', value: '6826' },
       { name: 'TAVOLA_NATS_STORE_MB', value: '17408' },
+      {
+        name: 'TAVOLA_NATS_MONITORS',
+        value: [0, 1, 2].map(i => `http://shop-tavola-nats-${i}.shop-tavola-nats.data.svc:8222`).join(),
+      },
     ],
   })
   t.notThrows(() => podSettingsOf(told), 'the operator takes it')
@@ -402,6 +409,7 @@ test('a shared issuer of cert-manager signs only the certificate of the API', as
   const issued = 'certManager.enabled=true,certManager.httpsIssuerRef.name=company'
   const all = await render(...OWN_SECRETS, 'tls.existingSecret=,https.existingSecret=', issued)
   t.deepEqual(only(all, 'Certificate', 'https').spec.issuerRef, { name: 'company' })
+  t.deepEqual(only(all, 'Certificate', 'https').spec.usages, ['digital signature', 'server auth'])
   t.deepEqual(only(all, 'Certificate', 'tls').spec.issuerRef, { name: only(all, 'Issuer', 'ca').metadata.name })
   t.is(only(all, 'Certificate', 'ca').spec.privateKey.rotationPolicy, 'Never')
 })

@@ -149,6 +149,11 @@ and file buffers. The argument is the container's `resources`.
 {{- $env := concat (include "tavola.changes" . | fromJsonArray) (include "tavola.podSecurity" (list . "storage") | fromJson).env -}}
 {{- if .Values.nats.enabled }}
 {{- $env = append $env (dict "name" "TAVOLA_NATS_STORE_MB" "value" (include "tavola.natsStoreMb" .)) }}
+{{- $monitors := list }}
+{{- range include "tavola.natsHosts" (list . (include "tavola.natsSets" .)) | fromJsonArray }}
+{{- $monitors = append $monitors (printf "http://%s:8222" .) }}
+{{- end }}
+{{- $env = append $env (dict "name" "TAVOLA_NATS_MONITORS" "value" (join "," $monitors)) }}
 {{- end -}}
 {{- with .Values.storage.processes }}
 {{- $env = append $env (dict "name" "TAVOLA_PROCESSES" "value" (toString .)) }}
@@ -186,7 +191,7 @@ securityContext:
 {{- end }}
 
 {{- /* Spreads pods over zones and nodes: (list . "component" whenUnsatisfiable [expression]). Only the pods that match the
-expression are spread over zones together. */ -}}
+expression are counted together. */ -}}
 {{- define "tavola.spread" -}}
 {{- /* A rollout must not count the pods that it replaces, or a zone can end up without a server. */ -}}
 {{- $isDeployment := has (index . 1) (list "server" "operator") -}}
@@ -215,6 +220,9 @@ topologySpreadConstraints:
     labelSelector:
       matchLabels:
         {{- include "tavola.selector" . | nindent 8 }}
+      {{- with slice . 3 | compact }}
+      matchExpressions: {{ toJson . }}
+      {{- end }}
     {{- if $isDeployment }}
     matchLabelKeys: [pod-template-hash]
     {{- end }}

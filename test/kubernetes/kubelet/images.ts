@@ -47,7 +47,7 @@ export function imagesOf({ etcd, nats }: Binaries): Images {
   return {
     tavola: tavolaImage(),
     etcd: { entrypoint: ['/usr/local/bin/etcd'], files: { '/usr/local/bin/etcd': etcd }, tools: false },
-    nats: { entrypoint: ['/nats-server'], files: { '/nats-server': nats }, tools: false },
+    nats: { entrypoint: ['/nats-server'], files: { '/nats-server': nats }, tools: true },
     busybox: { entrypoint: ['sh'], files: {}, tools: true },
   }
 }

@@ -8,11 +8,17 @@
 {{- end }}
 
 {{- /*
-The configuration of a set: (list . number). It names no later set, so it stays the same when one is added.
+The configuration of a set: (list . number numberOfSets)
+
+Every server has the routes of all sets. An empty server takes the size of the cluster from its number of routes
+(bootstrapRaftNode in nats-server), and needs that many votes to lead (runAsCandidate). No server with data votes for an
+empty one (processVoteRequest). So an empty server leads only if all are empty, whatever the order of their starts.
+
 With sync_interval always, a write is acknowledged after a majority has synced it. 0.0.0.0 includes IPv6.
 */ -}}
 {{- define "tavola.natsConfig" -}}
 {{- $set := int (index . 1) -}}
+{{- $sets := index . 2 -}}
 {{- with index . 0 -}}
 {{- $name := printf "%s-nats" (include "tavola.fullname" .) -}}
 {{- $mode := include "tavola.tlsMode" . -}}
@@ -64,7 +70,7 @@ cluster {
   {{ $tls }}
   {{- end }}
   routes: [
-    {{- range include "tavola.natsHosts" (list . $set) | fromJsonArray }}
+    {{- range include "tavola.natsHosts" (list . $sets) | fromJsonArray }}
     nats://{{ . }}:{{ $port }}
     {{- end }}
   ]

@@ -25,7 +25,7 @@
 Stopping members of JetStream can cost it its majority and the only copies of logs. A server that has been removed is no
 longer ready. `helm template` and `helm rollback` cannot check this.
 */ -}}
-{{- define "tavola.checkNatsSets" -}}
+{{- define "tavola.checkRemovedNatsSets" -}}
 {{- $set := add1 (include "tavola.natsSets" .) -}}
 {{- $pods := list -}}
 {{- $exists := true -}}
@@ -41,5 +41,24 @@ longer ready. `helm template` and `helm rollback` cannot check this.
 {{- end }}
 {{- with $pods }}
 {{- fail (printf "nats.serversPerZone: servers that are still in use would be stopped. Run `kubectl tavola remove-nats %s`, and wait until these pods are no longer ready." (join " " .)) }}
+{{- end }}
+{{- end }}
+
+{{- /*
+A server keeps the size from its first start until it has joined, so further empty servers could elect it. A ready
+server has joined, because the startup probe needs a leader.
+*/ -}}
+{{- define "tavola.checkAddedNatsSets" -}}
+{{- $unready := list -}}
+{{- range until (int (include "tavola.natsSets" .)) }}
+{{- $name := include "tavola.natsSetName" (list $ (add1 .)) }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $name }}
+{{- if lt (int (.status).readyReplicas) 3 }}{{ $unready = append $unready $name }}{{ end }}
+{{- else }}
+{{- /* A StatefulSet that was deleted to change its volumes has left its configuration. */}}
+{{- if and $unready (not (lookup "v1" "ConfigMap" $.Release.Namespace $name)) }}
+{{- fail (printf "nats.serversPerZone: new servers could form a second cluster with those that have not joined yet. Wait until all pods of %s are ready." (join " and " $unready)) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

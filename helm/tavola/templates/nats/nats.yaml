@@ -3,7 +3,8 @@
 {{- $settings := include "tavola.settings" . | fromJson }}
 {{- $hasTls := ne $settings.tls "disabled" }}
 {{- $sets := int (include "tavola.natsSets" .) }}
-{{- include "tavola.checkNatsSets" . }}
+{{- include "tavola.checkRemovedNatsSets" . }}
+{{- include "tavola.checkAddedNatsSets" . }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,7 +23,9 @@ spec:
 {{- with $ }}
 {{- $set := add1 $index }}
 {{- $setName := include "tavola.natsSetName" (list . $set) }}
-{{- $config := include "tavola.natsConfig" (list . $set) }}
+{{- $config := include "tavola.natsConfig" (list . $set $sets) }}
+{{- /* Only a server that starts empty needs the routes of later sets, so they restart no pod. */}}
+{{- $checksum := include "tavola.natsConfig" (list . $set $set) | sha256sum | trunc 16 }}
 {{- $label := "tavola.dev/nats-set" }}
 {{- $labels := dict }}
 {{- $ofSet := dict }}
@@ -61,7 +64,7 @@ spec:
       {{- end }}
   template:
     metadata:
-      {{- include "tavola.podMetadata" (list . "nats" (dict "tavola.dev/config" (sha256sum $config | trunc 16)) $labels) | nindent 6 }}
+      {{- include "tavola.podMetadata" (list . "nats" (dict "tavola.dev/config" $checksum) $labels) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- if $hasTls }}
@@ -90,7 +93,23 @@ spec:
           startupProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 2, failureThreshold: 450, timeoutSeconds: 5 }
           {{- if gt $set 1 }}
           # A server that has been removed runs without JetStream. It becomes unready, but a restart would make it join again.
-          livenessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          livenessProbe:
+            {{- /* The other images of NATS have no shell. */}}
+            {{- if contains "alpine" (toString .Values.nats.image.tag) }}
+            # NATS deletes this folder on a removal, and keeps it when JetStream stops after an error.
+            exec:
+              command:
+                - sh
+                - -c
+                - |
+                  if [ -d '/data/jetstream/$SYS/_js_/_meta_' ]; then check=js-enabled-only; else check=js-server-only; fi
+                  exec wget -q -Y off -O /dev/null "http://127.0.0.1:8222/healthz?$check=true"
+            {{- else }}
+            httpGet: { path: '/healthz?js-server-only=true', port: monitor }
+            {{- end }}
+            periodSeconds: 10
+            failureThreshold: 6
+            timeoutSeconds: 5
           readinessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           {{- else }}
           livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
