@@ -4,6 +4,7 @@
  * INV-B8  A job succeeds only if it has consumed exactly the files and bytes that it planned.
  */
 import { hash } from 'node:crypto'
+import { setImmediate } from 'node:timers/promises'
 import type { ObjectEntry, ObjectStore } from '../../ports/objects/objects.ts'
 
 /** The files of an import or a bulk put are not those with which it began. */
@@ -16,8 +17,20 @@ export type Inventory = { files: number; bytes: number; digest: string }
 
 export const NO_FILES: Inventory = { files: 0, bytes: 0, digest: '0' }
 
-export function inventoryOf(files: ObjectEntry[]): Inventory {
-  return files.reduce(withFile, NO_FILES)
+const FILES_PER_TURN = 1000
+
+/** Yields the files, and lets requests run in between. */
+export async function* inTurns(files: ObjectEntry[]): AsyncGenerator<ObjectEntry> {
+  for (const [at, file] of files.entries()) {
+    if (at > 0 && at % FILES_PER_TURN === 0) await setImmediate()
+    yield file
+  }
+}
+
+export async function inventoryOf(files: ObjectEntry[]): Promise<Inventory> {
+  let inventory = NO_FILES
+  for await (const file of inTurns(files)) inventory = withFile(inventory, file)
+  return inventory
 }
 
 export function withFile(inventory: Inventory, { name, size, etag }: ObjectEntry): Inventory {
@@ -50,7 +63,8 @@ export async function* plannedBytes(bucket: ObjectStore, { name, size }: ObjectE
 
 /** This follows the reading, so added and removed files do not count. Errors: InputChanged; those of the bucket. */
 export async function checkNotReplaced(bucket: ObjectStore, prefix: string, files: ObjectEntry[]): Promise<void> {
-  const planned = new Map(files.map(({ name, etag }) => [name, etag]))
+  const planned = new Map<string, string | undefined>()
+  for await (const { name, etag } of inTurns(files)) planned.set(name, etag)
   for await (const { name, etag } of bucket.list(prefix))
     if (planned.has(name) && planned.get(name) !== etag) throw new InputChanged(`${name} was replaced.`)
 }

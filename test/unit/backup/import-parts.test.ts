@@ -8,7 +8,7 @@ import { WorkLost } from '../../../server/engine/detached/errors.ts'
 import { rowsIn } from '../../../server/engine/detached/row-batch.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { type FillingDeps, fillTable } from '../../../server/services/backup/imports/import-fill.ts'
-import { filesOf } from '../../../server/services/backup/imports/import-reader.ts'
+import { filesOf, TooManyFiles } from '../../../server/services/backup/imports/import-reader.ts'
 import {
   type ImportState,
   importSource,
@@ -53,7 +53,7 @@ async function planned() {
     const part = { attempt: 'a', number: 0, plan, state, signal: NEVER_ABORTED, isSaveDue: () => true, save }
     return { end: await sendImportedRows(part, deps), saved, sent: sent.splice(0) }
   }
-  return { ...reading, record, source, plan, deps, inventory: inventoryOf(files), run }
+  return { ...reading, record, source, plan, deps, inventory: await inventoryOf(files), run }
 }
 
 test('a part reads each file once, from any checkpoint and with any order of the listing', async t => {
@@ -95,3 +95,12 @@ for (const what of ['planned', 'read'])
     await t.throwsAsync(fillTable(filling, deps as Partial<FillingDeps> as FillingDeps), { instanceOf: WorkLost })
     t.is(await jobs.find('key'), undefined)
   })
+
+test('a listing is given up at the limit of files', async t => {
+  const reading = await planned()
+  t.is((await filesOf(reading, undefined, 6)).length, 6)
+  reading.bucket.list = async function* () {
+    for (let i = 0; ; i++) yield { name: String(i), size: 1 }
+  }
+  await t.throwsAsync(filesOf(reading, undefined, 6), { instanceOf: TooManyFiles })
+})

@@ -19,6 +19,7 @@ import { untilActive } from '../restores/readiness.ts'
 import { same } from '../restores/restore-job.ts'
 import { inputFailure } from '../storage-failure.ts'
 import { type FillingDeps, fillTable, NoSpace } from './import-fill.ts'
+import { TooManyFiles } from './import-reader.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
 type ImportJobDeps = FillingDeps & DepsWith<'buckets'>
@@ -149,5 +150,6 @@ export class ImportJob implements JobSource {
 
 function namedFailure(error: unknown): JobFailure | undefined {
   if (error instanceof NoSpace) return { code: 'LimitExceededException', message: error.message }
+  if (error instanceof TooManyFiles) return { code: 'S3ObjectsCountLimitExceeded', message: error.message }
   return inputFailure(error)
 }

@@ -9,7 +9,7 @@ import type { ImportRecord } from './imports.ts'
 /** `key` is that of the record. */
 type Planned = { key: string; record: ImportRecord; bucket: ObjectStore }
 
-/** The methods throw InputChanged, and the errors of the bucket and the metadata. */
+/** The methods throw InputChanged, TooManyFiles, and the errors of the bucket and the metadata. */
 export class ImportPlan {
   /** It is undefined until an attempt has listed the files. */
   inventory: Inventory | undefined
@@ -38,7 +38,7 @@ export class ImportPlan {
   async #list(): Promise<ObjectEntry[]> {
     const { key, record, bucket } = this.#planned
     const files = await filesOf({ bucket, request: record.request })
-    const found = inventoryOf(files)
+    const found = await inventoryOf(files)
     const saved = await changeRecord<ImportRecord>(this.#metadata, key, current => ({
       ...current,
       input: current.input ?? found,

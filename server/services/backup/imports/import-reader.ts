@@ -28,13 +28,23 @@ export type TakePage = (page: ImportPage, readBytes: number) => Promise<void>
 
 /** The pieces of a bucket may be tiny, and each one is a message to a thread. */
 const PIECE_BYTES = 256 * 1024
+/** The listing is sorted in memory. */
+const MAX_FILES = 500_000
 
-/** S3's console stores a folder as an empty object, and Spark marks a finished job with one. */
+export class TooManyFiles extends Error {}
+
+/** S3's console stores a folder as an empty object, and Spark marks a finished job with one. Errors: TooManyFiles. */
 export function filesOf(
   { bucket, request }: Pick<ImportReading, 'bucket' | 'request'>,
   isWanted = (_name: string) => true,
+  maxFiles = MAX_FILES,
 ): Promise<ObjectEntry[]> {
-  return listSorted(bucket, request.keyPrefix ?? '', ({ name, size }) => size > 0 && isWanted(name))
+  let count = 0
+  return listSorted(bucket, request.keyPrefix ?? '', ({ name, size }) => {
+    if (size === 0 || !isWanted(name)) return false
+    if (++count > maxFiles) throw new TooManyFiles(`The input has more than ${maxFiles} objects. Join them into fewer.`)
+    return true
+  })
 }
 
 /**

@@ -8,7 +8,7 @@ import type { DepsWith } from '../deps.ts'
 import type { LoadPlan, Source } from '../loading/plan.ts'
 import { RowSender } from '../loading/row-sender.ts'
 import { Sample } from '../loading/sizes.ts'
-import { checkInventory, type Inventory, inventoryOf, NO_FILES, sumOf, withFile } from '../planned-files.ts'
+import { checkInventory, type Inventory, inTurns, inventoryOf, NO_FILES, sumOf, withFile } from '../planned-files.ts'
 import type { Sharing } from '../sharing/sharing.ts'
 import { filesOf, type ImportReading, readFile } from './import-reader.ts'
 import { newTally, Tallier, type Tally } from './import-tally.ts'
@@ -39,7 +39,7 @@ export async function importSource(
   files: ObjectEntry[],
   reading: ImportReading,
 ): Promise<Source<ImportInput>> {
-  const groups = groupsOf(files)
+  const groups = await groupsOf(files)
   const sample = new Sample(reading.table, reading.run)
   const stride = Math.ceil(groups.length / SAMPLED_GROUPS)
   for (const { sampled: file } of groups.filter((_, at) => at % stride === 0)) {
@@ -53,7 +53,7 @@ export async function importSource(
 }
 
 /** Whenever there are too many groups, neighbours are joined. Each names its largest file for the sample. */
-function groupsOf(files: ObjectEntry[]): (Group & { sampled: ObjectEntry })[] {
+async function groupsOf(files: ObjectEntry[]): Promise<(Group & { sampled: ObjectEntry })[]> {
   type Growing = Group & { sampled: ObjectEntry }
   const join = (a: Growing, b: Growing) => ({
     ...sumOf(a, b),
@@ -63,8 +63,8 @@ function groupsOf(files: ObjectEntry[]): (Group & { sampled: ObjectEntry })[] {
   })
   let groups: Growing[] = []
   let least = GROUP_BYTES
-  for (const sampled of files) {
-    const file = { ...inventoryOf([sampled]), first: sampled.name, last: sampled.name, sampled }
+  for await (const sampled of inTurns(files)) {
+    const file = { ...withFile(NO_FILES, sampled), first: sampled.name, last: sampled.name, sampled }
     groups.push((groups.at(-1)?.bytes ?? least) < least ? join(groups.pop()!, file) : file)
     if (groups.length <= MAX_GROUPS) continue
     groups = groups.flatMap((group, at, all) => (at % 2 === 1 ? [] : all[at + 1] ? join(group, all[at + 1]!) : group))
@@ -94,8 +94,13 @@ export async function sendImportedRows(
     reading,
     name => compareStrings(name, group.first) >= 0 && compareStrings(name, group.last) <= 0,
   )
-  checkInventory(group, inventoryOf(files))
-  const state = accountedFor(part.state, files) ?? { ...newTally(), file: group.first, records: 0, read: NO_FILES }
+  checkInventory(group, await inventoryOf(files))
+  const state = (await accountedFor(part.state, files)) ?? {
+    ...newTally(),
+    file: group.first,
+    records: 0,
+    read: NO_FILES,
+  }
   const tallier = new Tallier(state, input, deps, groups.length)
   const sender = new RowSender(part, deps, true)
   for (const file of files.slice(state.read.files)) {
@@ -117,8 +122,8 @@ export async function sendImportedRows(
 }
 
 /** Returns a checkpoint only if it accounts for all files before its own. Otherwise the group is read again. */
-function accountedFor(state: ImportState | undefined, files: ObjectEntry[]) {
+async function accountedFor(state: ImportState | undefined, files: ObjectEntry[]) {
   if (!state?.read) return undefined
-  const read = inventoryOf(files.filter(({ name }) => compareStrings(name, state.file) < 0))
+  const read = await inventoryOf(files.filter(({ name }) => compareStrings(name, state.file) < 0))
   return read.digest === state.read.digest ? { ...state, read } : undefined
 }
