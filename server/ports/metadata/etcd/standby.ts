@@ -61,16 +61,24 @@ export class Standby {
     // The holder's clock is read first, so the thread's clock can only be behind it, which shortens the validity.
     const originMs = -this.#clock.monotonic() + processMs()
     const workerData: StandbySetup = { options: { endpoints, roundTripMs, tls }, originMs }
-    // A thread does not inherit the cache of compiled code, which lies in a subfolder of the configured one.
-    const cache = getCompileCacheDir()
-    const env = cache === undefined ? undefined : { ...process.env, NODE_COMPILE_CACHE: dirname(cache) }
-    const worker = new Worker(new URL('./standby-main.ts', import.meta.url), { execArgv: [], env, workerData })
+    const worker = new Worker(loaderOf(new URL('./standby-main.ts', import.meta.url)), {
+      eval: true,
+      execArgv: [],
+      workerData,
+    })
     worker.on('error', error => process.emitWarning(`the thread that renews leases has failed: ${error.message}`))
     const ready = new Promise(resolve => worker.once('message', resolve).once('exit', resolve)).then(() =>
       worker.unref(),
     )
     return { worker, ready, certificate: tls?.certificate, tasks: new WeakSet() }
   }
+}
+
+/** A thread does not inherit the cache of compiled code, which lies in a subfolder of the configured one. */
+function loaderOf(program: URL): string {
+  const cache = getCompileCacheDir()
+  const enable = cache ? `require('node:module').enableCompileCache(${JSON.stringify(dirname(cache))})` : ''
+  return `${enable}; import(${JSON.stringify(program.href)})`
 }
 
 /** This time is the same in all threads. */
