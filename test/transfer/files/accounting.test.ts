@@ -6,6 +6,7 @@ import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import type { ColumnType } from '../../../server/data/item-files/options.ts'
 import { connect } from '../../../server/tools/transfer/endpoint.ts'
+import { readDefinitionFile } from '../../../server/tools/transfer/files/definition-file.ts'
 import { loadSeed } from '../../../server/tools/transfer/seed.ts'
 import { describeTable, findTable } from '../../../server/tools/transfer/tables.ts'
 import { fill, makeTable, startApi, tableRequest } from '../../api/api.ts'
@@ -224,4 +225,23 @@ test('a definition is found after many items, and a comment above it is named', 
       await load(await folderWith(t, { 'orders.json': `${comment}\n${lines(shape('orders'))}` })),
       /Line 1: This is not valid JSON/,
     )
+})
+
+test('an index of a Workbench model cannot change the type of the key', async t => {
+  const index = { IndexName: 'byId', KeyAttributes: { PartitionKey: { AttributeName: 'id', AttributeType: 'N' } } }
+  const DataModel = [{ ...model('retyped'), TableData: [], GlobalSecondaryIndexes: [index] }]
+  t.regex(await load(await folderWith(t, { 'a.json': { DataModel } })), /another key gives this attribute the type "S"/)
+})
+
+test('the settings of a dump are read unchanged', async t => {
+  const settings = {
+    timeToLive: { AttributeName: 'false' },
+    recovery: { RecoveryPeriodInDays: 7 },
+    tags: [{ Key: 'Ref', Value: '{{resolve:ssm:a}}' }],
+    policy: { document: '{}', tableArn: 'arn' },
+    scaling: [{ MinCapacity: 1, Policies: [{ TargetValue: 70.125, DisableScaleIn: true }] }],
+  }
+  const folder = await folderWith(t, { 'table.json': { table: shape('any'), settings } })
+  const { definition, notes } = await readDefinitionFile(join(folder, 'table.json'))
+  t.deepEqual([definition!.settings, notes], [settings, []])
 })

@@ -42,16 +42,12 @@ export function readDefinition(object: Property): { definition: TableDefinition;
     timeToLive: timeToLiveOf(holder('TimeToLiveSpecification').get('TimeToLiveSpecification')) ?? dumped.timeToLive,
     recovery: recoveryOf(holder('PointInTimeRecoverySpecification')) ?? dumped.recovery,
   }
-  const replication = {
-    GlobalTableSourceArn: table.get('GlobalTableSourceArn')?.text(),
-    GlobalTableSettingsReplicationMode: table.get('GlobalTableSettingsReplicationMode')?.text(),
-  }
   const isDescribed =
     (table !== object && !object.has('table')) ||
     ['TableStatus', 'TableArn', 'BillingModeSummary'].some(name => table.has(name))
   const { created, notes } = isDescribed
     ? fromDescription(table, input)
-    : { created: { ...input, ...replication }, notes: [] }
+    : { created: { ...input, ...replicationOf(table) }, notes: [] }
   const request = { ...withValidKeys(table, created), ResourcePolicy: own.policy?.document }
   const lateIndexes = each(holder('lateIndexes').get('lateIndexes'), name => name.text())
   return { definition: { table: request, settings, hasInsights, lateIndexes }, notes }
@@ -65,6 +61,13 @@ export function withValidKeys(table: Property, input: CreateTableInput): CreateT
   for (const { AttributeName: name } of [...KeySchema, ...AttributeDefinitions])
     if (!/^[SNB]$/.test(types.get(name) ?? '')) table.fail(`${quoted(name)} needs the type S, N or B`)
   return input
+}
+
+function replicationOf(table: Property): object {
+  return {
+    GlobalTableSourceArn: table.get('GlobalTableSourceArn')?.text(),
+    GlobalTableSettingsReplicationMode: table.get('GlobalTableSettingsReplicationMode')?.text(),
+  }
 }
 
 function tableIn(object: Property): Property {

@@ -1,5 +1,5 @@
 /** Reads a model of NoSQL Workbench: its tables, their global indexes, and the sample items of tables and facets. */
-import { FileProblem } from '../../../data/item-files/options.ts'
+import { FileProblem, quoted } from '../../../data/item-files/options.ts'
 import type { AttributeDefinition } from '../../../data/model/table.ts'
 import { type CreateTableInput, createInputOf } from '../table-definition.ts'
 import type { Property } from '../templates/property.ts'
@@ -48,16 +48,19 @@ function tableOf(model: Property): { table: CreateTableInput; notes: string[] } 
       const key = keys.get(name)
       if (!key) return []
       return (Array.isArray(keys.raw(name)) ? key.list() : [key]).map(attributeOf).map(attribute => {
+        const known = attributes.get(attribute.AttributeName)?.AttributeType ?? attribute.AttributeType
+        if (known !== attribute.AttributeType) key.fail(`another key gives this attribute the type ${quoted(known)}`)
         attributes.set(attribute.AttributeName, attribute)
         return { AttributeName: attribute.AttributeName, KeyType }
       })
     })
+  const mode = model.get('BillingMode')?.text()
   const capacity = model.get('ProvisionedCapacitySettings')
   const ProvisionedThroughput = provisionedOf(capacity?.get('ProvisionedThroughput'))
   const table = createInputOf({
     TableName: model.required('TableName').text(),
     KeySchema: schemaOf(model),
-    BillingModeSummary: { BillingMode: model.get('BillingMode')?.text() as CreateTableInput['BillingMode'] },
+    BillingModeSummary: { BillingMode: mode as CreateTableInput['BillingMode'] },
     ProvisionedThroughput,
     GlobalSecondaryIndexes: each(model.get('GlobalSecondaryIndexes'), index => ({
       IndexName: index.required('IndexName').text(),
@@ -68,6 +71,8 @@ function tableOf(model: Property): { table: CreateTableInput; notes: string[] } 
     AttributeDefinitions: [...attributes.values()],
   })
   const scaling = ['AutoScalingRead', 'AutoScalingWrite'].filter(name => capacity?.raw(name))
-  const isScaled = table.BillingMode === 'PROVISIONED' && scaling.length > 0
-  return { table: withValidKeys(model, table), notes: isScaled ? ['Auto scaling is left out.'] : [] }
+  const notes = table.BillingMode === 'PROVISIONED' && scaling.length > 0 ? ['Auto scaling is left out.'] : []
+  if (mode && mode !== table.BillingMode)
+    notes.push(`The BillingMode of the table ${quoted(table.TableName)} becomes "${table.BillingMode}".`)
+  return { table: withValidKeys(model, table), notes }
 }
