@@ -89,7 +89,12 @@ function defineRemoveNats(command: Command) {
     )
     .argument('<servers...>', 'names of the NATS servers')
   const nats = option('--nats <urls>', 'comma-separated URLs of all NATS servers', natsUrls)
-  const read = addSettings(command, [nats, natsStoreOption(), ...sharedOptions()], ['nats'])
+  const remover = [
+    option('--remover-password-file <file>', 'file with the password of the NATS user tavola-remover'),
+    option('--remover-cert <file>', 'PEM file with the certificate that NATS maps to the user tavola-remover'),
+    option('--remover-key <file>', 'PEM file with the key of that certificate'),
+  ]
+  const read = addSettings(command, [nats, natsStoreOption(), ...remover, ...sharedOptions()], ['nats'])
   return () => ({ ...read(), role: 'remove-nats' as const, names: command.args })
 }
 

@@ -1,4 +1,5 @@
 /** `tavola remove-nats` drains NATS servers and removes them from JetStream. */
+import { readFile } from 'node:fs/promises'
 import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { removeServers } from '../../ports/log/jetstream/sets/removal.ts'
@@ -8,9 +9,8 @@ import type { RemoveNatsConfig } from './admin-commands.ts'
 
 /** Errors: FatalError, also if a name is not that of a member. */
 export async function removeNats(config: RemoveNatsConfig): Promise<void> {
-  const { names, nats: servers, prefix, tls, roundTripMs, natsStoreMb } = config
-  const limitBytes = natsStoreMb && natsStoreMb * 1024 ** 2
-  const options = { servers, ...natsTls(servers, tls), prefix, roundTripMs, limitBytes }
+  const { names } = config
+  const options = await removalOptionsOf(config)
   const removed = await removeServers(names, { ...options, clock: systemClock, say: console.log }).catch(error => {
     throw error instanceof LogUnavailable ? new FatalError(`${error.message}. Check --nats.`) : error
   })
@@ -20,4 +20,23 @@ export async function removeNats(config: RemoveNatsConfig): Promise<void> {
     throw new FatalError(
       `JetStream has no member called ${unknown.join(' or ')}. The name is wrong, or the server was already removed.`,
     )
+}
+
+/** Errors: FatalError. */
+export async function removalOptionsOf(config: RemoveNatsConfig) {
+  const { nats: servers, prefix, tls, roundTripMs, natsStoreMb } = config
+  const limitBytes = natsStoreMb && natsStoreMb * 1024 ** 2
+  return { servers, ...natsTls(servers, tls), prefix, roundTripMs, limitBytes, remover: await removerOf(config) }
+}
+
+async function removerOf(config: RemoveNatsConfig) {
+  const { nats, tls, removerPasswordFile, removerCert: certificate, removerKey: key } = config
+  const own = tls && certificate && key ? natsTls(nats, { ca: tls.ca, certificate, key }) : {}
+  if ((certificate || key) && !own.tls)
+    throw new FatalError('--remover-cert and --remover-key need each other, --tls-ca, and tls:// URLs in --nats.')
+  if (!removerPasswordFile) return own
+  const text = await readFile(removerPasswordFile, 'utf8').catch((error: Error) => {
+    throw new FatalError(`--remover-password-file cannot be read: ${error.message}.`)
+  })
+  return { ...own, password: text.replace(/\r?\n$/, '') }
 }

@@ -5,11 +5,16 @@
  * removal. JetStream then stays enabled there without a leader, and answers API requests with an error.
  */
 import { connect, type NatsConnection } from '@nats-io/transport-node'
-import type { Clock } from '../../../../base/clock.ts'
+import { type Clock, systemClock } from '../../../../base/clock.ts'
 import { FatalError } from '../../../../base/fatal-error.ts'
 import { natsTlsOption } from '../../../../base/nats-tls.ts'
+import { addressOf } from '../../../../base/quorum.ts'
 import { retry } from '../../../../base/retry.ts'
+import { withTimeout } from '../../../../base/timeout.ts'
 import type { NatsOptions } from '../connection.ts'
+
+/** `remover` has the credentials of that user, if it needs any. */
+export type RemoverOptions = NatsOptions & { remover?: { password?: string; tls?: NatsOptions['tls'] } }
 
 type Refusal = { err_code: number; description: string }
 
@@ -27,7 +32,7 @@ const ALREADY_LEADS = 'is already leader'
 export function removeMember(
   peer: string,
   leaving: string[],
-  options: NatsOptions & { clock: Clock },
+  options: RemoverOptions & { clock: Clock },
 ): Promise<boolean> {
   const attempt = async () => {
     const nats = await connectAsRemover(options)
@@ -74,18 +79,29 @@ async function ask(nats: NatsConnection, subject: string, request: object): Prom
   return reply.json<{ error?: Refusal }>().error
 }
 
-/** A server without users accepts any name, but not for its system account. Errors: FatalError. */
-export async function connectAsRemover({ servers, tls }: NatsOptions) {
-  const settings = { ...natsTlsOption(servers, tls), timeout: REQUEST_MS, reconnect: false, inboxPrefix: REMOVER }
-  let reason = 'only added servers have it'
+/**
+ * A server may admit the client to another account: it ignores the name if it has no users, or maps certificates to
+ * users. Errors: FatalError.
+ */
+export async function connectAsRemover({ servers, tls, remover }: RemoverOptions) {
+  const identity = { ...natsTlsOption(servers, remover?.tls ?? tls), user: REMOVER, pass: remover?.password ?? '' }
+  const settings = { ...identity, timeout: REQUEST_MS, reconnect: false, inboxPrefix: REMOVER }
+  const reasons: string[] = []
   for (const url of servers.toReversed()) {
+    let nats: NatsConnection | undefined
     try {
-      const nats = await connect({ ...settings, servers: [url], user: REMOVER, pass: '' })
-      if (nats.info?.auth_required) return nats
-      await nats.close()
+      nats = await connect({ ...settings, servers: [url] })
+      // The server names the account after its first answer.
+      await withTimeout(systemClock, REQUEST_MS, nats.flush())
+      if ((nats.info as { acc_is_sys?: boolean }).acc_is_sys) return nats
+      throw new Error('it chose another account')
     } catch (error) {
-      reason = `${url}: ${(error as Error).message}`
+      reasons.push(`${addressOf(url)}: ${(error as Error).message}`)
+      await nats?.close()
     }
   }
-  throw new FatalError(`No server of --nats accepts the user ${REMOVER} (${reason}).`)
+  throw new FatalError(
+    `No server of --nats admits the user ${REMOVER} to its system account (${reasons.join('; ')}). ` +
+      'Only added servers have that user. If it needs credentials, set --remover-password-file or --remover-cert.',
+  )
 }

@@ -9,13 +9,14 @@ import { type Clock, sleep } from '../../../../base/clock.ts'
 import { FatalError } from '../../../../base/fatal-error.ts'
 import { Periodic } from '../../../../base/periodic.ts'
 import type { ListedStream, ListedStreams } from '../../../nats/stream-list.ts'
-import { JetStream, type NatsOptions } from '../connection.ts'
+import { JetStream } from '../connection.ts'
 import { FIRST_SET, tagsOfSet } from './layout.ts'
-import { connectAsRemover, removeMember } from './membership.ts'
+import { connectAsRemover, type RemoverOptions, removeMember } from './membership.ts'
 import { type Report, ROUND_MS, sendReport } from './reports.ts'
 import { type NatsServers, type PlacerOptions, survey } from './stream-placer.ts'
 
-export type RemovalOptions = NatsOptions & PlacerOptions & { clock: Clock; roundMs?: number; say(line: string): void }
+export type RemovalOptions = RemoverOptions &
+  PlacerOptions & { clock: Clock; roundMs?: number; say(line: string): void }
 
 /** The removal gives up after this many rounds in a row with an error. */
 const MAX_FAILURES = 12
