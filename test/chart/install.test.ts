@@ -6,7 +6,8 @@ import { LAST_RELEASE } from '../../scripts/harness/builds.ts'
 import { waitFor } from '../../scripts/harness/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { isReady } from '../kubernetes/objects.ts'
-import { Installation, KEYS, NAMESPACE, RELEASE, SMALL } from './installation.ts'
+import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
+import { INTERNAL_PORTS, portsAdmitting } from './internal-ports.ts'
 import { testObjects } from './objects.ts'
 import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from './upgrades.ts'
 import { Writer } from './writer.ts'
@@ -78,6 +79,11 @@ test.serial('the upgrade restarts all pods, those of the pool one at a time, and
   t.true(mostAway <= 1, `${mostAway} pods were away at once`)
   t.notRegex(await kubectl(`get pods -n ${NAMESPACE} -o jsonpath={.items[*].spec..image}`), /released/)
   await tavola.condition('Table', TABLE)
+})
+
+test.serial("after the upgrade, no internal port admits the API's certificate", async t => {
+  t.deepEqual(await portsAdmitting(tavola, await tavola.secret(`${SERVICE}-tls`)), INTERNAL_PORTS)
+  t.deepEqual(await portsAdmitting(tavola, await tavola.secret(`${SERVICE}-https`)), [])
 })
 
 test.serial('a Table with `storage` has its own pods', async t => {

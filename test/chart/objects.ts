@@ -50,7 +50,9 @@ export function testObjects(tavola: () => Installation): void {
     const idle = 'crds.install=false,operator.enabled=false,zoneLabels=kubernetes,pods.nodeSelector.no=node'
     const upgrade = (...flags: string[]) => helm('upgrade', '--install', 'tavola', CHART, '--set', idle, ...flags)
     const read = () =>
-      Promise.all(['ca', 'tls', 'admin', 'encryption'].map(name => tavola().secret(`tavola-${name}`, 'keys')))
+      Promise.all(
+        ['https-ca', 'ca', 'tls', 'admin', 'encryption'].map(name => tavola().secret(`tavola-${name}`, 'keys')),
+      )
     const notes = await upgrade('--create-namespace')
     t.regex(notes, /first key.*tavola-admin.*Back up/s)
     t.notRegex(notes, /WARNING/)
@@ -60,6 +62,8 @@ export function testObjects(tavola: () => Installation): void {
     await upgrade()
     const renewed = new X509Certificate((await tavola().secret('tavola-https', 'keys'))['tls.crt']!)
     t.true(renewed.verify(new X509Certificate(before[0]!['tls.crt']!).publicKey))
+    t.false(renewed.verify(new X509Certificate(before[1]!['tls.crt']!).publicKey), 'internal ports trust another CA')
+    await t.throwsAsync(upgrade('--set', 'nats.serversPerZone=2'), { message: /all pods of tavola-nats are ready/ })
     await helm('rollback', 'tavola', '1')
     await helm('uninstall', 'tavola')
     t.notRegex(await upgrade('--dry-run=server'), /WARNING|^kind: Secret/m)
@@ -73,6 +77,8 @@ export function testObjects(tavola: () => Installation): void {
     await t.throwsAsync(upgrade(), { message: /without this key service/ })
     await kubectl('delete secret tavola-ca tavola-tls -n keys')
     await t.throwsAsync(upgrade(), { message: /nobody would trust a new CA/ })
+    await kubectl('delete secret tavola-https-ca tavola-https -n keys')
+    await t.throwsAsync(upgrade(), { message: /tavola-https-ca are missing/ })
     await kubectl('delete secret tavola-encryption -n keys')
     await t.throwsAsync(upgrade(), { message: /Restore the Secret/ })
     await helm('uninstall', 'tavola')

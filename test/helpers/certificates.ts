@@ -15,12 +15,18 @@ type Authority = { name: string; key: webcrypto.CryptoKey }
 
 /** Creates a CA and a certificate for `names` in `folder`, and returns their paths. */
 export async function issue(folder: string, name: string, names = HERE): Promise<TlsFiles> {
-  await create(join(folder, `${name}-ca`), `${name}-ca`, new x509.BasicConstraintsExtension(true, undefined, true))
+  await create(join(folder, `${name}-ca`), `${name}-ca`, [new x509.BasicConstraintsExtension(true, undefined, true)])
   return issueAnother(folder, name, `${name}-node`, names)
 }
 
 /** Creates another certificate with the CA that `issue` created under `name`. */
-export async function issueAnother(folder: string, name: string, own: string, names: string[]): Promise<TlsFiles> {
+export async function issueAnother(
+  folder: string,
+  name: string,
+  own: string,
+  names: string[],
+  { isForServersOnly = false } = {},
+): Promise<TlsFiles> {
   const ca = join(folder, `${name}-ca`)
   const path = join(folder, own)
   const key = createPrivateKey(await readFile(`${ca}.key`)).toCryptoKey(ALGORITHM, false, ['sign'])
@@ -28,12 +34,14 @@ export async function issueAnother(folder: string, name: string, own: string, na
     type: text.startsWith('IP:') ? ('ip' as const) : ('dns' as const),
     value: text.replace(/^(IP|DNS):/, ''),
   }))
-  await create(path, 'node', new x509.SubjectAlternativeNameExtension(alternatives), { name: `${name}-ca`, key })
+  const extensions: x509.Extension[] = [new x509.SubjectAlternativeNameExtension(alternatives)]
+  if (isForServersOnly) extensions.push(new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]))
+  await create(path, 'node', extensions, { name: `${name}-ca`, key })
   return { ca: `${ca}.pem`, certificate: `${path}.pem`, key: `${path}.key` }
 }
 
 /** Writes a new key and its certificate. Without an authority, the certificate is self-signed. */
-async function create(path: string, name: string, extension: x509.Extension, authority?: Authority): Promise<void> {
+async function create(path: string, name: string, extensions: x509.Extension[], authority?: Authority): Promise<void> {
   const { publicKey, privateKey } = await subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
   const certificate = await x509.X509CertificateGenerator.create({
     subject: `CN=${name}`,
@@ -43,7 +51,7 @@ async function create(path: string, name: string, extension: x509.Extension, aut
     publicKey,
     signingKey: authority?.key ?? privateKey,
     signingAlgorithm: ALGORITHM,
-    extensions: [extension],
+    extensions,
   })
   await writeFile(`${path}.key`, KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 })
   await writeFile(`${path}.pem`, `${certificate.toString('pem')}\n`)

@@ -47,6 +47,21 @@ test('a certificate without the address is accepted if it shares a name with our
   t.is(other.server.connections(), 0)
 })
 
+test("the API's certificate neither calls a storage node nor passes for one, although they share a name", async t => {
+  const folder = await makeTempFolder()
+  t.teardown(folder.remove)
+  const internal = await read(await issue(folder.path, 'ours', ['DNS:localhost']))
+  const api = await read(await issueAnother(folder.path, 'ours', 'api', ['DNS:localhost'], { isForServersOnly: true }))
+  for (const sides of [
+    { tls: internal, clientTls: api },
+    { tls: api, clientTls: internal },
+  ]) {
+    const pair = await connect(fakeLeader(), sides)
+    t.teardown(pair.close)
+    await t.throwsAsync(async () => pair.remote().get(KEY), { instanceOf: NotLeading })
+  }
+})
+
 test('new connections use renewed certificates on both sides', async t => {
   const folder = await makeTempFolder()
   t.teardown(folder.remove)

@@ -34,6 +34,16 @@ spec: { ca: { secretName: {{ $name }}-ca } }
 {{- $secret := get $settings.secrets $kind }}
 {{- if and $secret (not (index $.Values $kind).existingSecret) }}
 {{- $issuer := and (eq $kind "https") $.Values.certManager.httpsIssuerRef }}
+{{- /* Clients trust the CA that the chart generated for the API, if there is one. */}}
+{{- if and (eq $kind "https") (not $issuer) (lookup "v1" "Secret" $.Release.Namespace (print $secret "-ca")) }}
+{{- $issuer = dict "name" (print $secret "-ca") }}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  {{- include "tavola.metadata" (list $ "security" $issuer.name) | nindent 2 }}
+spec: { ca: { secretName: {{ $issuer.name }} } }
+{{- end }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

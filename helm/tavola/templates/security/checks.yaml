@@ -87,7 +87,7 @@
 {{- /* DNS names are plain text inside a certificate. */}}
 {{- if and .Values.tls.existingSecret (ne $settings.tls "disabled") }}
 {{- with dig "data" "tls.crt" "" (lookup "v1" "Secret" .Release.Namespace .Values.tls.existingSecret) }}
-{{- $certificate := index (b64dec . | splitList "-----") 2 | nospace | b64dec }}
+{{- $certificate := include "tavola.der" . }}
 {{- range list "etcd" "nats" }}
 {{- $domain := printf ".%s-%s.%s.svc" $name . $.Release.Namespace }}
 {{- if and (index $.Values .).enabled (not (contains $domain $certificate)) }}

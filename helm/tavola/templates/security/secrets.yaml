@@ -31,10 +31,11 @@ data: {{ toJson (index . 3) }}
 {{- fail (printf "Without cluster access, as in helm template and Argo CD, the chart generates no keys, because each render would replace them. Set %s; see docs/operate/security.md" (join ", " $missing)) }}
 {{- end }}
 
-{{- $ca := dict }}
 {{- range $kind := $settings.generated }}
 {{- $secret := get $settings.secrets $kind }}
 {{- $data := (lookup "v1" "Secret" $namespace $secret).data }}
+{{- $caSecret := get (dict "tls" (print $name "-ca") "https" (print $name "-https-ca")) $kind }}
+{{- $pair := and $caSecret (include "tavola.storedCa" (list $ $kind) | fromJson) }}
 {{- if $data }}
 {{- /* The Secret exists, and may only need copies. */}}
 
@@ -54,20 +55,24 @@ data: {{ toJson (index . 3) }}
   "AWS_ACCESS_KEY_ID" (b64enc $key.accessKeyId) "AWS_SECRET_ACCESS_KEY" (b64enc $key.secretAccessKey) }}
 
 {{- else }}
-{{- $stored := (lookup "v1" "Secret" $namespace (print $name "-ca")).data }}
-{{- if $stored }}
-{{- $ca = buildCustomCert (get $stored "tls.crt") (get $stored "tls.key") }}
-{{- else if or (ne (get $settings.previous $kind | default "disabled") "disabled")
-  (and (eq $kind "tls") $settings.previous.tlsSecret) }}
-{{- fail (printf "%s: certificates are in use, but the Secrets %s and %s-ca are missing, and nobody would trust a new CA. Restore them, or set %s.existingSecret" $kind $secret $name $kind) }}
-{{- else if not $ca }}
-{{- $ca = genCAWithKey (print $name " CA") 7300 (genPrivateKey "ecdsa") }}
-{{- $pair := dict "tls.crt" (b64enc $ca.Cert) "tls.key" (b64enc $ca.Key) }}
-{{- include "tavola.secretIfMissing" (list $ $namespace (print $name "-ca") $pair) }}
+{{- if not $pair }}
+{{- if or (ne (get $settings.previous $kind | default "disabled") "disabled") (and (eq $kind "tls") $settings.previous.tlsSecret) }}
+{{- fail (printf "%s: certificates are in use, but the Secrets %s and %s are missing, and nobody would trust a new CA. Restore them, or set %s.existingSecret" $kind $secret $caSecret $kind) }}
 {{- end }}
+{{- $new := genCAWithKey (print $name (eq $kind "https" | ternary " API CA" " CA")) 7300 (genPrivateKey "ecdsa") }}
+{{- $pair = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
+{{- end }}
+{{- $ca := buildCustomCert (get $pair "tls.crt") (get $pair "tls.key") }}
 {{- $names := get (include "tavola.certificateNames" $ | fromYaml) $kind }}
 {{- $issued := genSignedCertWithKey $secret (list "127.0.0.1") $names 3650 $ca (genPrivateKey "ecdsa") }}
 {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $issued.Cert) "tls.key" (b64enc $issued.Key) }}
+{{- end }}
+
+{{- with $pair }}{{ include "tavola.secretIfMissing" (list $ $namespace $caSecret .) }}{{ end }}
+{{- if and (eq $kind "https") (include "tavola.opensCluster" (list $ $data)) }}
+{{- /* The key of such a certificate is never stored. The Job supplies another. */}}
+{{- $data = omit $data "tls.key" }}
+{{- include "tavola.certificateJob" $ }}
 {{- end }}
 
 {{- $isForStorage := has $kind (list "tls" "metrics" "encryption") }}

@@ -25,6 +25,9 @@ data:
   {{- with $settings.secrets.tls }}
   tlsSecret: {{ quote . }}
   {{- end }}
+  {{- if and (has "https" $settings.generated) (or (include "tavola.storedCa" (list . "https") | fromJson) (not (lookup "v1" "Secret" .Release.Namespace $settings.secrets.https))) }}
+  httpsCaSecret: {{ $name }}-https-ca
+  {{- end }}
   {{- with $settings.secrets.encryption }}
   encryptionSecret: {{ quote . }}
   {{- end }}

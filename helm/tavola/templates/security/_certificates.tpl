@@ -1,0 +1,93 @@
+{{- /*
+Every certificate that Helm generates is valid for clients too, and etcd, NATS and storage nodes admit all clients of
+their CA. The API therefore has its own CA. Charts up to 0.5 had one for both, which the API's clients trust. There, the
+API's CA begins as a copy of the internal one, and a Job limits the certificate to servers.
+*/ -}}
+
+{{- /* The Secret data of the existing CA of a certificate, as JSON: (list . "tls" or "https") */ -}}
+{{- define "tavola.storedCa" -}}
+{{- $root := first . }}
+{{- $name := include "tavola.fullname" $root }}
+{{- $namespace := $root.Release.Namespace }}
+{{- $ca := (lookup "v1" "Secret" $namespace (print $name "-ca")).data }}
+{{- if eq (last .) "https" }}
+{{- $previous := (include "tavola.settings" $root | fromJson).previous }}
+{{- $hasClients := or (ne ($previous.https | default "disabled") "disabled") (lookup "v1" "Secret" $namespace (print $name "-https")) }}
+{{- $shared := and $hasClients (not $previous.httpsCaSecret) $ca }}
+{{- $ca = (lookup "v1" "Secret" $namespace (print $name "-https-ca")).data | default $shared }}
+{{- end }}
+{{- pick ($ca | default dict) "tls.crt" "tls.key" | toJson }}
+{{- end }}
+
+{{- /* The bytes of the first certificate in a Secret's entry. */ -}}
+{{- define "tavola.der" -}}
+{{- index (b64dec . | splitList "-----") 2 | nospace | b64dec }}
+{{- end }}
+
+{{- /* Not empty if internal ports would admit the certificate in a Secret's data: (list . data) */ -}}
+{{- define "tavola.opensCluster" -}}
+{{- $root := first . }}
+{{- $internal := (include "tavola.settings" $root | fromJson).secrets.tls }}
+{{- $trusted := get (include "tavola.storedCa" (list $root "tls") | fromJson) "tls.crt" | b64dec }}
+{{- with $internal }}
+{{- $trusted = print $trusted (dig "data" "ca.crt" "" (lookup "v1" "Secret" $root.Release.Namespace .) | b64dec) }}
+{{- end }}
+{{- $ca := get (include "tavola.storedCa" (list $root "https") | fromJson) "tls.crt" | b64dec | trim }}
+{{- if and $ca (contains $ca $trusted) (contains $ca (get (last .) "ca.crt" | b64dec)) }}
+{{- /* This is the encoded object identifier of client authentication, 1.3.6.1.5.5.7.3.2. */}}
+{{- if contains (b64dec "BggrBgEFBQcDAg==") (include "tavola.der" (get (last .) "tls.crt")) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{- /* The metadata of the Job's objects, which follow the Secrets: (list . "name" weight) */ -}}
+{{- define "tavola.certificateHook" -}}
+metadata:
+  {{- include "tavola.metadata" (list (first .) "certificate" (index . 1)) | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: {{ last . | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
+{{- define "tavola.certificateJob" -}}
+{{- $name := print (include "tavola.fullname" .) "-certificate" }}
+{{- $secret := (include "tavola.settings" . | fromJson).secrets.https }}
+---
+apiVersion: v1
+kind: ServiceAccount
+{{ include "tavola.certificateHook" (list . $name 1) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ include "tavola.certificateHook" (list . $name 1) }}
+rules:
+  - { apiGroups: [''], resources: [secrets], resourceNames: [{{ $secret }}], verbs: [get, patch] }
+  - { apiGroups: [''], resources: [secrets], resourceNames: [{{ $secret }}-ca], verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+{{ include "tavola.certificateHook" (list . $name 2) }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }
+---
+apiVersion: batch/v1
+kind: Job
+{{ include "tavola.certificateHook" (list . $name 3) }}
+spec:
+  backoffLimit: 2
+  template:
+    metadata:
+      {{- include "tavola.podMetadata" (list . "certificate" dict) | nindent 6 }}
+    spec:
+      restartPolicy: Never
+      serviceAccountName: {{ $name }}
+      {{- include "tavola.podSpec" (list . "operator" 1000) | nindent 6 }}
+      containers:
+        - name: certificate
+          {{- include "tavola.script" (list . "api-certificate.mjs") | nindent 10 }}
+          env:
+            - { name: SECRET, value: {{ $secret }} }
+            - { name: SECRETS_URL, value: 'https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets' }
+            - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+{{- end }}
