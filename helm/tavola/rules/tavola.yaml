@@ -474,6 +474,24 @@ groups:
           summary: Changes of {{ $labels.table }} have been waiting for NATS for minutes.
           action: Check that NATS is up, has JetStream enabled and has space. Unpublished changes use disk space in their
             partitions and are kept for `--changes-limit-hours`.
+      - alert: TavolaPartitionSealed
+        expr: max(tavola_problems{reason="PartitionSealed"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          problem: PartitionSealed
+          summary: A split or merge cannot finish, so some items are unavailable.
+          action: Run `tavola status` to see which partition it waits for. Bring back the partitions that have no leader.
+      - alert: TavolaOperationStalled
+        expr: max(tavola_problems{reason="OperationStalled"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          problem: OperationStalled
+          summary: A table change, move, key rotation or job makes no progress.
+          action: Run `tavola status` to see the operation and its cause. It continues when the cause has ended.
       - alert: TavolaSplitBlocked
         expr: max(tavola_problems{reason="SplitBlocked"}) > 0
         for: 1h
@@ -553,6 +571,16 @@ groups:
           summary: A NATS server is down or cut off.
           action: Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart another
             server until it is back, because writes stop without a majority.
+      - alert: TavolaNatsSplit
+        expr: max(tavola_problems{reason="NatsSplit"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          problem: NatsSplit
+          summary: The NATS servers disagree about the members of their cluster.
+          action: Run `tavola status` for their names. If servers were just added or emptied, start all others and check
+            their routes. Otherwise keep the storage nodes running, and follow docs/reference/nats.md.
       - alert: TavolaNatsBusy
         expr: max(tavola_problems{reason="NatsBusy"}) > 0
         for: 15m
@@ -598,8 +626,8 @@ groups:
           severity: warning
         annotations:
           problem: BackupFailed
-          summary: A backup failed in the last 24 hours.
-          action: Run `tavola status` to see the table and the cause. Fix the cause and create a new backup.
+          summary: A backup or restore failed in the last 24 hours.
+          action: Run `tavola status` to see the table and the cause. Fix the cause and repeat the job.
       - alert: TavolaFinalBackupMissing
         expr: max(tavola_problems{reason="FinalBackupMissing"}) > 0
         labels:
