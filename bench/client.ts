@@ -8,7 +8,8 @@ import { SecretKey } from '../server/gateway/signing/secret-key.ts'
 import { ALGORITHM, basicDate, parseScope } from '../server/gateway/signing/signature.ts'
 import { targetOf } from './workload.ts'
 
-/** This is the key in credentials.yaml. */
+export const NEIGHBOUR_KEY = 'neighbour'
+/** This is the secret of both keys in credentials.yaml. */
 const KEY = new SecretKey('bench')
 const SIGNED_HEADERS = 'content-type;host;x-amz-date;x-amz-target'
 
@@ -25,7 +26,13 @@ export class Refusal extends Error {
 }
 
 /** Returns a signed request, which can be sent repeatedly for 15 minutes. A string is sent as it is. */
-export function encodeRequest(port: number, operation: string, body: object | string, region = 'us-east-1'): Buffer {
+export function encodeRequest(
+  port: number,
+  operation: string,
+  body: object | string,
+  region = 'us-east-1',
+  keyId = 'bench',
+): Buffer {
   const text = typeof body === 'string' ? body : JSON.stringify(body)
   const date = basicDate(Date.now())
   const headers = {
@@ -34,7 +41,7 @@ export function encodeRequest(port: number, operation: string, body: object | st
     'x-amz-date': date,
     'x-amz-target': targetOf(operation),
   }
-  const credential = `bench/${date.slice(0, 8)}/${region}/dynamodb/aws4_request`
+  const credential = `${keyId}/${date.slice(0, 8)}/${region}/dynamodb/aws4_request`
   const scope = parseScope(credential, SIGNED_HEADERS)
   const digest = quickCanonicalHash({ method: 'POST', url: '/', headers, body: text }, scope, hash('sha256', text))
   const signature = KEY.sign(scope, date, digest)
@@ -137,10 +144,10 @@ export class Connection {
 }
 
 /** Sends one request on a new connection. Errors: those of `send`; the connection is refused. */
-export async function ask(port: number, operation: string, body: object): Promise<Buffer> {
+export async function ask(port: number, operation: string, body: object, keyId?: string): Promise<Buffer> {
   const connection = await Connection.open(port)
   try {
-    return await connection.send(encodeRequest(port, operation, body))
+    return await connection.send(encodeRequest(port, operation, body, undefined, keyId))
   } finally {
     connection.close()
   }

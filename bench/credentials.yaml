@@ -8,3 +8,13 @@ accessKeys:
         - Effect: Allow
           Action: dynamodb:*
           Resource: arn:aws:dynamodb:*:*:table/*
+  # The quiet team of the benchmark isolation has an account of its own.
+  - accessKeyId: neighbour
+    secretAccessKey: bench
+    account: "222222222222"
+    policy:
+      Version: "2012-10-17"
+      Statement:
+        - Effect: Allow
+          Action: dynamodb:*
+          Resource: arn:aws:dynamodb:*:*:table/*

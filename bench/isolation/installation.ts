@@ -1,0 +1,81 @@
+/** Starts a cluster with signatures, encryption and enforced capacity, and creates the tables of two accounts. */
+import { randomBytes } from 'node:crypto'
+import { readFile, writeFile } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { freePorts } from '../../scripts/cluster/ports.ts'
+import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
+import { until } from '../../scripts/harness/wait.ts'
+import { forEachAtOnce } from '../../server/base/concurrency.ts'
+import { ask, NEIGHBOUR_KEY } from '../client.ts'
+import { CREDENTIALS } from '../disk/tavola.ts'
+import { POD_ENVIRONMENT } from '../pod.ts'
+import { drop, makeFolder } from '../process.ts'
+import { BATCH } from '../workload.ts'
+import { INDEXED_TABLE, ITEMS, itemOf, QUIET_TABLE, SCANNED_TABLE, WRITTEN_TABLES } from './floods.ts'
+
+/** `ports` are those of the two API servers. */
+export type Installation = { ports: number[]; lostLeases(): Promise<number>; stop(): Promise<void> }
+
+const PORTS = 60
+const PATIENCE_MS = 180_000
+
+export async function startInstallation(checkout: string | undefined): Promise<Installation> {
+  const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
+  const key = join(folder, 'key')
+  await writeFile(key, randomBytes(32).toString('base64'))
+  const environment = {
+    ...POD_ENVIRONMENT,
+    TAVOLA_CREDENTIALS: CREDENTIALS,
+    TAVOLA_ENCRYPTION_KEY_FILE: key,
+    TAVOLA_ENFORCE_CAPACITY: 'yes',
+    // A flood would otherwise change the number of partitions.
+    TAVOLA_SPLIT_RATE: '0',
+  }
+  const main = checkout && resolve(checkout, 'bin/tavola.js')
+  const options = { port, folder, partitions: 3, servers: 2, main, environment, patienceMs: PATIENCE_MS }
+  const cluster = await TavolaCluster.prepare(options, console.error)
+  await cluster.start()
+  await forEachAtOnce([QUIET_TABLE, SCANNED_TABLE, INDEXED_TABLE, ...WRITTEN_TABLES], 4, name => create(port, name))
+  for (const [name, items] of Object.entries(ITEMS)) await fill(port, name, items)
+  return {
+    ports: cluster.endpoints.map(endpoint => Number(new URL(endpoint).port)),
+    async lostLeases() {
+      const logs = await Promise.all([...cluster.storage, ...cluster.servers].map(({ log }) => readFile(log, 'utf8')))
+      return logs.join().split('the etcd lease has expired').length - 1
+    },
+    stop: () => cluster.stop().then(() => drop(folder)),
+  }
+}
+
+async function askAsOwner(port: number, table: string, operation: string, body: object) {
+  return JSON.parse(String(await ask(port, operation, body, table === QUIET_TABLE ? NEIGHBOUR_KEY : undefined)))
+}
+
+async function create(port: number, TableName: string): Promise<void> {
+  const indexed = TableName === INDEXED_TABLE ? ['owner', 'state'] : []
+  const keyedBy = (AttributeName: string) => ({ KeySchema: [{ AttributeName, KeyType: 'HASH' }] })
+  const Projection = { ProjectionType: 'ALL' }
+  await askAsOwner(port, TableName, 'CreateTable', {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    AttributeDefinitions: ['pk', ...indexed].map(AttributeName => ({ AttributeName, AttributeType: 'S' })),
+    ...keyedBy('pk'),
+    ...(indexed.length > 0 && {
+      GlobalSecondaryIndexes: indexed.map(IndexName => ({ IndexName, ...keyedBy(IndexName), Projection })),
+      StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
+    }),
+  })
+  const describe = () => askAsOwner(port, TableName, 'DescribeTable', { TableName })
+  await until(async () => (await describe()).Table.TableStatus === 'ACTIVE', PATIENCE_MS)
+}
+
+async function fill(port: number, table: string, items: number): Promise<void> {
+  const starts = Array.from({ length: items / BATCH }, (_, i) => i * BATCH)
+  await forEachAtOnce(starts, 8, async start => {
+    let RequestItems = {
+      [table]: Array.from({ length: BATCH }, (_, i) => ({ PutRequest: { Item: itemOf(start + i) } })),
+    }
+    while (RequestItems[table])
+      RequestItems = (await askAsOwner(port, table, 'BatchWriteItem', { RequestItems })).UnprocessedItems
+  })
+}
