@@ -25,6 +25,12 @@ export class Thread<M extends Functions, H extends Functions[string][] = []> {
     return this.#running?.channel.backlog ?? 0
   }
 
+  /** Starts the thread before its first call. */
+  start(): void {
+    this.#running ??= this.#start()
+    if (this.backlog === 0) this.#running.worker.unref()
+  }
+
   call<N extends keyof M & string>(method: N, ...parameters: Parameters<M[N]>): Promise<Awaited<ReturnType<M[N]>>> {
     this.#running ??= this.#start()
     const result = this.#running.channel.call(method, ...parameters)

@@ -4,4 +4,6 @@ import { WorkLost } from '../../engine/detached/errors.ts'
 import { storeMethods } from '../../engine/detached/open-stores.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 
-serveParent({ errorClasses: [WorkLost] }).offer(storeMethods(new RocksEngine()))
+const engine = new RocksEngine()
+engine.keepPriority()
+serveParent({ errorClasses: [WorkLost] }).offer(storeMethods(engine))

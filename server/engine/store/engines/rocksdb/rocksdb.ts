@@ -61,6 +61,14 @@ export class RocksEngine implements Engine {
     return { database: new RocksPartition(path, partition, files, this.#threads, commits), resident }
   }
 
+  /**
+   * Call this before the calling thread lowers its priority. Opening a database starts the threads that flush and
+   * compact for the whole process, and they inherit the priority of the thread that opens it.
+   */
+  keepPriority(): void {
+    this.#threads.files.start()
+  }
+
   usage(): EngineUsage {
     return this.#threads.usage()
   }
