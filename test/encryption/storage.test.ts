@@ -1,5 +1,6 @@
 /** Ciphertexts, encrypted log entries and encrypted stores. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import test from 'ava'
 import { replicaProgress } from '../../server/cluster/controller/encryption/progress.ts'
 import type { ReplicaReport } from '../../server/cluster/state/replica-reports.ts'
@@ -15,7 +16,7 @@ import { DataKey, HEADER_BYTES, scoped } from '../../server/ports/encryption/dat
 import { KeyUnavailable, NotAuthentic } from '../../server/ports/encryption/errors.ts'
 import { Keyring } from '../../server/ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../server/ports/encryption/records.ts'
-import { memoryStore, readPage, replay } from '../helpers/stores.ts'
+import { ALL_ROWS, memoryStore, readPage, replay } from '../helpers/stores.ts'
 import { MARKER } from './helpers.ts'
 
 function rotate(keyring = new Keyring()): Keyring {
@@ -187,3 +188,21 @@ test('a deposed leader cannot report encryption as complete (INV-E7)', t => {
   t.regex(replicaProgress([[report('leading', 'done', 1), follower]], 1)!, /0 of 2/)
   t.is(replicaProgress([[report('leading', 'done', 2), follower]], 1), undefined)
 })
+
+for (const splice of [false, true])
+  test(`a long ${splice ? 'spliced page' : 'page'} is decrypted between other work, and shows one moment`, async t => {
+    const store = memoryStore()
+    store.encryption.attach(rotate())
+    const texts = Array.from({ length: 1000 }, (_, n) => `{"n":{"N":"${n}"}}`)
+    const write = (all: string[], before?: number) =>
+      store.writer.transaction(() => {
+        for (const [n, json] of all.entries())
+          store.writer.put(Buffer.of(1, n >> 8, n, 1), { json, size: 1000 }, before)
+      })
+    write(texts)
+    const reading = store.items.range(undefined, { ...ALL_ROWS, splice })
+    t.is(await Promise.race([reading, nextTurn('other work')]), 'other work')
+    write(texts.toReversed(), 1000)
+    const { rows, spliced } = await reading
+    t.is(String(spliced?.json ?? rows.map(({ json }) => json)), texts.join())
+  })

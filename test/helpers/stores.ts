@@ -48,7 +48,7 @@ export const ALL_ROWS: RowRange = { from: Buffer.of(0), to: Buffer.alloc(9, 0xff
 
 /** Reads a page on the calling thread. By default it has all items. */
 export function readPage(store: Store, range: Partial<RowRange> = {}, table: RowTable = undefined): Page {
-  const page = store.items.range(table, { ...ALL_ROWS, ...range }, page => page)
+  const page = store.items.range(table, { ...ALL_ROWS, ...range })
   if (page instanceof Promise) throw new Error('the rows are not in memory')
   return page
 }

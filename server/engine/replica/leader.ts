@@ -237,11 +237,10 @@ export class Leader {
   /** Errors: NotLeading (INV-R7). */
   range({ index, ...range }: RangeRequest): Page | Promise<Page> {
     const reading = this.#deps.tracer.current()?.child('read')
-    return this.#deps.store.items.range(rowTableOf(this.#deps.applier.schema, index), range, page => {
+    return this.#deps.store.items.range(rowTableOf(this.#deps.applier.schema, index), range, bytes => {
       reading?.end()
       this.#checkReadable()
-      this.#load.count(range.after ?? range.from, page.bytes)
-      return page
+      this.#load.count(range.after ?? range.from, bytes)
     })
   }
 

@@ -4,6 +4,7 @@
  *
  * All methods may fail with the errors of `Loader`.
  */
+import { withPauses } from '../../base/pausing.ts'
 import type { Extent, Key } from './engines/engine.ts'
 import type { Loader } from './keyspace/loader.ts'
 import { boundsOf, hashOf } from './ranges.ts'
@@ -19,16 +20,20 @@ type Later<T> = T | Promise<Awaited<T>>
 
 /** This bounds the answer to a batch, and the time for which it occupies the thread. */
 const BATCH_BYTES = 1024 * 1024
+/** Smaller pages may be kept in memory, which must happen in the turn of their read. */
+const SLICED_BYTES = 128 * 1024
 
 export class Items {
   readonly #reader: StoreReader
   readonly #loader: Loader
   readonly #tables: Tables
+  readonly #encryption: StoreParts['encryption']
 
-  constructor({ loader, tables }: StoreParts, reader: StoreReader) {
+  constructor({ loader, tables, encryption }: StoreParts, reader: StoreReader) {
     this.#reader = reader
     this.#loader = loader
     this.#tables = tables
+    this.#encryption = encryption
   }
 
   get<T>(key: Buffer, use: (image: Image | undefined) => T): Later<T> {
@@ -64,13 +69,27 @@ export class Items {
     return this.#loader.with(wanted, work, 'requests', piecesAfter) as Later<T>
   }
 
-  range<T>(table: RowTable, range: RowRange, use: (page: Page) => T): Later<T> {
+  /**
+   * Reads the rows at one moment, and calls `check` with their size in that turn. A long page is then decrypted in
+   * slices, between which other requests are served.
+   */
+  range(table: RowTable, range: RowRange, check: (bytes: number) => void = () => {}): Later<Page> {
     const reader = this.#reader
     const hot = this.#loader.isClosed ? undefined : reader.hotRange(table, range)
-    if (hot) return use(hot)
+    if (hot) {
+      check(hot.bytes)
+      return hot
+    }
     const priority = hashOf(range.to) > hashOf(range.from) + 1 ? 'scans' : 'requests'
     const extent = this.#extentOf(table, range)
-    return this.#loader.span(extent, priority, rows => use(reader.page(table, range, rows()))) as Later<T>
+    return this.#loader.span(extent, priority, rows => {
+      const stored = reader.take(table, range, rows())
+      check(stored.bytes)
+      // Once a rotation has rewritten all rows, their earlier forms may be refused.
+      const isSliced = stored.bytes > SLICED_BYTES && this.#encryption.state?.phase === 'done'
+      if (!isSliced) return reader.decode(table, range, stored)
+      return withPauses(this.#loader.access.clock, reader.decoding(table, range, stored))
+    }) as Later<Page>
   }
 
   /** Reads a range of items for a background task. The result returns the page as it is when it is called. */

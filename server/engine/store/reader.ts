@@ -3,6 +3,7 @@
  * Items and ranges may be on the disk, so callers ask `Items` for them, or read within `Items.with`.
  */
 
+import { Effort, type Pausing, withoutPauses } from '../../base/pausing.ts'
 import { DecryptedImages } from './decrypted-images.ts'
 import type { Row } from './engines/engine.ts'
 import { HotRows } from './hot-rows.ts'
@@ -10,12 +11,17 @@ import type { Keyspace } from './keyspace/keyspace.ts'
 import { joined } from './pages.ts'
 import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.ts'
 import type { StoreParts } from './store-parts.ts'
-import type { RowTable } from './tables/item-table.ts'
+import type { RowTable, StoredItem } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
 import { Utf8Image } from './utf8-image.ts'
 
 /** The name of the setting that holds the format number (format.ts). */
 export const FORMAT_SETTING = 'format'
+
+/** Setting up the cipher is most of the cost of a row. */
+const DECRYPTION_EFFORT = 40
+
+export type StoredPage = { items: StoredItem[] } & Pick<Page, 'bytes' | 'cut'>
 
 export class StoreReader {
   readonly #keyspace: Keyspace
@@ -66,21 +72,41 @@ export class StoreReader {
 
   /** Makes a page of the rows of `range`. The images of a background task are not cached. */
   page(number: RowTable, range: RowRange, rows: Iterable<Row>, isBackground = false): Page {
-    const table = this.#tables.items(number)
-    const page: Page = { rows: [], bytes: 0, cut: false }
-    const parts: Buffer[] = []
-    for (const item of table.items(rows, range.reverse)) {
-      if (range.splice) parts.push(this.#images.json(table, item))
-      else page.rows.push(isBackground ? this.#images.uncached(table, item) : this.#images.image(table, item))
+    return this.decode(number, range, this.take(number, range, rows), isBackground)
+  }
+
+  /** Takes the items of a page as they are stored. Later writes do not change them. */
+  take(number: RowTable, range: RowRange, rows: Iterable<Row>): StoredPage {
+    const page: StoredPage = { items: [], bytes: 0, cut: false }
+    for (const item of this.#tables.items(number).items(rows, range.reverse)) {
       page.bytes += item.size
-      page.cut = parts.length + page.rows.length === range.limit || page.bytes >= range.maxBytes
-      if (!page.cut) continue
-      if (range.splice) page.rows.push({ json: parts.at(-1)!.toString(), size: item.size })
-      break
+      page.cut = page.items.push(item) === range.limit || page.bytes >= range.maxBytes
+      if (page.cut) break
     }
-    if (!range.splice) return page
+    return page
+  }
+
+  /** Call it in the turn of `take`, because it may keep the page in memory. */
+  decode(number: RowTable, range: RowRange, stored: StoredPage, isBackground = false): Page {
+    const page = withoutPauses(this.decoding(number, range, stored, isBackground))
+    if (isWhole(range) && !page.cut) this.#hot.addPage(number, range, page.spliced!, page.bytes)
+    return page
+  }
+
+  *decoding(number: RowTable, { splice }: RowRange, stored: StoredPage, isBackground = false): Pausing<Page> {
+    const { items, bytes, cut } = stored
+    const table = this.#tables.items(number)
+    const page: Page = { rows: [], bytes, cut }
+    const parts: Buffer[] = []
+    const effort = new Effort()
+    for (const item of items) {
+      if (splice) parts.push(this.#images.json(table, item))
+      else page.rows.push(isBackground ? this.#images.uncached(table, item) : this.#images.image(table, item))
+      if (effort.spend(item.isEncrypted ? DECRYPTION_EFFORT : 1)) yield
+    }
+    if (!splice) return page
+    if (cut) page.rows.push({ json: parts.at(-1)!.toString(), size: items.at(-1)!.size })
     page.spliced = { json: joined(parts), count: parts.length }
-    if (isWhole(range) && !page.cut) this.#hot.addPage(number, range, page.spliced, page.bytes)
     return page
   }
 

@@ -120,8 +120,8 @@ async function site(t: ExecutionContext) {
 }
 
 async function servedBy(store: Store) {
-  const numbers = (table?: number) =>
-    store.items.range(table, ALL_ROWS, ({ rows }) => rows.map(({ json }) => Number(JSON.parse(json).s.N)))
+  const numbers = async (table?: number) =>
+    (await store.items.range(table, ALL_ROWS)).rows.map(({ json }) => Number(JSON.parse(json).s.N))
   const keys = new Map(ALL.map(n => [keyOf(n).toString('hex'), n]))
   const ofKeys = (rows: { key: Uint8Array }[]) => rows.map(({ key }) => keys.get(Buffer.from(key).toString('hex'))!)
   const { items: due } = await store.expiries.due({ expires: 0, key: Buffer.of() }, 1e9, 1000)

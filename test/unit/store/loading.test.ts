@@ -72,7 +72,7 @@ test('closing a store refuses its waiting reads, and those of kept items', async
   const { store, database } = await filledStore()
   for (const _ of [1, 2]) await store.items.get(keyOf(1), same)
   database.afterRead = () => {}
-  const reads = [store.items.get(keyOf(2), same), store.items.range(undefined, ALL_ROWS, same)]
+  const reads = [store.items.get(keyOf(2), same), store.items.range(undefined, ALL_ROWS)]
   store.loader.close()
   await Promise.all(reads.map(read => t.throwsAsync(async () => read, { message: /closed/ })))
   t.throws(() => store.items.get(keyOf(1), same), { message: /closed/ })

@@ -1,5 +1,6 @@
 /** Reads one page of a Query or Scan and builds the response. */
 
+import { Effort, type Pausing, withoutPauses, withPauses } from '../../../base/pausing.ts'
 import type { Database, RangePage } from '../../../cluster/state/database.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
@@ -16,6 +17,9 @@ export const PAGE_SIZE = 1_048_576
 
 /** How many items are fetched from the table at a time for a page of a local index. */
 const FETCHED_AT_ONCE = 64
+
+/** This much JSON is parsed and filtered in about a microsecond. */
+const CHARACTERS_PER_EFFORT = 64
 
 /** Describes how rows become returned items. */
 export type RowView = {
@@ -54,7 +58,7 @@ export async function answerPage({ database, meter }: Call, request: PageRequest
   const rows = { ...request.rows, maxBytes: PAGE_SIZE, splice: isPlain(request) }
   const page = await database.items.range(source.table, source.target, rows, consistent)
   const { images, scanned, last, bytes, units } = await evaluatePage(database, request, page)
-  const { json, count } = page.spliced ?? viewed(images, request)
+  const { json, count } = page.spliced ?? (await viewed(database, images, request))
   meter.consumedRead(source.table, units)
   meter.returned(source.table, count)
   const members = {
@@ -76,8 +80,12 @@ function isPlain({ fetch, filter, projection, countOnly }: PageRequest): boolean
   return !fetch && filter === undefined && projection === undefined && !countOnly
 }
 
-function viewed(images: Image[], request: PageRequest): { json: string; count: number } {
-  const texts = viewedTexts(images, request.countOnly ? { ...request, projection: undefined } : request)
+async function viewed(
+  database: Database,
+  images: Image[],
+  request: PageRequest,
+): Promise<{ json: string; count: number }> {
+  const texts = await viewedPage(database, images, request.countOnly ? { ...request, projection: undefined } : request)
   return { json: texts.join(','), count: texts.length }
 }
 
@@ -142,13 +150,24 @@ function itemKey(source: Source, row: Image): Buffer {
 }
 
 /** The texts of the items to return. Without filter and projection nothing is parsed. */
-export function viewedTexts(images: Image[], { filter, projection }: RowView): string[] {
+export function viewedTexts(images: Image[], view: RowView): string[] {
+  return withoutPauses(viewing(images, view))
+}
+
+/** Works like `viewedTexts`, and lets other requests run during a long page. */
+export function viewedPage(database: Database, images: Image[], view: RowView): Promise<string[]> {
+  return withPauses(database, viewing(images, view))
+}
+
+function* viewing(images: Image[], { filter, projection }: RowView): Pausing<string[]> {
   const texts: string[] = []
+  const effort = new Effort()
   for (const { json } of images) {
     if (filter === undefined && projection === undefined) {
       texts.push(json)
       continue
     }
+    if (effort.spend(1 + json.length / CHARACTERS_PER_EFFORT)) yield
     const item = parseJson<Item>(json)
     if (filter !== undefined && !filter(item)) continue
     texts.push(projection === undefined ? json : JSON.stringify(projection(item)))

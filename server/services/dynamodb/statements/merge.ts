@@ -7,7 +7,7 @@ import { type KeyRange, rangeUnder } from '../../../data/codec/range.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { Image, Page } from '../../../engine/partition/command.ts'
-import { evaluatePage, PAGE_SIZE, type RowView, viewedTexts } from '../items/page.ts'
+import { evaluatePage, PAGE_SIZE, type RowView, viewedPage } from '../items/page.ts'
 import { sourceKey } from '../items/source.ts'
 import { rangeOf, type Walk, type Walked } from './walk.ts'
 
@@ -36,7 +36,7 @@ export async function walkMerged(database: Database, view: RowView, walk: Walk, 
   const page = await takePage(database, view, streams, walk)
   const units = streams.reduce((sum, { bytes }) => sum + readUnits(bytes, view.consistent), 0)
   const { images, ...evaluated } = await evaluatePage(database, view, page, units)
-  return { ...evaluated, texts: viewedTexts(images, view) }
+  return { ...evaluated, texts: await viewedPage(database, images, view) }
 }
 
 function openStreams({ ranges, after, reverse }: Walk, starts: Buffer[]): Stream[] {

@@ -6,7 +6,7 @@ import { type KeyRange, rangeUnder } from '../../../data/codec/range.ts'
 import type { AttributeValue } from '../../../data/model/item.ts'
 import type { Image } from '../../../engine/partition/command.ts'
 import type { Units } from '../items/consumed.ts'
-import { evaluatePage, PAGE_SIZE, type RowView, viewedTexts } from '../items/page.ts'
+import { evaluatePage, PAGE_SIZE, type RowView, viewedPage } from '../items/page.ts'
 import { isInside } from '../items/start.ts'
 import { invalidToken, type Place } from './token.ts'
 
@@ -54,7 +54,7 @@ export async function walk(
     continues = true
     lastRead = page.rows.at(-1) ?? lastRead
     const evaluated = await evaluatePage(database, view, page)
-    for (const text of viewedTexts(evaluated.images, view)) walked.texts.push(text)
+    for (const text of await viewedPage(database, evaluated.images, view)) walked.texts.push(text)
     addUnits(walked.units, evaluated.units)
     walked.bytes += evaluated.bytes
     walked.last = evaluated.last
