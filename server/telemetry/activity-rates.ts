@@ -6,6 +6,9 @@ const COUNTERS: Record<string, string> = {
   tavola_consumed_write_capacity_units_total: 'writeUnits',
   tavola_read_throttle_events_total: 'readThrottles',
   tavola_write_throttle_events_total: 'writeThrottles',
+  tavola_queue_requests_total: 'queueRequests',
+  tavola_queue_work_total: 'queueWork',
+  tavola_queue_wait_seconds_total: 'queueSeconds',
 }
 const LATENCY = 'tavola_successful_request_latency_seconds'
 const TRIGGER_LAG = 'tavola_trigger_iterator_age_seconds'

@@ -82,6 +82,21 @@ export function requestMetrics(telemetry: Telemetry, tables: Pick<Tables, 'find'
           }),
         ),
     },
+    byTable(
+      'tavola_queue_requests_total',
+      'Requests that the fair queue has admitted.',
+      ({ queued }) => queued.requests,
+    ),
+    byTable(
+      'tavola_queue_work_total',
+      'Estimated cost of the admitted requests, in small GetItems.',
+      ({ queued }) => queued.work,
+    ),
+    byTable(
+      'tavola_queue_wait_seconds_total',
+      'Time for which the fair queue has held the admitted requests back.',
+      ({ queued }) => queued.seconds,
+    ),
     byOperation(
       'tavola_user_errors_total',
       'Requests with status 4xx, except throttled requests and failed conditions.',

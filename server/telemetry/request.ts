@@ -68,6 +68,14 @@ export class RequestMeter {
     else if (this.#table !== table && !this.#others.includes(table)) this.#others = [...this.#others, table]
   }
 
+  /** Counts a request that the fair queue has started after `waitMs`. */
+  admitted(table: TableRecord, cost: number, waitMs: number): void {
+    const { queued } = this.#telemetry.series(table)
+    queued.requests += 1
+    queued.work += cost
+    queued.seconds += waitMs / 1000
+  }
+
   /** Counts capacity units, whether or not the client has asked for them. */
   consumedRead(table: TableRecord, units: WriteUnits): void {
     this.#telemetry.series(table).read.add(table, units)

@@ -48,6 +48,8 @@ export class TableSeries {
   readonly operations = new Map<string | undefined, OperationSeries>()
   /** The number of throttled requests and batch items. A key is the cause, a space and the reason. */
   readonly throttleCauses = new Map<string, number>()
+  /** The requests that the fair queue has admitted, their cost, and the time for which it held them back. */
+  readonly queued = { requests: 0, work: 0, seconds: 0 }
   readThrottleEvents = 0
   writeThrottleEvents = 0
   conditionalCheckFailures = 0

@@ -332,7 +332,7 @@ scenario('on a phone in the dark theme: keys, policies, accounts, and a cluster 
   t.deepEqual(await user.barriers(), [])
 
   await user.open(endpoint, 'cluster')
-  await user.sees('Healthy:')
+  await user.sees('Healthy:', 'The fair queue has reported no requests')
   const leader = await textOf(user.page.locator('.node:has(.leader) strong').first())
   await nodes[['one', 'two', 'three'].indexOf(leader)]!.close()
   await user.sees('Degraded: all requests are served', /^DOWN/, '2 of 3')

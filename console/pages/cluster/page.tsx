@@ -16,6 +16,7 @@ import { LiveSwitch, Select } from '../../ui/controls.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Badge, Card, Grid, PageHeader, State } from '../../ui/layout.tsx'
 import { usePresence } from '../../ui/presence.ts'
+import { Shares } from './shares.tsx'
 import { Zones } from './zones.tsx'
 
 const INTERVAL_MS = 3000
@@ -36,6 +37,7 @@ export function ClusterPage() {
         <p class="notice warn">Updates have stopped because this page was not in use. Press a key to continue.</p>
       )}
       <Await loaded={status}>{data => <Overview status={data} isCurrent={!status.error} />}</Await>
+      {status.data && !status.error && <Shares isLive={isLive} />}
     </>
   )
 }

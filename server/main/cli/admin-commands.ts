@@ -40,7 +40,7 @@ const COMMANDS = {
   'remove-nats': defineRemoveNats,
   recover: defineRecover,
   'remove-replica': defineRemoveReplica,
-  top: defineTool('top', 'Shows the largest tables and the hottest keys.'),
+  top: defineTool('top', 'Shows the largest tables, hottest keys and busiest accounts.'),
   sql: defineTool('sql', 'Runs PartiQL statements from the standard input, one per line.'),
   support: defineTool('support', 'Prints diagnostics for a bug report as JSON, without items or secrets.'),
   usage: defineUsage,

@@ -91,7 +91,7 @@ export const HELP_PAGES: Record<string, HelpPage> = {
     ],
   },
   top: {
-    summary: 'show the largest tables and the hottest keys',
+    summary: 'show the largest tables, hottest keys and busiest accounts',
     usual: ['api', 'etcd'],
     unused: MEMBERSHIP,
     example: ['tavola top --api http://127.0.0.1:8000'],

@@ -13,6 +13,8 @@ import { adminPage, READ_METRICS } from '../../gateway/permissions/declare.ts'
 import type { Server } from '../../gateway/service.ts'
 import { structure } from '../../gateway/shape/shape.ts'
 import { NAMESPACES } from '../../ports/metadata/keys.ts'
+import { sharesOf } from '../../telemetry/account-shares.ts'
+import { readActivity } from '../../telemetry/activity.ts'
 
 export function adminPages(server: Server, metricsTokenFile: string | undefined) {
   const { auth, group, metadata, realm } = server
@@ -49,11 +51,12 @@ export function adminPages(server: Server, metricsTokenFile: string | undefined)
     '/admin/cluster',
     async () => new JsonText(await group.clusterStatus().catch(showDiagnosis)),
   )
+  const shares = adminPage('DescribeCluster', '/admin/shares', () => readActivity(server).then(sharesOf))
   return [
     metrics,
     identity,
     { ...adminPage('GetAuthMode', '/admin/auth', async () => ({ mode, region: realm.region })), isPublic: () => true },
-    { ...cluster, isPublic: (mode: AuthMode) => mode !== 'required' },
+    ...[cluster, shares].map(page => ({ ...page, isPublic: (mode: AuthMode) => mode !== 'required' })),
     adminPage('DescribeCluster', '/admin/inventory', () => readInventory(metadata, realm.region)),
     adminPage('ListIdentities', '/admin/access', () => identities(server)),
     adminPage('ReadAuditLog', '/admin/audit', async () => ({

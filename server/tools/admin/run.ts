@@ -12,7 +12,7 @@ export type ToolOptions = ApiOptions & Owner & { tool: ToolName; version: string
 export async function runTool(options: ToolOptions, source: Source, terminal?: Terminal): Promise<string> {
   switch (options.tool) {
     case 'top':
-      return topText((await source.readInventory()).tables, await source.readStatus(), source.api)
+      return topText(source)
     case 'support':
       return `${JSON.stringify(await supportReport(source, options.version), undefined, 2)}\n`
     case 'sql':

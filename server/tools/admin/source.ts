@@ -1,5 +1,6 @@
 /** The two places from which the commands learn about an installation: etcd, or an API server. */
 
+import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { ClusterStatus } from '../../cluster/controller/cluster-status.ts'
 import { type Inventory, readInventory } from '../../cluster/state/inventory.ts'
@@ -7,6 +8,8 @@ import type { NamespaceRecord } from '../../gateway/access/accounts.ts'
 import type { Credentials } from '../../gateway/signing/sign.ts'
 import { NAMESPACES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { type Shares, sharesOf } from '../../telemetry/account-shares.ts'
+import { readActivity } from '../../telemetry/activity.ts'
 import { type ApiClient, type ApiOptions, apiClient } from './api-client.ts'
 
 /** Errors: FatalError; MetadataUnavailable. */
@@ -14,6 +17,7 @@ export type Source = {
   api: ApiClient
   readStatus(): Promise<ClusterStatus>
   readInventory(): Promise<Inventory>
+  readShares(): Promise<Shares>
   accountOf(namespace: string): Promise<string | undefined>
 }
 
@@ -25,6 +29,7 @@ export function etcdSource(options: ApiOptions, metadata: Metadata, readStatus: 
     api: apiClient(options, metadata),
     readStatus,
     readInventory: () => readInventory(metadata, options.region),
+    readShares: () => readActivity({ metadata, clock: systemClock }).then(sharesOf),
     async accountOf(namespace) {
       const entry = await metadata.get(NAMESPACES + namespace)
       return entry && (JSON.parse(entry.value) as NamespaceRecord).account
@@ -47,6 +52,7 @@ export function apiSource(options: ApiOptions, credentials: Credentials): Source
     api,
     readStatus: () => page('/admin/cluster'),
     readInventory: () => page('/admin/inventory'),
+    readShares: () => page('/admin/shares'),
     accountOf: async namespace =>
       new Map<string, string>(Object.entries((await page('/admin/access')).namespaces)).get(namespace),
   }

@@ -1,18 +1,48 @@
-/** `tavola top` lists the largest tables and the hottest partition keys of all accounts. */
+/** `tavola top` lists the largest tables, the hottest partition keys and the busiest accounts. */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClusterStatus } from '../../cluster/controller/cluster-status.ts'
 import { section } from '../../cluster/controller/status-text.ts'
 import type { TableSummary } from '../../cluster/state/inventory.ts'
 import type { ApiClient } from './api-client.ts'
+import type { Source } from './source.ts'
 
 const ROWS = 20
+/** Servers report their rates a second after somebody has asked. */
+const FIRST_REPORTS_MS = 1500
 const NO_KEYS = 'No keys were counted. Enable counting per table with `aws dynamodb update-contributor-insights`.\n'
 
 type Insights = { Windows: { MostAccessedPartitionKeys: { Keys: unknown; ConsumedThroughputUnits: number }[] }[] }
 
-export async function topText(tables: TableSummary[], status: ClusterStatus, api: ApiClient): Promise<string> {
+export async function topText(source: Source): Promise<string> {
+  const { tables } = await source.readInventory()
   if (tables.length === 0) return 'There are no tables.\n'
-  return `${largestTables(tables, status)}\n${(await hottestKeys(tables, api)) || NO_KEYS}`
+  const [status, keys, accounts] = await Promise.all([
+    source.readStatus(),
+    hottestKeys(tables, source.api),
+    busiestAccounts(source),
+  ])
+  return [largestTables(tables, status), keys || NO_KEYS, accounts].filter(Boolean).join('\n')
+}
+
+/** The other lists are still shown if this one fails, as it does with a server of version 0.5. */
+async function busiestAccounts({ readShares }: Source): Promise<string> {
+  try {
+    const first = await readShares()
+    const { accounts } = first.servers > 0 ? first : await sleep(FIRST_REPORTS_MS).then(readShares)
+    const rows = accounts
+      .slice(0, ROWS)
+      .map(({ account, share, requests, waitMs, busiestTable }) => [
+        account,
+        `${Math.round(100 * share)}%`,
+        requests.toFixed(0),
+        waitMs.toFixed(1),
+        busiestTable,
+      ])
+    return section('Load by account', ['account', 'share', 'requests/s', 'mean wait, ms', 'busiest table'], rows)
+  } catch (error) {
+    return `The load by account cannot be read: ${(error as Error).message}\n`
+  }
 }
 
 /** A table's size is that of one replica of each of its partitions, including indexes. */
