@@ -79,7 +79,15 @@ export type Call = RequestContext & {
 }
 
 /** The work of a request, for the fair queue. `table` is the first one that it names. */
-export type Work = { table: string | undefined; kind: 'read' | 'write' | 'query' | 'scan' | 'select'; items: number }
+export type Work = {
+  table: string | undefined
+  kind: 'read' | 'write' | 'query' | 'scan' | 'select'
+  items: number
+  isTransaction?: boolean
+}
+
+/** The length of a request's body, and the time for which it waited to be read. */
+export type Arrival = { bytes: number; waitedMs: number | undefined }
 
 /**
  * - `item-read` and `item-write` use one item or page, and count as one event when they are throttled.

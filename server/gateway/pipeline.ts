@@ -128,7 +128,7 @@ export class Pipeline {
         andThen(protocol.parsesFirst ? early : this.#parse(invocation, body), json => {
           if (json === undefined) throw service('SerializationException')
           const input = typeof route.input === 'function' ? route.input(json) : decode(route.input, json)
-          return andThen(this.#pause(body), () => this.#run(invocation, route, input))
+          return andThen(this.#pause(body), () => this.#run(invocation, route, input, body))
         }),
       )
     })
@@ -155,12 +155,13 @@ export class Pipeline {
   }
 
   /** A handler is repeated when its table has changed. The table's new tags and policy are then checked, too. */
-  #run(invocation: Invocation, route: Route, input: unknown): Promise<Answer> {
+  #run(invocation: Invocation, route: Route, input: unknown, { content }: Body): Promise<Answer> {
+    const arrival = { bytes: content.length, waitedMs: invocation.request.waitedMs }
     const attempt = () =>
       andThen(this.#authorize(invocation, route, input), authorization => {
         call = this.#callOf(invocation, route, authorization)
         const admitting = this.#deps.space?.admit(route.name)
-        return admitting ? admitting.then(() => route.handle(input, call)) : route.handle(input, call)
+        return admitting ? admitting.then(() => route.handle(input, call, arrival)) : route.handle(input, call, arrival)
       })
     let call: unknown
     // Only handlers with a database can find the catalog stale.

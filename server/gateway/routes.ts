@@ -1,13 +1,14 @@
 /** Groups the operations of all services by protocol, and puts the steps of their kind around their handlers. */
 import type { Access } from '../telemetry/errors.ts'
-import type { Answer, Call, InputRule, Operation, Work } from './operation.ts'
+import type { Answer, Arrival, Call, InputRule, Operation, Work } from './operation.ts'
 import type { Protocol, Router } from './protocol.ts'
 import type { Api } from './service.ts'
 
 type AnyOperation = Operation<InputRule, unknown>
 
-export type Route = AnyOperation &
+export type Route = Omit<AnyOperation, 'handle'> &
   Pick<Api, 'callOf'> & {
+    handle(input: unknown, call: unknown, arrival: Arrival): Answer | Promise<Answer>
     action: string
     /** The operation changes nothing, so it can still be refused after it has run. */
     isRead: boolean
@@ -16,7 +17,7 @@ export type Route = AnyOperation &
   }
 
 export type RouteSteps = {
-  queue?(call: Call, work: Work, handle: () => Promise<Answer>): Promise<Answer>
+  queue?(call: Call, work: Work, arrival: Arrival, handle: () => Promise<Answer>): Promise<Answer>
   /** Resolves when all processes behind the port know the metadata changes that this one knows. */
   synchronize?(): Promise<void>
 }
@@ -57,9 +58,10 @@ function routeOf(operation: AnyOperation, { protocol, callOf }: Api, steps: Rout
   }
 }
 
-function handlerOf({ kind, work, handle }: AnyOperation, { queue, synchronize }: RouteSteps): AnyOperation['handle'] {
+function handlerOf({ kind, work, handle }: AnyOperation, { queue, synchronize }: RouteSteps): Route['handle'] {
   if (work && queue)
-    return (input, call) => queue(call as Call, work(input), () => Promise.resolve(handle(input, call)))
+    return (input, call, arrival) =>
+      queue(call as Call, work(input), arrival, () => Promise.resolve(handle(input, call)))
   if (kind !== 'table' || !synchronize) return handle
   // The client's next request may reach any process. Item operations need no wait, because all ask the same partitions.
   return async (input, call) => {

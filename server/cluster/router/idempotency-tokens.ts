@@ -70,6 +70,8 @@ export function tokenInAccount(token: Token, account = DEFAULT_ACCOUNT): Token {
 
 /** While it is started, it removes expired claims. */
 export class IdempotencyTokens extends Periodic {
+  /** The ID of the hidden table, once this process has used it. */
+  tableId: string | undefined
   readonly #deps: TokenDeps
   readonly #recordKey: string
   readonly #placement: Placement
@@ -170,6 +172,7 @@ export class IdempotencyTokens extends Periodic {
       return opened.table
     }
     const opened: TokenTable = { table, items: new ItemRouter({ find }, leaders, clock, 0) }
+    this.tableId = table.id
     return opened
   }
 

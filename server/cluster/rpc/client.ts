@@ -4,7 +4,7 @@ import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import { isIP, type Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
-import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
+import { networkTimeouts } from '../../base/network-timeouts.ts'
 import { Connection, type ConnectionDeps } from './connection.ts'
 import { PROTOCOL } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
@@ -18,17 +18,17 @@ const DOWN_MS = 1000
 /** After a failed attempt to connect, calls fail for this long without a new attempt. */
 const RECONNECT_MS = 100
 
-export type RpcClientOptions = Omit<ConnectionDeps, 'limits'> &
-  Distance & {
-    tls: Tls | undefined
-    logger: Logger
-    limits?: ConnectionLimits
-  }
+export type RpcClientOptions = Omit<ConnectionDeps, 'limits'> & {
+  tls: Tls | undefined
+  logger: Logger
+  limits?: ConnectionLimits
+}
 
 /** Carries a call to another process. */
-export type RpcCaller = Pick<RpcClient, 'ask' | 'isSlow'> & Partial<Pick<RpcClient, 'suspect'>>
+export type RpcCaller = Pick<RpcClient, 'ask' | 'isSlow'> & Partial<Pick<RpcClient, 'suspect' | 'lastAnswering'>>
 
 export class RpcClient {
+  lastAnswering: Connection | undefined
   readonly #deps: ConnectionDeps & { tls: Tls | undefined; logger: Logger }
   readonly #connections = new Map<string, Connection>()
   /** The time of the last failed attempt, by address. */
@@ -41,7 +41,8 @@ export class RpcClient {
 
   constructor({ limits, roundTripMs, ...options }: RpcClientOptions) {
     const { slowNodeMs, nodeCallMs } = networkTimeouts({ roundTripMs })
-    this.#deps = { ...options, limits: limits ?? { ...LIMITS, callMs: nodeCallMs } }
+    const onAnswer = (connection: Connection) => void (this.lastAnswering = connection)
+    this.#deps = { ...options, roundTripMs, onAnswer, limits: limits ?? { ...LIMITS, callMs: nodeCallMs } }
     this.#slowMs = slowNodeMs
   }
 
@@ -117,6 +118,8 @@ export class RpcClient {
       socket.setNoDelay(true)
       socket.setKeepAlive(true, KEEP_ALIVE_MS)
       connection.open(socket, head, () => tcp.resetAndDestroy())
+      // This measures the round trip before the connection has any load.
+      void connection.probe()
     })
     request.once('response', response => {
       cancel()

@@ -1,20 +1,30 @@
 /** The client side of a connection. Many calls can be pending, and their answers arrive in any order. */
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/clock.ts'
+import type { Distance } from '../../base/network-timeouts.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import { overloaded } from '../../data/model/throttling.ts'
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
+import type { ProbeAnswer } from '../state/leaders.ts'
 import { RemoteError, readError } from './errors.ts'
 import { BrokenFrame, BYE, CALL, ERROR, FrameReader, FrameSplitter, PING, PONG, RESULT } from './frames.ts'
 import type { ConnectionLimits } from './limits.ts'
 import type { Method } from './method.ts'
 import { Outbox } from './outbox.ts'
+import { WaitMeter } from './wait-meter.ts'
 
 /** The interval at which time limits are checked. */
 const SWEEP_MS = 250
 const NUMBERS = 2 ** 32
+/** The numbers of the two kinds of pings. */
+const [KEEP_ALIVE, PROBE] = [0, 1]
 
-export type ConnectionDeps = { limits: ConnectionLimits; clock: Clock; tracer: Tracer }
+export type ConnectionDeps = Distance & {
+  limits: ConnectionLimits
+  clock: Clock
+  tracer: Tracer
+  onAnswer?(from: Connection): void
+}
 
 type Call = {
   method: Method<unknown, unknown>
@@ -28,6 +38,7 @@ export class Connection {
   readonly #address: string
   readonly #outbox: Outbox
   readonly #splitter: FrameSplitter
+  readonly #waits: WaitMeter
   /** The pending calls, oldest first. */
   readonly #calls = new Map<number, Call>()
   #socket: Socket | undefined
@@ -48,6 +59,7 @@ export class Connection {
   constructor(deps: ConnectionDeps, address: string) {
     this.#deps = deps
     this.#address = address
+    this.#waits = new WaitMeter(deps.clock, deps)
     this.#outbox = new Outbox(deps.clock, deps.limits.frame)
     this.#splitter = new FrameSplitter(deps.limits.frame)
   }
@@ -105,6 +117,11 @@ export class Connection {
     return answer
   }
 
+  /** See `WaitProbe`. */
+  async probe(): Promise<ProbeAnswer | undefined> {
+    return this.closed ? undefined : this.#waits.measure(() => this.#ping(PROBE))
+  }
+
   /** Shortens the wait for a server that has lost its lease, because other nodes are taking over its partitions. */
   suspect(): void {
     this.#isSuspect = true
@@ -115,6 +132,7 @@ export class Connection {
   close(reason: string): void {
     if (this.#closed) return
     this.#closed = true
+    this.#waits.close()
     // After a normal close, the kernel would go on sending. Failed writes could then take effect much later.
     if (this.#calls.size > 0 && this.#socket?.writable) this.#reset?.()
     this.#socket?.destroy()
@@ -158,7 +176,10 @@ export class Connection {
   #frame(fields: FrameReader): void {
     const number = fields.u32()
     const kind = fields.u8()
-    if (kind === PONG) return
+    if (kind === PONG) {
+      if (number === PROBE) this.#waits.answered(fields.isAtEnd ? undefined : fields.text())
+      return
+    }
     if (kind === BYE) {
       this.#isServerClosing = true
       this.#closeIfDone()
@@ -169,6 +190,7 @@ export class Connection {
     // The call has timed out.
     if (!call) return
     this.#calls.delete(number)
+    this.#deps.onAnswer?.(this)
     try {
       if (kind === RESULT) call.resolve(call.method.answer.read(fields))
       else call.reject(readError(fields))
@@ -212,11 +234,11 @@ export class Connection {
     this.#closeIfDone()
     const silence = now - this.#lastReceived
     if (silence > (this.#isSuspect ? quietMs : deadMs)) this.close('it does not answer')
-    else if (silence > quietMs || this.#isSuspect) this.#ping()
+    else if (silence > quietMs || this.#isSuspect) this.#ping(KEEP_ALIVE)
   }
 
-  #ping(): void {
-    this.#outbox.frames.begin(0, PING)
+  #ping(number: number): void {
+    this.#outbox.frames.begin(number, PING)
     this.#outbox.frames.finish()
     this.#outbox.schedule()
   }

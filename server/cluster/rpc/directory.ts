@@ -4,7 +4,7 @@ import { LEADERS, NODES, PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
-import type { LeaderHost, Leaders, PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { LeaderHost, Leaders, PartitionReader, WaitProbe, WholeLeader } from '../state/leaders.ts'
 import { isKnownTo } from '../state/protocol.ts'
 import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
@@ -84,6 +84,10 @@ export class PartitionDirectory implements Leaders {
     return address === undefined
       ? undefined
       : remote(this.#leaders, partition, address, this.#deps.client, remoteLeader)
+  }
+
+  lastAnswering(): WaitProbe | undefined {
+    return this.#deps.client.lastAnswering
   }
 
   hostOf(partition: string): LeaderHost | undefined {

@@ -32,6 +32,8 @@ export type Codec<T> = { write(out: FrameWriter, value: T): void; read(fields: F
 /** The functions of a storage node that methods call. cluster/storage-node/host.ts implements them. */
 export interface StorageNode {
   readonly recovery?: ReplicaRecovery
+  /** It notes the partitions that clients use, and names their tables in turn. */
+  readonly servedTables?: { note(partition: string): void; next(): string | undefined }
   detachedStores?(): DetachedStores | undefined
   leader(partition: string): WholeLeader | undefined
   replica(partition: string): PartitionReader | undefined

@@ -17,3 +17,12 @@ export const METHODS: ReadonlyMap<string, AnyMethod> = new Map(
     .flatMap(room => Object.values(room) as AnyMethod[])
     .map(method => [method.name, method] as const),
 )
+
+/** The names of the methods that show that a client is using a table. */
+export const OF_CLIENTS = new Set(
+  [
+    ...[items.get, items.getMany, items.range, items.search, items.write, items.writeMany],
+    ...[replicas.replicaGet, replicas.replicaGetMany, replicas.replicaRange, replicas.replicaSearch],
+    ...[transactions.prepare, transactions.commit, transactions.read],
+  ].map(({ name }) => name),
+)

@@ -21,7 +21,7 @@ import {
 } from './frames.ts'
 import type { ConnectionLimits } from './limits.ts'
 import type { Answering } from './method.ts'
-import { type AnyMethod, METHODS } from './methods.ts'
+import { type AnyMethod, METHODS, OF_CLIENTS } from './methods.ts'
 import { Outbox } from './outbox.ts'
 
 export type ServerConnectionDeps = Answering & {
@@ -84,8 +84,13 @@ export class ServerConnection {
     const call = fields.u32()
     const kind = fields.u8()
     if (kind === CALL) this.#call(call, fields)
-    else if (kind === PING) this.#send(call, PONG, () => {})
+    else if (kind === PING) this.#pong(call)
     else throw new BrokenFrame(`a frame of kind ${kind}`)
+  }
+
+  #pong(call: number): void {
+    const table = this.#deps.node.servedTables?.next()
+    this.#send(call, PONG, out => table !== undefined && out.text(table))
   }
 
   #call(call: number, fields: FrameReader): void {
@@ -97,6 +102,7 @@ export class ServerConnection {
       const method = this.#deps.router?.methodFor(name, partition) ?? METHODS.get(name)
       if (!method) throw new RemoteError(`this version of Tavola knows no ${name}`)
       const request = this.#request(method, fields)
+      if (OF_CLIENTS.has(name)) this.#deps.node.servedTables?.note(partition)
       const answer = this.#ask(method, partition, trace, request)
       if (answer instanceof Promise) this.#answerLater(call, partition, method, answer)
       else this.#answer(call, partition, method, answer)

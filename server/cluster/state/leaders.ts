@@ -118,7 +118,15 @@ export interface Leaders {
   detachedOn?(node: string): DetachedStores
   /** Records a redirect: the node that was called is not the leader and named `node` instead. */
   hint?(partition: string, node: string | undefined): void
+  /** Returns the storage process whose answer has arrived last, if they are other processes. */
+  lastAnswering?(): WaitProbe | undefined
 }
+
+/** Measures how long a call to a storage process waits now. It resolves with undefined if the connection is lost. */
+export type WaitProbe = { probe(): Promise<ProbeAnswer | undefined> }
+
+/** `table` is the ID of one table that the process has just served. Successive answers name all of them in turn. */
+export type ProbeAnswer = { waitMs: number; table: string | undefined }
 
 /** A replica that serves eventually consistent reads. It throws NotLeading while it cannot serve them. */
 export type PartitionReader = Pick<PartitionLeader, 'get' | 'getMany' | 'range' | 'search'>

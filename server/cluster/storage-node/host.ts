@@ -47,6 +47,7 @@ import { reencryptionJobs } from './reencryption.ts'
 import { replicaRecovery } from './replica-recovery.ts'
 import { reportOf, standingOf } from './replica-report.ts'
 import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
+import { ServedTables } from './served-tables.ts'
 import { sendSnapshot } from './snapshot-transfer.ts'
 import { shrinkerJobs } from './space/shrinker.ts'
 import { SpaceGuard } from './space/space-guard.ts'
@@ -99,6 +100,7 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
 export class PartitionHost {
   readonly scheduler: Scheduler
   readonly scrubber: Scrubber
+  readonly servedTables: ServedTables
   readonly space: SpaceGuard
   readonly recovery: ReplicaRecovery
   readonly logWatch: Periodic
@@ -177,6 +179,7 @@ export class PartitionHost {
     this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
     this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
+    this.servedTables = new ServedTables(clock, partition => this.#hosted.get(partition))
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores, metadata)
     this.#detached = detached && new DetachedHost({ ...deps, ...detached, stores, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)

@@ -1,58 +1,64 @@
 /** Sends item operations through the fair queue. A request waits in a lane of the first table that it names. */
 
 import type { TableRecord } from '../../data/model/table.ts'
-import { type Answer, type Call, JsonText, type Work } from '../operation.ts'
-import { type FairQueue, QueueLane } from './fair-queue.ts'
+import { type Answer, type Arrival, type Call, JsonText, type Work } from '../operation.ts'
+import { readCost, writeCost } from './costs.ts'
+import type { FairQueue } from './fair-queue.ts'
+import type { LaneKind } from './share.ts'
 
-type Paged = Exclude<Work['kind'], 'read' | 'write'>
+/** The smoothed size of recent pages and items, which predicts the cost of the next read. */
+type ReadBytes = Record<Exclude<Work['kind'], 'write'>, number>
 
-/** `pageBytes` is the smoothed size of recent pages, which predicts the cost of the next one. */
-type TableLanes = { read: QueueLane; write: QueueLane; scan: QueueLane; pageBytes: Record<Paged, number> }
-
-/** This many items of a batch, or bytes of a page, cost about as much as one small request. */
-const ITEMS_PER_COST = 4
-const BYTES_PER_COST = 4096
-/** Pages of at least this cost are bulk work. */
-const BULK_COST = 32
-const FIRST_SCAN_BYTES = 512 * 1024
+/** Reads of at least this cost have a lane of their own. */
+const SCAN_COST = 32
+const FIRST_BYTES: ReadBytes = { read: 0, query: 0, select: 0, scan: 512 * 1024 }
+const MAX_READ_BYTES = 16 * 1024 * 1024
 const SMOOTHING = 0.25
 
 export class QueuedOperations {
   readonly #queue: FairQueue
   readonly #onRefusal: (table: TableRecord, error: Error) => void
-  readonly #tables = new WeakMap<TableRecord, TableLanes>()
+  readonly #readBytes = new WeakMap<TableRecord, ReadBytes>()
 
   constructor(queue: FairQueue, onRefusal: (table: TableRecord, error: Error) => void) {
     this.#queue = queue
     this.#onRefusal = onRefusal
   }
 
-  run(call: Call, { table: given = '', kind, items }: Work, handle: () => Promise<Answer>): Promise<Answer> {
-    const { tables } = call.database
-    const table = tables.find(given) ?? tables.find(given.slice(given.lastIndexOf('/') + 1))
-    if (!table) return handle()
-    const lanes = this.#lanesOf(table)
+  /** A request whose first table is unknown waits too, because its other statements may run. */
+  run(call: Call, work: Work, { bytes, waitedMs }: Arrival, handle: () => Promise<Answer>): Promise<Answer> {
+    const { account, database } = call
+    const { table: given = '', kind } = work
+    const record = database.tables.find(given) ?? database.tables.find(given.slice(given.lastIndexOf('/') + 1))
+    const table = record?.id ?? ''
     const refused = (error: Error) => {
-      call.meter.touched(table)
-      this.#onRefusal(table, error)
+      if (!record) return
+      call.meter.touched(record)
+      this.#onRefusal(record, error)
     }
-    if (kind === 'read' || kind === 'write')
-      return this.#queue.run(lanes[kind], 1 + Math.floor(Math.min(items, 100) / ITEMS_PER_COST), handle, refused)
-    const { pageBytes } = lanes
-    const cost = 1 + Math.floor(pageBytes[kind] / BYTES_PER_COST)
-    return this.#queue.run(cost >= BULK_COST ? lanes.scan : lanes.read, cost, handle, refused).then(answer => {
-      if (answer instanceof JsonText && answer.bytesRead !== undefined)
-        pageBytes[kind] += SMOOTHING * (answer.bytesRead - pageBytes[kind])
+    const enqueue = (lane: LaneKind, cost: number) => {
+      const start = (waitMs: number) => {
+        if (record) call.meter.admitted(record, cost, waitMs)
+        return handle()
+      }
+      return this.#queue.run({ account, table, kind: lane, cost, waitedMs }, start, refused)
+    }
+    if (kind === 'write') return enqueue(kind, writeCost(work, bytes, record))
+    const sizes = this.#sizesOf(record)
+    const items = Math.max(1, work.items)
+    const cost = readCost(work, Math.min(MAX_READ_BYTES, items * sizes[kind]))
+    return enqueue(cost >= SCAN_COST ? 'scan' : 'read', cost).then(answer => {
+      const read = answer instanceof JsonText ? (answer.bytesRead ?? answer.content.length) : 0
+      sizes[kind] += SMOOTHING * (read / items - sizes[kind])
       return answer
     })
   }
 
-  #lanesOf(table: TableRecord): TableLanes {
-    let lanes = this.#tables.get(table)
-    if (lanes) return lanes
-    const pageBytes = { query: 0, scan: FIRST_SCAN_BYTES, select: 0 }
-    lanes = { read: new QueueLane('point'), write: new QueueLane('point'), scan: new QueueLane('scan'), pageBytes }
-    this.#tables.set(table, lanes)
-    return lanes
+  #sizesOf(table: TableRecord | undefined): ReadBytes {
+    let sizes = table && this.#readBytes.get(table)
+    if (sizes) return sizes
+    sizes = { ...FIRST_BYTES }
+    if (table) this.#readBytes.set(table, sizes)
+    return sizes
   }
 }

@@ -14,6 +14,8 @@ export type HttpRequest = {
   body: Buffer | Readable
   /** The socket provides the peer's address and, with TLS, its certificate. */
   socket: Socket
+  /** The time that the request has spent behind others, if the transport queues them. */
+  waitedMs?: number
 }
 
 export type Reply = {

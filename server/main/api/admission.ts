@@ -2,6 +2,7 @@
 
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
+import type { IdempotencyTokens } from '../../cluster/router/idempotency-tokens.ts'
 import {
   countThrottle,
   InsightsItems,
@@ -9,7 +10,9 @@ import {
   tableInsightsTarget,
 } from '../../cluster/router/insights-items.ts'
 import type { Items, Tables } from '../../cluster/state/database.ts'
+import type { Leaders } from '../../cluster/state/leaders.ts'
 import { accountOf } from '../../data/model/account.ts'
+import type { TableRecord } from '../../data/model/table.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
 import type { AdmissionOptions } from '../../gateway/admission/options.ts'
 import { QuotaTables } from '../../gateway/admission/quota-tables.ts'
@@ -19,7 +22,13 @@ import type { RouteSteps } from '../../gateway/routes.ts'
 import type { BulkWriter, Common } from '../../gateway/service.ts'
 
 export type AdmissionDeps = Common &
-  DataPlane & { insights: InsightsRecorder; publish: ReportPublisher; tablesOf(account: string): Tables }
+  DataPlane & {
+    leaders: Leaders
+    tokens: Pick<IdempotencyTokens, 'tableId'>
+    insights: InsightsRecorder
+    publish: ReportPublisher
+    tablesOf(account: string): Tables
+  }
 
 export type Admission = DataPlane & {
   tablesOf(account: string): Tables
@@ -27,12 +36,9 @@ export type Admission = DataPlane & {
   queue: RouteSteps['queue']
 }
 
-type Queueing = RouteSteps & { inBackground<T>(work: () => Promise<T>, items?: number): Promise<T> }
+type Queueing = RouteSteps & { inBackground<T>(table: TableRecord, items: number, work: () => Promise<T>): Promise<T> }
 
-const NO_QUEUE: Queueing = { inBackground: work => work() }
-
-/** A restored or imported item must also be read and parsed. */
-const BULK_WRITE_COST = 2
+const NO_QUEUE: Queueing = { inBackground: (_table, _items, work) => work() }
 
 export async function startAdmission(
   given: AdmissionDeps,
@@ -67,33 +73,26 @@ export async function startAdmission(
       bytesLeft: account => quotas.bytesLeft(account),
       admit(table, items, write) {
         const refusal = quotas.bytesRefusal(accountOf(table))
-        return refusal ? Promise.reject(refusal) : queueing.inBackground(write, items)
+        return refusal ? Promise.reject(refusal) : queueing.inBackground(table, items, write)
       },
     },
     queue: queueing.queue,
   }
 }
 
-async function fairQueueing({ clock, insights, requests }: AdmissionDeps): Promise<Queueing> {
-  const { FairQueue, QueueLane } = await import('../../gateway/admission/fair-queue.ts')
+async function fairQueueing({ clock, leaders, tokens, insights, requests }: AdmissionDeps): Promise<Queueing> {
+  const { backgroundCost } = await import('../../gateway/admission/costs.ts')
+  const { FairQueue } = await import('../../gateway/admission/fair-queue.ts')
   const { QueuedOperations } = await import('../../gateway/admission/queued-operations.ts')
-  const queue = new FairQueue({ clock, utilization: utilizationMeter(), isTraced: requests !== undefined })
-  const background = new QueueLane('background')
+  const isHidden = (table: string) => table === tokens.tableId
+  const queue = new FairQueue({ clock, leaders, isHidden, isTraced: requests !== undefined })
   const operations = new QueuedOperations(queue, (table, error) =>
     countThrottle(insights, tableInsightsTarget(table), error),
   )
   return {
-    inBackground: (work, items = 1) => queue.run(background, items * BULK_WRITE_COST, work),
-    queue: (call, work, handle) => operations.run(call, work, handle),
-  }
-}
-
-function utilizationMeter(): () => number {
-  let last = performance.eventLoopUtilization()
-  return () => {
-    const previous = last
-    last = performance.eventLoopUtilization()
-    return performance.eventLoopUtilization(last, previous).utilization
+    inBackground: (table, items, work) =>
+      queue.run({ account: accountOf(table), table: table.id, kind: 'background', cost: backgroundCost(items) }, work),
+    queue: (call, work, arrival, handle) => operations.run(call, work, arrival, handle),
   }
 }
 
@@ -106,7 +105,7 @@ function bulkItems(items: Items, quotas: AccountQuotas, { inBackground }: Queuei
     together: start => items.together(start),
     write(table, command) {
       const refusal = table.filling?.kind === 'import' && quotas.bytesRefusal(accountOf(table))
-      return refusal ? Promise.reject(refusal) : inBackground(() => items.write(table, command))
+      return refusal ? Promise.reject(refusal) : inBackground(table, 1, () => items.write(table, command))
     },
   }
 }

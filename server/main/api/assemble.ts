@@ -128,7 +128,7 @@ export async function assembleApi(
   const { insights, reportCapacity: publish, writeOutput, synchronize } = group
   const tablesOf = (account: string) => tables.of(account)
   const admission = await startAdmission(
-    { ...base, items, transactions, tablesOf, insights, publish },
+    { ...base, leaders, tokens, items, transactions, tablesOf, insights, publish },
     options,
     shutdown,
   )

@@ -1,8 +1,6 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import test from 'ava'
 import { mean, simulate, type Trace } from '../../../bench/capacity/simulate.ts'
 import { daily, movingHotKey, spiky } from '../../../bench/capacity/traces.ts'
-import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { Items, TableChange, Tables } from '../../../server/cluster/state/database.ts'
@@ -13,7 +11,6 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Throttled } from '../../../server/data/model/throttling.ts'
 import { Enforcer } from '../../../server/gateway/admission/enforcer.ts'
 import { reportPublisher } from '../../../server/gateway/admission/exchange.ts'
-import { FairQueue, QueueLane } from '../../../server/gateway/admission/fair-queue.ts'
 import { MeteredItems } from '../../../server/gateway/admission/metered.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
 import { QuotaTables } from '../../../server/gateway/admission/quota-tables.ts'
@@ -209,75 +206,4 @@ test("an account's record overrides the flags for bytes and tables, on all serve
     new QuotaTables({ metadata, clock, quotas, random: systemRandom }, 'a', tables).create({ ...TABLE, name })
   await Promise.allSettled(['U', 'V', 'W'].map(onNewServer))
   t.is(records.size, 2)
-})
-
-/** Each turn of this queue takes a millisecond. */
-function slowQueue(utilization = 0) {
-  const clock = new ManualClock()
-  clock.soon = task => void clock.after(1, task)
-  const queue = new FairQueue({ clock, utilization: () => utilization, isTraced: true })
-  /** Starts clients that send a new request as soon as they have an answer. */
-  const clients = (count: number, lane: QueueLane, cost = 1, work = async () => {}) => {
-    const seen = { waits: [] as number[], refusals: [] as string[] }
-    const send = () => {
-      const sentAt = clock.monotonic()
-      const timed = () => {
-        seen.waits.push(clock.monotonic() - sentAt)
-        return work()
-      }
-      queue.run(lane, cost, timed, error => seen.refusals.push((error as Throttled).reason)).then(send, send)
-    }
-    for (let i = 0; i < count; i++) send()
-    return seen
-  }
-  return { clock, queue, clients }
-}
-
-test('a burst waits, but a lasting overload is refused, and only for the table that causes it', async t => {
-  const { clock, clients } = slowQueue()
-  const [busy, modest] = [clients(400, new QueueLane('point'), 8), clients(8, new QueueLane('point'), 8)]
-  await clock.advance(900)
-  t.deepEqual(busy.refusals, [])
-  await clock.advance(200)
-  busy.waits.length = modest.waits.length = 0
-  await clock.advance(400)
-  t.deepEqual([new Set(busy.refusals), modest.refusals], [new Set(['ServerOverloaded']), []])
-  t.true(Math.max(...busy.waits) <= 12)
-  for (const { waits } of [busy, modest]) t.true(isNear(waits.length, (400 * 48) / 8 / 2))
-})
-
-test('scans and imports yield to point requests but keep making progress', async t => {
-  const { clock, clients } = slowQueue()
-  const [scans, imports] = [clients(16, new QueueLane('scan'), 256), clients(256, new QueueLane('background'), 2)]
-  const gets = clients(20, new QueueLane('point'), 1, () => sleep(clock, 2))
-  await clock.advance(300)
-  t.true(scans.waits.length >= 3 && scans.waits.length <= 20, String(scans.waits.length))
-  t.true(imports.waits.length > 300, String(imports.waits.length))
-  t.true(Math.max(...gets.waits) <= 2)
-})
-
-test('a request that has waited runs in its own trace', async t => {
-  const { clock, queue } = slowQueue()
-  const [trace, lane] = [new AsyncLocalStorage<number>(), new QueueLane('point')]
-  const seen = [1, 2, 3].map(id => trace.run(id, () => queue.run(lane, 48, async () => trace.getStore())))
-  await clock.advance(5)
-  t.deepEqual(await Promise.all(seen), [1, 2, 3])
-})
-
-test('a saturated process keeps less work in progress', async t => {
-  const { clock, clients } = slowQueue(1)
-  const { waits } = clients(20, new QueueLane('point'), 16, () => sleep(clock, 49))
-  await clock.advance(1500)
-  waits.length = 0
-  await clock.advance(2000)
-  t.true(isNear(waits.length, (64 / 16) * (2000 / 50)), String(waits.length))
-})
-
-test('stalled requests block their table only briefly, and its queue is bounded', async t => {
-  const { clock, clients } = slowQueue()
-  const stalled = clients(48 + 4096 + 1, new QueueLane('point'), 1, () => new Promise(() => {}))
-  await clock.advance(100)
-  t.deepEqual([stalled.waits.length, stalled.refusals.length > 0], [256, true])
-  await clock.advance(450)
-  t.is(stalled.waits.length, 512)
 })

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { operatorCredentials } from '../../../server/gateway/access/accounts.ts'
 import { runTool, type ToolName, type ToolOptions } from '../../../server/tools/admin/run.ts'
@@ -19,7 +20,7 @@ import { tempFolder } from '../../helpers/temp.ts'
 const region = 'us-east-1'
 const world = makeCluster()
 await world.storage('a')
-const { endpoint } = await world.server()
+const { endpoint } = await world.server({ fairQueue: true })
 const db = clientOf(endpoint, { region, ...RETRYING })
 
 test.before(async () => {
@@ -64,6 +65,15 @@ test('sql reads all pages, and a script stops at its first error', async t => {
 
 test('top lists the tables, and the hottest key first', async t => {
   t.regex(await run('top'), /^Largest tables\n.*\n +\d{12} +orders +1 .*\n\nHottest keys.*\n.*\n.*private-5/)
+})
+
+test('top shows the share and the wait of the account that sends requests', async t => {
+  let shown = ''
+  const isShown = () => shown.includes('Load by account')
+  const read = () =>
+    db.getItem({ TableName: 'orders', Key: { id: { S: 'private-5' } }, ProjectionExpression: 'id' }).then(isShown)
+  await Promise.all([until(read), until(async () => (shown = await run('top')) && isShown())])
+  t.regex(shown, /Load by account\n.*mean wait.*\n +123456789012 +100% +\d+ +[\d.]+ +orders\n$/)
 })
 
 test('a support report has the state and the metrics, but no items, tags or keys', async t => {

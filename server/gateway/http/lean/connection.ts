@@ -40,6 +40,7 @@ export class LeanConnection {
   #since: number | undefined
   #unparsed = EMPTY
   #request: HttpRequest | undefined
+  #queuedAt = 0
   #requestId = ''
   /** The body that is still arriving, and the number of bytes that it lacks. */
   #body: Readable | undefined
@@ -57,6 +58,7 @@ export class LeanConnection {
   run(): void {
     const request = this.#request!
     this.#request = undefined
+    request.waitedMs = performance.now() - this.#queuedAt
     this.#requestId = newRequestId()
     this.#deps.api(request, this.#requestId).then(this.#onReply, this.#onFailure)
   }
@@ -107,7 +109,9 @@ export class LeanConnection {
         rawHeaders,
         body: this.#takeBody(head),
         socket: this.#socket,
+        waitedMs: 0,
       }
+      this.#queuedAt = performance.now()
       this.#deps.queue.add(this, headers['x-amz-target'] === SEARCH)
     }
   }

@@ -25,7 +25,7 @@ export function batchWork(kind: Work['kind']) {
 export function transactionWork(kind: Work['kind']) {
   return ({ TransactItems }: { TransactItems: (Record<string, { TableName?: string } | null> | null)[] }): Work => {
     const action = Object.values(TransactItems[0] ?? {}).find(each => typeof each?.TableName === 'string')
-    return { table: action?.TableName, kind, items: TransactItems.length }
+    return { table: action?.TableName, kind, items: TransactItems.length, isTransaction: true }
   }
 }
 

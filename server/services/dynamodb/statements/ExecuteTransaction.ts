@@ -52,7 +52,7 @@ export const executeTransaction = operation({
   name: 'ExecuteTransaction',
   kind: 'batch-write',
   input: shape,
-  work: input => statementWork(input.TransactStatements, 'read'),
+  work: input => ({ ...statementWork(input.TransactStatements, 'read'), isTransaction: true }),
   permissions: transactStatements,
   async handle(input, call) {
     const bounds = input.TransactStatements.map(bindEntry)

@@ -1,0 +1,44 @@
+/** Measures how long a call waits on a connection: the round trip of a ping, less that of the network alone. */
+import type { Clock } from '../../base/clock.ts'
+import type { Distance } from '../../base/network-timeouts.ts'
+import type { ProbeAnswer } from '../state/leaders.ts'
+
+/**
+ * The shortest round trip rises by this factor with each probe, so that it follows a route that has become longer. It
+ * does so only up to the distance of the zones, or a standing queue would in time be taken for the network.
+ */
+const DRIFT = 1.002
+/** The round trips of a network vary by about this factor without any queue of ours. */
+const JITTER = 1.25
+
+export class WaitMeter {
+  readonly #clock: Clock
+  readonly #longestMs: number
+  #shortestMs = Number.POSITIVE_INFINITY
+  #pending: (PromiseWithResolvers<ProbeAnswer | undefined> & { sentAt: number }) | undefined
+
+  constructor(clock: Clock, { roundTripMs = 0 }: Distance = {}) {
+    this.#longestMs = roundTripMs
+    this.#clock = clock
+  }
+
+  /** Calls `ping`, unless an earlier one is unanswered. */
+  measure(ping: () => void): Promise<ProbeAnswer | undefined> {
+    if (!this.#pending) ping()
+    this.#pending ??= { ...Promise.withResolvers(), sentAt: this.#clock.monotonic() }
+    return this.#pending.promise
+  }
+
+  answered(table: string | undefined): void {
+    if (!this.#pending) return
+    const ms = this.#clock.monotonic() - this.#pending.sentAt
+    this.#shortestMs = Math.min(ms, (this.#shortestMs < this.#longestMs ? DRIFT : 1) * this.#shortestMs)
+    this.#pending.resolve({ waitMs: Math.max(0, ms - JITTER * this.#shortestMs), table })
+    this.#pending = undefined
+  }
+
+  close(): void {
+    this.#pending?.resolve(undefined)
+    this.#pending = undefined
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * Decides which requests of one account may start. It has no timers and reads no clock. Work is measured in the cost of
+ * one small GetItem (costs.ts).
+ *
+ * Every queue behind the API server serves in order of arrival. A request therefore waits for the work that others have
+ * in progress, and for none that is held back here. The *window* limits an account's work in progress. It follows the
+ * *pressure*, which is the measured wait as a multiple of its target:
+ *
+ *     window := window * exp(GAIN * (1 - pressure)) + STEP
+ *
+ * This is at rest where `window * GAIN * (pressure - 1)` is about `STEP`. Accounts that meet the same queues thus end
+ * with the same window, however many tables and connections they have, and the wait stays near its target. No rate or
+ * round-trip time appears in the rule, so a faster or more distant cluster simply gets larger windows.
+ */
+import { invariant } from '../../base/invariant.ts'
+
+const GAIN = 0.08
+const STEP = 1
+/** A single long pause, such as a garbage collection, counts only this much. */
+const MAX_PRESSURE = 4
+/** An account begins with `first`. The largest windows bound the queues of disks and logs, which the pressure omits. */
+const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
+/** The wait that an account may cause in a process that also serves others, and in one that does not. */
+const TARGET_MS = { shared: 8, alone: 80 }
+
+/** Work counts as recent for about this long. */
+export const RECENT_MS = 1000
+/** An account with less recent work has at least the first window, because something else must cause the pressure. */
+const LIGHT_WORK = 1000
+/** A lane is quiet with less than this share of the recent work of its account's busiest one. */
+const QUIET_SHARE = 0.25
+/** The work that a lane may start before the next one gets its turn. */
+const QUANTUM = 8
+
+/** Work that lasts much longer than usual is waiting for a leader or a lock. It burdens nobody, and stops counting. */
+const STUCK = { leastMs: 250, factor: 4 }
+const SMOOTHING = 0.05
+
+export const MAX_WAIT_MS = 5000
+const MAX_WAITING = 4096
+
+/** Each table has a lane of each kind. Background writes are never refused. */
+export type LaneKind = 'read' | 'write' | 'scan' | 'background'
+
+/** `since` is the time of the arrival, and later that of the start. */
+export type Ticket = { table: string; kind: LaneKind; cost: number; since: number }
+
+/** The wait in one process, and whether that process serves anyone besides this account's busy tables. */
+export type MeasuredWait = { ms: number; isShared: boolean }
+
+/** A sum whose parts fade. */
+class RecentWork {
+  #work = 0
+  #at = 0
+
+  at(now: number): number {
+    return this.#work * Math.exp((this.#at - now) / RECENT_MS)
+  }
+
+  add(cost: number, now: number): void {
+    this.#work = this.at(now) + cost
+    this.#at = now
+  }
+}
+
+/** `deficit` is the work that the lane may still start in its turn. */
+type Lane<T> = { waiting: T[]; deficit: number; recent: RecentWork }
+
+export class Share<T extends Ticket> {
+  readonly #tables = new Map<string, { [kind in LaneKind]?: Lane<T> }>()
+  /** The lanes with waiting requests, in the order of their turns. */
+  readonly #backlogged = new Set<Lane<T>>()
+  /** The requests that count as in progress, oldest first. Those of quiet lanes have a second window to themselves. */
+  readonly #running = new Map<T, 'busy' | 'quiet'>()
+  readonly #inProgress = { busy: 0, quiet: 0 }
+  readonly #recent = new RecentWork()
+  #busiest = new RecentWork()
+  #window = WINDOW.first
+  /** The most work in progress since the window was adjusted. */
+  #peak = 0
+  #usualMs = 0
+
+  /** Whether the window may matter. The caller then measures waits, and calls `overdue`. */
+  get isBusy(): boolean {
+    return this.#peak >= WINDOW.least || this.hasBacklog
+  }
+
+  get hasBacklog(): boolean {
+    return this.#backlogged.size > 0
+  }
+
+  /** A request that waits is later returned by `next` or by `overdue`. */
+  arrive(ticket: T): 'start' | 'wait' | 'refuse' {
+    const { cost, kind, since: now } = ticket
+    const lane = this.#laneOf(ticket)
+    if (!this.hasBacklog && this.#hasRoom(now)) return this.#start(ticket, lane, 'busy', now)
+    const isQuiet = lane.waiting.length === 0 && lane.recent.at(now) + cost < this.#quietWork(now)
+    if (isQuiet && this.#inProgress.quiet < this.#window) return this.#start(ticket, lane, 'quiet', now)
+    if (lane.waiting.length >= MAX_WAITING && kind !== 'background') return 'refuse'
+    lane.waiting.push(ticket)
+    this.#backlogged.add(lane)
+    return 'wait'
+  }
+
+  /** Returns a waiting request that starts now. This is deficit round robin: a lane that is added again is visited again. */
+  next(now: number): T | undefined {
+    if (!this.#hasRoom(now)) return undefined
+    for (const lane of this.#backlogged) {
+      if (lane.deficit > 0) {
+        const ticket = this.#take(lane)
+        lane.deficit -= ticket.cost
+        this.#start(ticket, lane, 'busy', now)
+        return ticket
+      }
+      lane.deficit += QUANTUM
+      this.#backlogged.delete(lane)
+      this.#backlogged.add(lane)
+    }
+    return undefined
+  }
+
+  finish(ticket: T, now: number): void {
+    if (this.#release(ticket)) this.#usualMs += SMOOTHING * (now - ticket.since - this.#usualMs)
+  }
+
+  /** Removes and returns the requests that have waited too long, and stops counting those that are stuck. */
+  overdue(now: number): T[] {
+    const stuckBefore = now - Math.max(STUCK.leastMs, STUCK.factor * this.#usualMs)
+    for (const ticket of this.#running.keys()) {
+      if (ticket.since > stuckBefore) break
+      this.#release(ticket)
+    }
+    const isOverdue = (ticket?: T) => ticket && ticket.kind !== 'background' && now - ticket.since >= MAX_WAIT_MS
+    const overdue: T[] = []
+    for (const lane of this.#backlogged) while (isOverdue(lane.waiting[0])) overdue.push(this.#take(lane))
+    return overdue
+  }
+
+  /** `waits` are those of the processes that one request passes. */
+  adjust(waits: MeasuredWait[]): void {
+    const pressure = waits.reduce((sum, { ms, isShared }) => sum + ms / TARGET_MS[isShared ? 'shared' : 'alone'], 0)
+    const window = this.#window * Math.exp(GAIN * (1 - Math.min(pressure, MAX_PRESSURE))) + STEP
+    // The wait says nothing about a window that is not used.
+    const proven = Math.max(WINDOW.first, 2 * this.#peak)
+    const largest = WINDOW[waits.some(({ isShared }) => isShared) ? 'shared' : 'alone']
+    this.#window = Math.max(WINDOW.least, Math.min(window, proven, largest))
+    this.#peak = this.#inProgress.busy
+  }
+
+  /** Whether the table takes part in this account's load. Any other table is a neighbour. */
+  isLoading(table: string, now: number): boolean {
+    const quietWork = this.#quietWork(now)
+    return Object.values(this.#tables.get(table) ?? {}).some(({ recent }) => recent.at(now) >= quietWork)
+  }
+
+  /** Forgets the tables that are idle, and returns whether the whole account is. */
+  tidy(now: number): boolean {
+    for (const [table, lanes] of this.#tables)
+      if (Object.values(lanes).every(({ waiting, recent }) => waiting.length === 0 && recent.at(now) < 0.1))
+        this.#tables.delete(table)
+    return this.#tables.size === 0 && this.#running.size === 0
+  }
+
+  /** One request may exceed the window, so that any cost is admitted. */
+  #hasRoom(now: number): boolean {
+    const { busy } = this.#inProgress
+    return busy < this.#window || (busy < WINDOW.first && this.#recent.at(now) < LIGHT_WORK)
+  }
+
+  #quietWork(now: number): number {
+    return QUIET_SHARE * this.#busiest.at(now)
+  }
+
+  #laneOf({ table, kind }: T): Lane<T> {
+    let lanes = this.#tables.get(table)
+    if (!lanes) this.#tables.set(table, (lanes = {}))
+    return (lanes[kind] ??= { waiting: [], deficit: 0, recent: new RecentWork() })
+  }
+
+  #take(lane: Lane<T>): T {
+    const ticket = lane.waiting.shift()
+    invariant(ticket !== undefined, 'a lane without requests has a turn')
+    if (lane.waiting.length === 0) this.#backlogged.delete(lane)
+    return ticket
+  }
+
+  #start(ticket: T, { recent }: Lane<T>, window: 'busy' | 'quiet', now: number): 'start' {
+    ticket.since = now
+    this.#running.set(ticket, window)
+    this.#inProgress[window] += ticket.cost
+    this.#peak = Math.max(this.#peak, this.#inProgress.busy)
+    this.#recent.add(ticket.cost, now)
+    recent.add(ticket.cost, now)
+    if (recent !== this.#busiest && recent.at(now) > this.#busiest.at(now)) this.#busiest = recent
+    return 'start'
+  }
+
+  #release(ticket: T): boolean {
+    const window = this.#running.get(ticket)
+    if (window) this.#inProgress[window] -= ticket.cost
+    return this.#running.delete(ticket)
+  }
+}
