@@ -53,7 +53,7 @@ async function measure(name: string, checkout: string | undefined): Promise<void
     const round = { ...(await together(installation, flood, ms)), alone, enough, excess }
     results.get(`${flood}, ${name}`)!.push(round)
     console.error(
-      `${flood}, ${name}: ${round.served} of ${enough} per second; quiet p99 ${round.steady.get.p99.toFixed(0)} ms`,
+      `${flood}, ${name}: ${round.served.toFixed(0)} of ${enough.toFixed(0)} per second; quiet p99 ${round.steady.get.p99.toFixed(0)} ms`,
     )
   }
   await installation.stop()

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { type Clock, sleep } from '../../base/clock.ts'
 import { RecentKeys } from '../../base/recent-keys.ts'
 import type { Leaders, WaitProbe } from '../../cluster/state/leaders.ts'
-import { overloaded } from '../../data/model/throttling.ts'
+import { overloaded, Throttled } from '../../data/model/throttling.ts'
 import { type LaneKind, type MeasuredWait, RECENT_MS, Share, type Ticket } from './share.ts'
 
 /** The interval at which the wait of each busy account is measured. */
@@ -83,9 +83,9 @@ export class FairQueue {
   }
 
   #start<T>(account: Account, request: Request, work: () => Promise<T>): Promise<T> {
-    const finish = () => {
+    const finish = (outcome: unknown) => {
       const { clock, leaders } = this.#deps
-      account.share.finish(request, clock.monotonic())
+      account.share.finish(request, clock.monotonic(), !(outcome instanceof Throttled))
       account.storage = leaders.lastAnswering?.()
       if (account.share.hasBacklog) this.#schedule()
     }

@@ -21,7 +21,7 @@ const MAX_PRESSURE = 4
 /** An account begins with `first`. The largest windows bound the queues of disks and logs, which the pressure omits. */
 const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
 /** The wait that an account may cause in a process that also serves others, and in one that does not. */
-const TARGET_MS = { shared: 8, alone: 80 }
+const TARGET_MS = { shared: 11, alone: 80 }
 
 /** Work counts as recent for about this long. */
 export const RECENT_MS = 1000
@@ -76,13 +76,13 @@ export class Share<T extends Ticket> {
   readonly #recent = new RecentWork()
   #busiest = new RecentWork()
   #window = WINDOW.first
-  /** The most work in progress since the window was adjusted. */
-  #peak = 0
+  /** The most work in progress since the window was adjusted: when a request started, and when one was served. */
+  #peak = { started: 0, served: 0 }
   #usualMs = 0
 
   /** Whether the window may matter. The caller then measures waits, and calls `overdue`. */
   get isBusy(): boolean {
-    return this.#peak >= WINDOW.least || this.hasBacklog
+    return this.#peak.started >= WINDOW.least || this.hasBacklog
   }
 
   get hasBacklog(): boolean {
@@ -119,8 +119,10 @@ export class Share<T extends Ticket> {
     return undefined
   }
 
-  finish(ticket: T, now: number): void {
-    if (this.#release(ticket)) this.#usualMs += SMOOTHING * (now - ticket.since - this.#usualMs)
+  /** A request that exceeds its table's capacity is not served, and so says nothing about the cluster. */
+  finish(ticket: T, now: number, isServed: boolean): void {
+    if (isServed) this.#peak.served = Math.max(this.#peak.served, this.#inProgress.busy)
+    if (this.#release(ticket) && isServed) this.#usualMs += SMOOTHING * (now - ticket.since - this.#usualMs)
   }
 
   /** Removes and returns the requests that have waited too long, and stops counting those that are stuck. */
@@ -141,10 +143,10 @@ export class Share<T extends Ticket> {
     const pressure = waits.reduce((sum, { ms, isShared }) => sum + ms / TARGET_MS[isShared ? 'shared' : 'alone'], 0)
     const window = this.#window * Math.exp(GAIN * (1 - Math.min(pressure, MAX_PRESSURE))) + STEP
     // The wait says nothing about a window that is not used.
-    const proven = Math.max(WINDOW.first, 2 * this.#peak)
+    const proven = Math.max(WINDOW.first, 2 * this.#peak.served)
     const largest = WINDOW[waits.some(({ isShared }) => isShared) ? 'shared' : 'alone']
     this.#window = Math.max(WINDOW.least, Math.min(window, proven, largest))
-    this.#peak = this.#inProgress.busy
+    this.#peak = { started: this.#inProgress.busy, served: this.#inProgress.busy }
   }
 
   /** Whether the table takes part in this account's load. Any other table is a neighbour. */
@@ -188,7 +190,7 @@ export class Share<T extends Ticket> {
     ticket.since = now
     this.#running.set(ticket, window)
     this.#inProgress[window] += ticket.cost
-    this.#peak = Math.max(this.#peak, this.#inProgress.busy)
+    this.#peak.started = Math.max(this.#peak.started, this.#inProgress.busy)
     this.#recent.add(ticket.cost, now)
     recent.add(ticket.cost, now)
     if (recent !== this.#busiest && recent.at(now) > this.#busiest.at(now)) this.#busiest = recent
