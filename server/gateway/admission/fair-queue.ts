@@ -64,6 +64,7 @@ export class FairQueue {
     if (verdict === 'start') return this.#start(account, request, () => work(0))
     if (verdict === 'refuse') return sleep(clock, REFUSAL_MS).then(() => refusal(refused))
     const later = isTraced ? AsyncLocalStorage.bind(work) : work
+    this.#schedule()
     return new Promise<T>(resolve => {
       request.start = () => resolve(this.#start(account, request, () => later(request.since - now)))
       request.refuse = () => resolve(refusal(refused))

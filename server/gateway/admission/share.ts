@@ -20,6 +20,11 @@ const STEP = 1
 const MAX_PRESSURE = 4
 /** An account begins with `first`. The largest windows bound the queues of disks and logs, which the pressure omits. */
 const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
+/**
+ * A table has about four full pages in progress. They are read in slices and so cause little wait, but more of them
+ * would take so long that they are sent to a second replica.
+ */
+const MAX_SCAN_WORK = 1024
 /** The wait that an account may cause in a process that also serves others, and in one that does not. */
 const TARGET_MS = { shared: 11, alone: 80 }
 
@@ -63,15 +68,15 @@ class RecentWork {
   }
 }
 
-/** `deficit` is the work that the lane may still start in its turn. */
-type Lane<T> = { waiting: T[]; deficit: number; recent: RecentWork }
+/** `deficit` is the work that the lane may still start in its turn, and `room` the work that it may add at all. */
+type Lane<T> = { waiting: T[]; deficit: number; room: number; recent: RecentWork }
 
 export class Share<T extends Ticket> {
   readonly #tables = new Map<string, { [kind in LaneKind]?: Lane<T> }>()
   /** The lanes with waiting requests, in the order of their turns. */
   readonly #backlogged = new Set<Lane<T>>()
   /** The requests that count as in progress, oldest first. Those of quiet lanes have a second window to themselves. */
-  readonly #running = new Map<T, 'busy' | 'quiet'>()
+  readonly #running = new Map<T, { window: 'busy' | 'quiet'; lane: Lane<T> }>()
   readonly #inProgress = { busy: 0, quiet: 0 }
   readonly #recent = new RecentWork()
   #busiest = new RecentWork()
@@ -93,8 +98,9 @@ export class Share<T extends Ticket> {
   arrive(ticket: T): 'start' | 'wait' | 'refuse' {
     const { cost, kind, since: now } = ticket
     const lane = this.#laneOf(ticket)
-    if (!this.hasBacklog && this.#hasRoom(now)) return this.#start(ticket, lane, 'busy', now)
-    const isQuiet = lane.waiting.length === 0 && lane.recent.at(now) + cost < this.#quietWork(now)
+    const isNext = lane.waiting.length === 0 && lane.room > 0
+    if (isNext && !this.hasBacklog && this.#hasRoom(now)) return this.#start(ticket, lane, 'busy', now)
+    const isQuiet = isNext && lane.recent.at(now) + cost < this.#quietWork(now)
     if (isQuiet && this.#inProgress.quiet < this.#window) return this.#start(ticket, lane, 'quiet', now)
     if (lane.waiting.length >= MAX_WAITING && kind !== 'background') return 'refuse'
     lane.waiting.push(ticket)
@@ -106,6 +112,7 @@ export class Share<T extends Ticket> {
   next(now: number): T | undefined {
     if (!this.#hasRoom(now)) return undefined
     for (const lane of this.#backlogged) {
+      if (lane.room <= 0) continue
       if (lane.deficit > 0) {
         const ticket = this.#take(lane)
         lane.deficit -= ticket.cost
@@ -176,7 +183,8 @@ export class Share<T extends Ticket> {
   #laneOf({ table, kind }: T): Lane<T> {
     let lanes = this.#tables.get(table)
     if (!lanes) this.#tables.set(table, (lanes = {}))
-    return (lanes[kind] ??= { waiting: [], deficit: 0, recent: new RecentWork() })
+    const room = kind === 'scan' ? MAX_SCAN_WORK : Number.POSITIVE_INFINITY
+    return (lanes[kind] ??= { waiting: [], deficit: 0, room, recent: new RecentWork() })
   }
 
   #take(lane: Lane<T>): T {
@@ -186,9 +194,11 @@ export class Share<T extends Ticket> {
     return ticket
   }
 
-  #start(ticket: T, { recent }: Lane<T>, window: 'busy' | 'quiet', now: number): 'start' {
+  #start(ticket: T, lane: Lane<T>, window: 'busy' | 'quiet', now: number): 'start' {
+    const { recent } = lane
     ticket.since = now
-    this.#running.set(ticket, window)
+    lane.room -= ticket.cost
+    this.#running.set(ticket, { window, lane })
     this.#inProgress[window] += ticket.cost
     this.#peak.started = Math.max(this.#peak.started, this.#inProgress.busy)
     this.#recent.add(ticket.cost, now)
@@ -198,8 +208,10 @@ export class Share<T extends Ticket> {
   }
 
   #release(ticket: T): boolean {
-    const window = this.#running.get(ticket)
-    if (window) this.#inProgress[window] -= ticket.cost
+    const running = this.#running.get(ticket)
+    if (!running) return false
+    this.#inProgress[running.window] -= ticket.cost
+    running.lane.room += ticket.cost
     return this.#running.delete(ticket)
   }
 }

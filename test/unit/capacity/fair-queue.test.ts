@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import test from 'ava'
 import { percentile } from '../../../bench/statistics.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import type { Throttled } from '../../../server/data/model/throttling.ts'
 import { readCost, writeCost } from '../../../server/gateway/admission/costs.ts'
 import { FairQueue, type QueuedWork } from '../../../server/gateway/admission/fair-queue.ts'
@@ -74,6 +75,19 @@ test('a lane is bounded in length and in time, and what it refuses never runs', 
   for (let i = 0; i < 100; i++) send({ ...large, kind: 'background' })
   await clock.advance(6000)
   t.deepEqual(reasons, [], 'the writes of jobs are never refused')
+})
+
+test('a table has four full pages in progress, which do not hold back its other reads', async t => {
+  const { clock, queue, large } = stalledQueue()
+  const ended: string[] = []
+  const send = (kind: QueuedWork['kind'], cost: number) =>
+    void queue.run({ ...large, kind, cost }, () => sleep(clock, 200).then(() => ended.push(kind)))
+  for (let i = 0; i < 50; i++) send('scan', 256)
+  await clock.advance(1000)
+  ended.length = 0
+  for (let i = 0; i < 600; i++) send('read', 1)
+  await clock.advance(200)
+  t.deepEqual([ended.filter(kind => kind === 'scan').length, ended.length], [4, 604])
 })
 
 test('a request that has waited runs in its own trace', async t => {
