@@ -2,10 +2,14 @@
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import pLimit from 'p-limit'
 import { run } from '../../scripts/process.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
 const { EIO, ENOSPC } = constants.errno
+
+/** Each workload has its own process and folder, and often waits for syncs. */
+const inTurn = pLimit(2)
 
 /** Each fault has the kind of call, the errno, and whether the loss is late. */
 const FAULTS = {
@@ -26,21 +30,22 @@ const WORKLOADS = {
 
 for (const [workload, { strides, files }] of Object.entries(WORKLOADS))
   for (const [i, [title, [kind, ...error]]] of Object.entries(FAULTS).entries())
-    test.serial(`${workload}: no acknowledged write is lost when ${title}`, async t => {
-      if (process.env.TAVOLA_TEST_EVERY_CALL) t.timeout(1_800_000)
-      const folder = await tempFolder(t)
-      const sources = join(import.meta.dirname, 'io-errors')
-      const library = join(folder, 'inject.so')
-      t.like(await run('cc', ['-shared', '-fPIC', '-o', library, join(sources, 'inject.c')]), { code: 0 })
-      const stride = process.env.TAVOLA_TEST_EVERY_CALL ? 1 : strides[i]!
-      let failed = ''
-      // Threads change the order of the calls, so a pass may miss a file. The next pass begins one call later.
-      for (let first = 1; first <= stride && !files.every(file => file.test(failed)); first++) {
-        const command = [join(sources, `${workload}.ts`), folder, ...[kind, stride, ...error, first].map(String)]
-        const { code, stdout, stderr } = await run(process.execPath, command, { ...process.env, LD_PRELOAD: library })
-        t.is(code, 0, stderr)
-        failed += stdout
-      }
-      t.log(`${failed.trim().split('\n').length} calls failed`)
-      for (const file of files) t.regex(failed, file)
-    })
+    test(`${workload}: no acknowledged write is lost when ${title}`, t =>
+      inTurn(async () => {
+        if (process.env.TAVOLA_TEST_EVERY_CALL) t.timeout(1_800_000)
+        const folder = await tempFolder(t)
+        const sources = join(import.meta.dirname, 'io-errors')
+        const library = join(folder, 'inject.so')
+        t.like(await run('cc', ['-shared', '-fPIC', '-o', library, join(sources, 'inject.c')]), { code: 0 })
+        const stride = process.env.TAVOLA_TEST_EVERY_CALL ? 1 : strides[i]!
+        let failed = ''
+        // Threads change the order of the calls, so a pass may miss a file. The next pass begins one call later.
+        for (let first = 1; first <= stride && !files.every(file => file.test(failed)); first++) {
+          const command = [join(sources, `${workload}.ts`), folder, ...[kind, stride, ...error, first].map(String)]
+          const { code, stdout, stderr } = await run(process.execPath, command, { ...process.env, LD_PRELOAD: library })
+          t.is(code, 0, stderr)
+          failed += stdout
+        }
+        t.log(`${failed.trim().split('\n').length} calls failed`)
+        for (const file of files) t.regex(failed, file)
+      }))
