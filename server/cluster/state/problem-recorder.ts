@@ -13,7 +13,8 @@ export type RecorderDeps = { metadata: Metadata; clock: Clock }
 export class ProblemRecorder {
   readonly #deps: RecorderDeps
   readonly #name: string
-  #recorded = { text: '[]', at: 0 }
+  /** The first call also removes what an earlier controller has recorded. */
+  #recorded = { text: '', at: 0 }
 
   constructor(deps: RecorderDeps, name: string) {
     this.#deps = deps

@@ -84,6 +84,15 @@ test('a seal that lasts is an outage within seconds, until the switch', async t 
   t.deepEqual(await observe(0, factsOf({})), [])
 })
 
+test('a new controller removes the stalls that have ended meanwhile', async t => {
+  const deps = { metadata: new LocalMetadata(':memory:', systemRandom), clock: new ManualClock() }
+  const count = async () => (await readProcessProblems(deps.metadata, deps.clock.now())).length
+  await new Stalls(deps, 'test').observe([{ operation: 'a merge', progress: 0, cause: 'none', limitMs: 0 }])
+  t.is(await count(), 1)
+  await new Stalls(deps, 'test').observe([])
+  t.is(await count(), 0)
+})
+
 test('a long backfill is reported only while it stands still', async t => {
   const observe = observer()
   const at = (applied: number) => factsOf(building, {}, { applied, jobs: [{ job: 'index', runningMs: 1000 }] })
