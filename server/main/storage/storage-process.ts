@@ -107,12 +107,27 @@ async function waitForLog<T>(options: Options, metadata: Metadata, open: () => P
   return opened
 }
 
+function refuse(): never {
+  throw new NotLeading('this node waits for its metadata')
+}
+
 /** A node that waits for its metadata refuses every call about a partition. */
-const NO_PARTITIONS = new Proxy({} as StorageNode, {
-  get: (_, name) => () => {
-    if (name !== 'successor' && name !== 'arrival') throw new NotLeading('this node waits for its metadata')
-  },
-})
+const NO_PARTITIONS: StorageNode = {
+  detachedStores: refuse,
+  leader: refuse,
+  replica: refuse,
+  standings: refuse,
+  report: refuse,
+  ends: refuse,
+  snapshot: refuse,
+  chain: refuse,
+  digest: refuse,
+  distrust: refuse,
+  expect: refuse,
+  succeed: refuse,
+  successor: () => undefined,
+  arrival: () => undefined,
+}
 
 export async function startStorageProcess(main: MainProcess): Promise<void> {
   const { channel, pipe, shutdown } = main
