@@ -2,24 +2,39 @@
 import { randomBytes } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
+import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
 import { until } from '../../scripts/harness/wait.ts'
 import { forEachAtOnce } from '../../server/base/concurrency.ts'
+import { tableKey } from '../../server/cluster/state/records.ts'
+import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
+import type { TableRecord } from '../../server/data/model/table.ts'
 import { ask, NEIGHBOUR_KEY } from '../client.ts'
 import { CREDENTIALS } from '../disk/tavola.ts'
 import { POD_ENVIRONMENT } from '../pod.ts'
 import { drop, makeFolder } from '../process.ts'
 import { BATCH } from '../workload.ts'
-import { INDEXED_TABLE, ITEMS, itemOf, QUIET_TABLE, SCANNED_TABLE, WRITTEN_TABLES } from './floods.ts'
+import { INDEXED_TABLE, ITEMS, itemOf, QUIET_TABLE, WRITTEN_TABLES } from './floods.ts'
 
 /** `ports` are those of the two API servers. */
-export type Installation = { ports: number[]; lostLeases(): Promise<number>; stop(): Promise<void> }
+export type Installation = {
+  ports: number[]
+  storeFolders: string[]
+  partitionsOf(table: string): Promise<string[]>
+  lostLeases(): Promise<number>
+  stop(): Promise<void>
+}
 
 const PORTS = 60
 const PATIENCE_MS = 180_000
 
-export async function startInstallation(checkout: string | undefined): Promise<Installation> {
+/** `more` has the numbers of items of further tables. */
+export async function startInstallation(
+  checkout: string | undefined,
+  more: Record<string, number> = {},
+): Promise<Installation> {
   const [folder, port] = [await makeFolder(), await freePorts(PORTS)]
   const key = join(folder, 'key')
   await writeFile(key, randomBytes(32).toString('base64'))
@@ -27,6 +42,7 @@ export async function startInstallation(checkout: string | undefined): Promise<I
     ...POD_ENVIRONMENT,
     TAVOLA_CREDENTIALS: CREDENTIALS,
     TAVOLA_ENCRYPTION_KEY_FILE: key,
+    TAVOLA_BACKUP_STORE: pathToFileURL(join(folder, 'store')).href,
     TAVOLA_ENFORCE_CAPACITY: 'yes',
     // A flood would otherwise change the number of partitions.
     TAVOLA_SPLIT_RATE: '0',
@@ -35,15 +51,26 @@ export async function startInstallation(checkout: string | undefined): Promise<I
   const options = { port, folder, partitions: 3, servers: 2, main, environment, patienceMs: PATIENCE_MS }
   const cluster = await TavolaCluster.prepare(options, console.error)
   await cluster.start()
-  await forEachAtOnce([QUIET_TABLE, SCANNED_TABLE, INDEXED_TABLE, ...WRITTEN_TABLES], 4, name => create(port, name))
-  for (const [name, items] of Object.entries(ITEMS)) await fill(port, name, items)
+  const filled = { ...ITEMS, ...more }
+  await forEachAtOnce([...Object.keys(filled), INDEXED_TABLE, ...WRITTEN_TABLES], 4, name => create(port, name))
+  for (const [name, items] of Object.entries(filled)) await fill(port, name, items)
+  const metadata = clusterMetadata(cluster.etcd.urls)
   return {
     ports: cluster.endpoints.map(endpoint => Number(new URL(endpoint).port)),
+    storeFolders: cluster.storage.map(({ name }) => join(folder, name, 'partitions')),
+    async partitionsOf(table) {
+      const entry = await metadata.get(tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, table))
+      return (JSON.parse(entry!.value) as TableRecord).partitions.map(({ id }) => id)
+    },
     async lostLeases() {
       const logs = await Promise.all([...cluster.storage, ...cluster.servers].map(({ log }) => readFile(log, 'utf8')))
       return logs.join().split('the etcd lease has expired').length - 1
     },
-    stop: () => cluster.stop().then(() => drop(folder)),
+    async stop() {
+      await metadata.close()
+      await cluster.stop()
+      await drop(folder)
+    },
   }
 }
 

@@ -51,7 +51,7 @@ export async function together(installation: Installation, flood: string, ms: nu
   }
 }
 
-function startQuiet({ ports: [port = 0] }: Installation): Promise<Generator<string>> {
+export function startQuiet({ ports: [port = 0] }: Installation, rate = QUIET.rate): Promise<Generator<string>> {
   const encode = (operation: string) => {
     const key = below(ITEMS[QUIET_TABLE])
     const body = { TableName: QUIET_TABLE, ...(operation === 'GetItem' ? { Key: keyOf(key) } : { Item: itemOf(key) }) }
@@ -59,6 +59,7 @@ function startQuiet({ ports: [port = 0] }: Installation): Promise<Generator<stri
   }
   return Generator.start({
     ...QUIET,
+    rate,
     port,
     encode,
     choose: () => (Math.random() < WRITE_SHARE ? 'PutItem' : 'GetItem'),

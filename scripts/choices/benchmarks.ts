@@ -30,6 +30,7 @@ export const BENCHMARKS: Choices = {
   tables: ['node bench/tables.ts', 'The time to create many tables in a cluster, and what they cost while idle.'],
   metadata: ['node bench/metadata.ts', 'The commits that a table of 4,000 partitions with two indexes sends to etcd.'],
   isolation: ['node bench/isolation.ts', "A quiet team's latency beside another team's floods, in a cluster."],
+  maintenance: ['node bench/maintenance.ts', 'The latency of requests beside jobs, and the speed of jobs in a flood.'],
   crowded: ['node bench/crowded.ts', 'The memory of one process with 1,000 written tables, and its restart with 500.'],
   'vector-scan': ['node bench/vector-scan.ts', 'Recall and CPU time of searches on clustered or real vectors.'],
   vectors: ['node bench/vectors.ts', 'Recall, speed and memory of vector search, against pgvector.'],
