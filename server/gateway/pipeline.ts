@@ -41,6 +41,7 @@ export type PipelineDeps = RouteSteps &
 type Invocation = Exchange & {
   operation: Route | undefined
   protocol: Protocol
+  memory: Allocation
   meter?: RequestMeter
   auth?: RequestAuth
   caller?: Caller
@@ -86,8 +87,8 @@ export class Pipeline {
 
   async #serve({ protocol, router }: Endpoint, request: HttpRequest, id: string): Promise<Reply> {
     const budget = this.#budget
-    const memory = new Allocation(budget)
-    const invocation: Invocation = { request, id, budget, protocol, operation: undefined, meter: undefined }
+    const memory = new Allocation(budget, request.headers.authorization)
+    const invocation: Invocation = { request, id, budget, memory, protocol, operation: undefined, meter: undefined }
     let reply: Reply
     try {
       let body = protocol.namesOperationInBody ? await readBody(request, memory) : undefined
@@ -200,6 +201,7 @@ function identify(invocation: Invocation, route: Route, { raw }: Body, auth: Req
   invocation.caller = route.isUnsigned
     ? auth.access.unverified(described)
     : auth.access.authenticate(described, protocol.signingName)
+  if (!route.isUnsigned) invocation.memory.chargeTo(invocation.caller.account)
 }
 
 /** Continues at once if the value is ready. An `await` would cost every request a microtask. */

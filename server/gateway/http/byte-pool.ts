@@ -3,7 +3,7 @@ import { overloaded } from '../../data/model/throttling.ts'
 /** In the queue, a request counts as having arrived one millisecond later for every so many bytes that it wants. */
 const BYTES_PER_MS = 2000
 
-type Waiter = { bytes: number; rank: number; grant(): void }
+type Waiter = { bytes: number; rank: number; yields(): boolean; grant(): void }
 
 /** A semaphore that counts bytes. Smaller requests overtake larger ones, but only for a few seconds. */
 export class BytePool {
@@ -26,8 +26,8 @@ export class BytePool {
     return true
   }
 
-  /** Waits until the bytes are free. Errors: ThrottlingException if that takes too long. */
-  take(bytes: number): Promise<void> {
+  /** Waits for the bytes. Others go first while `yields` is true. Errors: ThrottlingException after too long a wait. */
+  take(bytes: number, yields = () => false): Promise<void> {
     if (!this.hasWaiters && this.tryTake(bytes)) return Promise.resolve()
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
@@ -39,7 +39,7 @@ export class BytePool {
         clearTimeout(timer)
         resolve()
       }
-      const waiter = { bytes, rank: performance.now() + bytes / BYTES_PER_MS, grant }
+      const waiter = { bytes, rank: performance.now() + bytes / BYTES_PER_MS, yields, grant }
       this.#waiters.splice(this.#waiters.findLastIndex(({ rank }) => rank <= waiter.rank) + 1, 0, waiter)
       this.#grant()
     })
@@ -51,6 +51,11 @@ export class BytePool {
   }
 
   #grant(): void {
-    while (this.hasWaiters && this.tryTake(this.#waiters[0]!.bytes)) this.#waiters.shift()!.grant()
+    while (this.hasWaiters) {
+      const next = this.#waiters.find(({ yields }) => !yields()) ?? this.#waiters[0]!
+      if (!this.tryTake(next.bytes)) return
+      this.#waiters.splice(this.#waiters.indexOf(next), 1)
+      next.grant()
+    }
   }
 }

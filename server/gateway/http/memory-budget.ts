@@ -11,6 +11,7 @@ import type { Socket } from 'node:net'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { BytePool } from './byte-pool.ts'
 import { MIB } from './limits.ts'
+import { MemoryHolders } from './memory-holders.ts'
 
 const LIMITS = {
   arrivingBytes: 32 * MIB,
@@ -40,6 +41,7 @@ export class MemoryBudget {
   readonly arriving: BytePool
   readonly reserved: BytePool
   readonly processing: BytePool
+  readonly holders: MemoryHolders
   readonly #unsent = new Set<Unsent>()
   #unsentBytes = 0
   #lastStep = Promise.resolve()
@@ -50,6 +52,7 @@ export class MemoryBudget {
     this.arriving = new BytePool(arrivingBytes, maxWaitMs)
     this.reserved = new BytePool(reservedBytes, maxWaitMs)
     this.processing = new BytePool(processingBytes, maxWaitMs)
+    this.holders = new MemoryHolders(processingBytes / 8)
   }
 
   /** Resolves when a large request may take its next long step. Small requests are served between any two steps. */
@@ -94,11 +97,15 @@ export class MemoryBudget {
 /** The share of the budget that one request holds. It is in one pool at a time. */
 export class Allocation {
   readonly budget: MemoryBudget
+  readonly #authorization: string
   #pool: BytePool
   #bytes = 0
   #isReleased = false
+  #endHold: (() => void) | undefined
 
-  constructor(budget: MemoryBudget) {
+  /** `authorization` is the request's header. */
+  constructor(budget: MemoryBudget, authorization = '') {
+    this.#authorization = authorization
     this.budget = budget
     this.#pool = budget.arriving
   }
@@ -119,14 +126,20 @@ export class Allocation {
 
   /** Exchanges what is held for `bytes` of another pool. Errors: ThrottlingException. */
   async moveTo(pool: BytePool, bytes: number): Promise<void> {
-    await pool.take(bytes)
+    await pool.take(bytes, this.budget.holders.watch(this.#authorization))
     this.shrink(0)
     this.#pool = pool
     this.#bytes = bytes
     if (this.#isReleased) this.shrink(0)
   }
 
+  /** Counts what is held against the account that has signed the request. */
+  chargeTo(account: string): void {
+    if (this.#bytes > 0) this.#endHold ??= this.budget.holders.hold(this.#authorization, account, this.#bytes)
+  }
+
   release(): void {
+    if (!this.#isReleased) this.#endHold?.()
     this.#isReleased = true
     this.shrink(0)
   }

@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { BytePool } from '../../../server/gateway/http/byte-pool.ts'
 import { MIB } from '../../../server/gateway/http/limits.ts'
+import { Allocation, MemoryBudget } from '../../../server/gateway/http/memory-budget.ts'
 import { type Harness, requestText, start } from './harness.ts'
 
 const NEVER = 3_600_000
@@ -34,6 +35,22 @@ test('a smaller request overtakes a larger one in the queue', async t => {
   await Promise.all(waits)
   t.deepEqual(order, [MIB, 1000 * MIB])
   t.false(pool.tryTake(1))
+})
+
+test('an account that holds much memory is overtaken, but not one whose key is only claimed', async t => {
+  for (const isAuthenticated of [true, false]) {
+    const budget = new MemoryBudget({ processingBytes: 2 * MIB, maxWaitMs: NEVER })
+    const take = async (key: string) => {
+      const memory = new Allocation(budget, `AWS4-HMAC-SHA256 Credential=${key}/20270101/us-east-1`)
+      await memory.moveTo(budget.processing, MIB)
+      if (isAuthenticated) memory.chargeTo(`account of ${key}`)
+      return { key, memory }
+    }
+    const [first] = [await take('LOUD'), await take('LOUD')]
+    const next = Promise.race([take('LOUD'), take('QUIET')])
+    first.memory.release()
+    t.is((await next).key, isAuthenticated ? 'QUIET' : 'LOUD')
+  }
 })
 
 test('without memory, large bodies of every form are throttled and small ones pass', async t => {
