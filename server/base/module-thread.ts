@@ -1,19 +1,25 @@
 /** A worker thread that runs one of the server's own modules. It starts with the first call, and ends when it is idle. */
 
-import { parentPort, Worker } from 'node:worker_threads'
+import { parentPort, Worker, workerData } from 'node:worker_threads'
 import { Channel, type ChannelOptions, type Functions, type Request } from './channel.ts'
+import { ASK_MS, type JobShare } from './scheduler/job-share.ts'
+import { threadPace, WHOLE_CORE } from './scheduler/thread-pace.ts'
 import { lowerThreadPriority } from './thread-priority.ts'
 
 /** Starting a thread takes a few tenths of a second, and keeping it takes about 40 MB. */
 const IDLE_MS = 10_000
 /** A thread's buffers are freed only by its own collector, which a small young generation makes run often. */
 const LIMITS = { maxYoungGenerationSizeMb: 12 }
-/** When cores are short, a request thread gets about nine times the share of this one. */
-const NICENESS = 10
+/** When cores are short, a request thread gets about three times the share of this one. */
+const NICENESS = 5
 
 type Options<Local> = ChannelOptions & {
   /** The functions that the thread may call. */
   offered?: Local
+  /** It limits the thread's CPU time. */
+  share?: JobShare
+  /** A call that has lasted this long is close to its caller's deadline, so the thread no longer rests. */
+  patienceMs?: number
   /** Whether the thread holds something that it must not lose, although no call is running. */
   isInUse?(): boolean
   /** Is called when the thread has failed. The next call starts another one. */
@@ -23,6 +29,10 @@ type Options<Local> = ChannelOptions & {
 export class ModuleThread<Remote extends Functions, Local extends Functions = Functions> {
   readonly #module: URL
   readonly #options: Options<Local>
+  readonly #share = new Int32Array(new SharedArrayBuffer(4)).fill(WHOLE_CORE)
+  /** The calls that have not returned, oldest first. */
+  readonly #calls = new Set<{ since: number }>()
+  #pacing: NodeJS.Timeout | undefined
   #running: { worker: Worker; channel: Channel<Remote, Local>; idle: NodeJS.Timeout } | undefined
 
   /** The module must call `serveParent`. */
@@ -39,7 +49,11 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
   call<N extends keyof Remote & string>(name: N, ...args: Parameters<Remote[N]>) {
     const { worker, channel, idle } = (this.#running ??= this.#start())
     worker.ref()
+    const call = { since: performance.now() }
+    this.#calls.add(call)
+    if (!this.#pacing) this.#pace()
     return channel.call(name, ...args).finally(() => {
+      this.#calls.delete(call)
       if (channel.backlog === 0) worker.unref()
       idle.refresh()
     })
@@ -54,9 +68,19 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
     await running?.worker.terminate()
   }
 
+  /** Passes the share to the thread for as long as it has calls. */
+  #pace(): void {
+    const { share, patienceMs = Number.POSITIVE_INFINITY } = this.#options
+    const [oldest] = this.#calls
+    this.#pacing = share && oldest && setTimeout(() => this.#pace(), ASK_MS).unref()
+    if (!share || !oldest) return
+    const cores = performance.now() - oldest.since < patienceMs ? share.ask().share : 1
+    Atomics.store(this.#share, 0, cores * WHOLE_CORE)
+  }
+
   #start() {
     const { offered = {}, isInUse, onFailure } = this.#options
-    const worker = new Worker(this.#module, { execArgv: [], resourceLimits: LIMITS })
+    const worker = new Worker(this.#module, { execArgv: [], resourceLimits: LIMITS, workerData: this.#share })
     const endpoint = { send: (message: Request) => worker.postMessage(message), on: worker.on.bind(worker) }
     const channel = new Channel<Remote, Local>(endpoint, this.#options)
     channel.offer(offered)
@@ -73,6 +97,6 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
 /** Returns the thread's end of the channel. The thread yields to requests from then on. */
 export function serveParent<Remote extends Functions, Local extends Functions>(options: ChannelOptions) {
   lowerThreadPriority(NICENESS)
-  const port = parentPort!
+  const port = parentPort!.on('message', threadPace(workerData))
   return new Channel<Remote, Local>({ send: message => port.postMessage(message), on: port.on.bind(port) }, options)
 }

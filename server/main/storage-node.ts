@@ -192,6 +192,7 @@ export async function buildStorage(
   await directory.start()
   const catalogDeps = { ...base, leaders: directory }
   const tables = await shutdown.start(new AllTables(catalogDeps, options.region, onOneNode(node, 1)))
+  host.servedTables.catalog = tables
   return {
     host,
     tables,

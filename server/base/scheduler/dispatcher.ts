@@ -1,7 +1,8 @@
 /** Keeps the steps that are ready, and starts them one by one when the policy allows it. */
 import type { Clock } from '../clock.ts'
 import type { JobKind, PageSize, Task } from './job.ts'
-import { Policy } from './policy.ts'
+import { ASK_MS, type JobShare } from './job-share.ts'
+import { Policy, ROW_MS } from './policy.ts'
 
 /** A step that lasts longer than this is waiting for something, so the next one starts beside it. */
 const HEAD_START_MS = 2
@@ -10,18 +11,18 @@ type Ready = { kind: JobKind; task: Task; isUrgent: boolean; start(page: PageSiz
 
 export class Dispatcher {
   readonly #clock: Clock
-  readonly #hasRequests: () => boolean
+  readonly #share: JobShare
   readonly #policy = new Policy()
-  /** The ready steps of each job, oldest first. No queue is empty. */
+  /** The ready steps of each job, oldest first. No queue is empty, and the job that has run last comes last. */
   readonly #queues = new Map<string, Ready[]>()
   #cancelTimer = () => {}
   #isDeciding = false
   /** The step that was started last, while it has its head start. */
   #latest: Ready | undefined
 
-  constructor(clock: Clock, hasRequests: () => boolean) {
+  constructor(clock: Clock, share: JobShare) {
     this.#clock = clock
-    this.#hasRequests = hasRequests
+    this.#share = share
   }
 
   /** Calls `step` when its turn has come, and settles like it. */
@@ -30,9 +31,16 @@ export class Dispatcher {
     const ready = { kind, task, isUrgent: task.isUrgent?.() ?? false, start: turn.resolve }
     if (!this.#queues.get(kind.name)?.push(ready)) this.#queues.set(kind.name, [ready])
     if (!this.#latest) this.#decideSoon()
+    const page = await turn.promise
+    const startedAt = this.#clock.monotonic()
     try {
-      return await step(await turn.promise)
+      return await step(page)
     } finally {
+      if (kind.cost === 'time') {
+        const load = this.#share.ask()
+        // The job's share of the step's own time has paid for a part of it.
+        this.#policy.charge(load, { ...kind, isUrgent: ready.isUrgent }, (load.now - startedAt) * (1 - load.share))
+      }
       if (this.#latest === ready) this.#decideSoon()
     }
   }
@@ -54,18 +62,21 @@ export class Dispatcher {
       name,
       queue,
       priority: queue[0]!.kind.priority,
-      cost: queue[0]!.kind.cost,
       // The oldest step may have become urgent while it waited.
       isUrgent: queue[0]!.task.isUrgent?.() || queue.some(({ isUrgent }) => isUrgent),
     }))
-    const load = { now: clock.monotonic(), busyMs: clock.busyMs?.() ?? 0, hasRequests: this.#hasRequests() }
+    const load = this.#share.ask()
     const decision = this.#policy.decide(load, candidates)
-    this.#cancelTimer = clock.after(decision.kind === 'wait' ? decision.ms : HEAD_START_MS, () => this.#decideSoon())
+    const nextMs = decision.kind === 'wait' ? Math.min(ASK_MS, decision.ms) : HEAD_START_MS
+    this.#cancelTimer = clock.after(nextMs, () => this.#decideSoon())
     if (decision.kind === 'wait') return
     // The partitions of a job take turns, so those ahead of an urgent one are hurried with it.
     const { name, queue } = decision.candidate
     this.#latest = queue.shift()!
-    if (queue.length === 0) this.#queues.delete(name)
+    this.#queues.delete(name)
+    if (queue.length > 0) this.#queues.set(name, queue)
+    const { cost = 1 } = this.#latest.kind
+    if (cost !== 'time') this.#policy.charge(load, decision.candidate, cost * ROW_MS * decision.page.limit)
     this.#latest.start(decision.page)
   }
 }

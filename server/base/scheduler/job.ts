@@ -19,8 +19,11 @@ export type JobKind = {
   /** It appears in metrics and in the status. */
   name: string
   priority: Priority
-  /** The cost of a step in the whole cluster, as a multiple of an ordinary one. It counts only in a shortage. */
-  cost?: number
+  /**
+   * The cost of a page in the whole cluster, as a multiple of an ordinary one. A step that keeps another thread busy
+   * costs its `time`.
+   */
+  cost?: number | 'time'
   /** Of all jobs with the same lane, one works on one partition at a time, from its first step to its last. */
   lane?: string
   /** The upper limit in bytes per second. A job with a rate needs a lane, because bytes are charged after a step. */
@@ -32,7 +35,7 @@ export type Task = {
   partition: string
   /** Does a page of work. It may wait for as long as it needs, which delays only its lane. */
   step(page: PageSize): Promise<StepResult>
-  /** Whether the work is losing a race against the partition's writes, or a deadline. It then hardly yields to requests. */
+  /** Whether the work is losing a race against the partition's writes, or a deadline. It then does not yield to requests. */
   isUrgent?(): boolean
 }
 

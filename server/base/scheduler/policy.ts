@@ -1,78 +1,79 @@
 /**
- * Decides when the next step of background work starts, and whose it is. It has no timers and reads no clock.
+ * Decides how much background work a process does, and whose step is next. It has no timers and reads no clock.
  *
- * A step's cost cannot be timed around the step: that would count its waits, and miss what it causes later, such as
- * applying its entry and sending its rows. So the budget is a limit on the busy time of the whole thread, whatever made
- * it busy. Steps start while the thread is below the limit. Above it they start at a fixed slow pace, so that no job
- * starves. For example, if requests keep the thread busy for a fifth of the time, jobs fill it up to three fifths.
+ * The *share* is the number of cores that jobs may keep busy. It follows the wait of the request thread
+ * (../wait-control.ts), which shows everything that a job causes there or beside it: long steps, the entries of
+ * followers, collections, and threads that take its core. A step puts its job into debt by its work. The share pays the
+ * debts off in proportion to the jobs' weights, and a job without debt may take its next step. The share has a lower
+ * limit, so no job starves. An error in the estimate of a step changes only that least pace.
  */
 import { invariant } from '../invariant.ts'
+import { nextLimit } from '../wait-control.ts'
 import type { PageSize, Priority } from './job.ts'
 
 export const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }
-/** Smaller pages would spend much of the time on their entries, which cost a good deal whatever their size. */
-export const SMALL_PAGE: PageSize = { limit: 128, maxBytes: 256 * 1024 }
+/** This takes a few milliseconds. Smaller pages would spend most of the time on their entries. */
+export const SMALL_PAGE: PageSize = { limit: 32, maxBytes: 128 * 1024 }
+/** The CPU time of a row in a job whose cost is 1. */
+export const ROW_MS = 0.06
 
-/** The limit without requests is below 1, because only idle time shows that followers and indexes are keeping up. */
-const BUSY_LIMIT = { withRequests: 0.6, withoutRequests: 0.95 }
-/** The thread's past counts only this far, so the pace follows a change of the load at once. */
-const CREDIT_MS = { most: 10, least: -50 }
-/** The time between steps while the thread is above its limit. The usual one is multiplied by the last step's cost. */
-const OVERLOAD_GAP_MS = { usual: 40, urgent: 5 }
-const WEIGHTS: Record<Priority | 'urgent', number> = { urgent: 16, high: 4, normal: 2, low: 1 }
+/** With the largest share, jobs are not limited at all. */
+export const SHARE = { least: 0.2, most: 4 }
+/** The mean wait. Beside requests it is so short that a pause of 5 ms may come only a few times per second. */
+const TARGET_MS = { withRequests: 0.25, withoutRequests: 20 }
+const CONTROL = { gain: 0.02, step: 0.001, maxPressure: 30 }
+/** A compaction cannot be interrupted, and its job must not rest for minutes after it. */
+const MAX_DEBT_MS = 2000
+const WEIGHTS: Record<Priority, number> = { high: 4, normal: 2, low: 1 }
 
-/** `busyMs` is the time for which the thread has worked so far. */
-export type Load = { now: number; busyMs: number; hasRequests: boolean }
+export function nextShare(share: number, waitMs: number, hasRequests: boolean): number {
+  const pressure = waitMs / TARGET_MS[hasRequests ? 'withRequests' : 'withoutRequests']
+  return Math.min(SHARE.most, Math.max(SHARE.least, nextLimit(share, pressure, CONTROL)))
+}
+
+export type Load = { now: number; share: number; hasRequests: boolean }
 
 /** A job with a step that is ready to start. */
-export type Candidate = { name: string; priority: Priority; isUrgent: boolean; cost?: number }
+export type Candidate = { name: string; priority: Priority; isUrgent: boolean }
 
 export type Decision<C> = { kind: 'start'; candidate: C; page: PageSize } | { kind: 'wait'; ms: number }
 
 export class Policy {
-  #last: Load | undefined
-  /** The time by which the thread has stayed below its limit. */
-  #creditMs = 0
-  #startedAt = Number.NEGATIVE_INFINITY
-  #lastCost = 1
-  /** Stride scheduling: a step advances its job's pass by its cost over its weight, and the lowest pass is next. */
-  readonly #passes = new Map<string, number>()
-  /** The pass at which the last step started. A job that has been absent resumes here, so it cannot save up steps. */
-  #pass = 0
+  /** The debts by job. All are positive, so nobody can save up steps. */
+  readonly #debts = new Map<string, { ms: number; weight: number }>()
+  #paidAt = 0
 
-  /** The caller must start the step that is chosen. */
+  /** Chooses the first candidate that may start. The caller must charge its work. */
   decide<C extends Candidate>(load: Load, candidates: C[]): Decision<C> {
     invariant(candidates.length > 0, 'a decision needs a candidate')
-    const limit = load.hasRequests ? BUSY_LIMIT.withRequests : BUSY_LIMIT.withoutRequests
-    this.#account(load, limit)
-    const isOverloaded = this.#creditMs < 0
-    const gapMs = candidates.some(({ isUrgent }) => isUrgent)
-      ? OVERLOAD_GAP_MS.urgent
-      : OVERLOAD_GAP_MS.usual * this.#lastCost
-    const waitMs = Math.min(-this.#creditMs / limit, this.#startedAt + gapMs - load.now)
-    if (waitMs > 0) return { kind: 'wait', ms: Math.ceil(waitMs) }
-    this.#startedAt = load.now
-    const candidate = this.#choose(candidates)
-    this.#lastCost = candidate.cost ?? 1
-    const isSmall = !candidate.isUrgent && (load.hasRequests || isOverloaded)
-    return { kind: 'start', candidate, page: isSmall ? SMALL_PAGE : FULL_PAGE }
+    this.#pay(load)
+    const candidate = candidates.find(({ name, isUrgent }) => isUrgent || !this.#debts.has(name))
+    if (candidate) {
+      const isSmall = load.hasRequests && !candidate.isUrgent
+      return { kind: 'start', candidate, page: isSmall ? SMALL_PAGE : FULL_PAGE }
+    }
+    const least = Math.min(...[...this.#debts.values()].map(({ ms, weight }) => ms / weight))
+    return { kind: 'wait', ms: Math.ceil((least * this.#weights) / load.share) }
   }
 
-  #account(load: Load, limit: number): void {
-    const { now, busyMs } = this.#last ?? load
-    const creditMs = this.#creditMs + limit * (load.now - now) - (load.busyMs - busyMs)
-    this.#creditMs = Math.min(CREDIT_MS.most, Math.max(CREDIT_MS.least, creditMs))
-    this.#last = load
+  /** The work of an urgent job is free, because the requests that it races against have caused it. */
+  charge(load: Load, { name, priority, isUrgent }: Candidate, workMs: number): void {
+    this.#pay(load)
+    if (isUrgent || workMs <= 0) return
+    const ms = Math.min(MAX_DEBT_MS, (this.#debts.get(name)?.ms ?? 0) + workMs)
+    this.#debts.set(name, { ms, weight: WEIGHTS[priority] })
   }
 
-  #choose<C extends Candidate>(candidates: C[]): C {
-    const passOf = ({ name }: C) => Math.max(this.#pass, this.#passes.get(name) ?? 0)
-    const chosen = candidates.reduce((first, other) => (passOf(other) < passOf(first) ? other : first))
-    this.#pass = passOf(chosen)
-    this.#passes.set(
-      chosen.name,
-      this.#pass + (chosen.cost ?? 1) / WEIGHTS[chosen.isUrgent ? 'urgent' : chosen.priority],
-    )
-    return chosen
+  get #weights(): number {
+    return [...this.#debts.values()].reduce((sum, { weight }) => sum + weight, 0)
+  }
+
+  #pay({ now, share }: Load): void {
+    const msPerWeight = ((now - this.#paidAt) * share) / this.#weights
+    this.#paidAt = now
+    for (const [name, debt] of this.#debts) {
+      debt.ms -= debt.weight * msPerWeight
+      if (debt.ms <= 0 || share >= SHARE.most) this.#debts.delete(name)
+    }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Runs all background work of a storage process in steps, within one budget of the request thread (policy.ts).
+ * Runs all background work of a storage process in steps, within one share of the CPU (policy.ts).
  *
  * A `Job` is added once, and the scheduler finds the partitions on which it is due, and retries it after errors. Work
  * that somebody waits for, such as a backfill or a page of a backup, is passed to `run`, and its errors are the caller's.
@@ -10,6 +10,7 @@ import type { Logger } from '../logger.ts'
 import { Pacer } from '../pacer.ts'
 import { Dispatcher } from './dispatcher.ts'
 import type { Job, JobKind, StepResult, Target, Targets, Task } from './job.ts'
+import { JobShare } from './job-share.ts'
 import { Lane } from './lane.ts'
 import { TaskProgress, type TaskReport } from './progress.ts'
 import { Walk } from './walk.ts'
@@ -19,6 +20,8 @@ export type SchedulerDeps = {
   logger: Logger
   /** Whether the process has served requests lately. */
   requests?: { exist: boolean }
+  /** The time for which the reads of requests wait for the disk. */
+  diskWaitMs?(): number
 }
 
 export type JobStatistics = {
@@ -34,6 +37,8 @@ export type JobStatistics = {
 export class Scheduler {
   /** The statistics by job, since the process began. */
   readonly statistics = new Map<string, JobStatistics>()
+  /** The threads of jobs follow it too. */
+  readonly share: JobShare
   readonly #deps: SchedulerDeps
   readonly #dispatcher: Dispatcher
   readonly #walks: Pick<Walk<Target>, 'start' | 'stop'>[] = []
@@ -44,7 +49,8 @@ export class Scheduler {
 
   constructor(deps: SchedulerDeps) {
     this.#deps = deps
-    this.#dispatcher = new Dispatcher(deps.clock, () => deps.requests?.exist ?? false)
+    this.share = new JobShare(deps.clock, () => deps.requests?.exist ?? false, deps.diskWaitMs)
+    this.#dispatcher = new Dispatcher(deps.clock, this.share)
   }
 
   /** Returns a function that makes the job look at one target at once, instead of in its next walk. */

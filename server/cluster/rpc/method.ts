@@ -6,7 +6,7 @@ import type { CopyRequest } from '../../engine/replica/node-client.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
-import type { EndsAnswer, PartitionReader, WholeLeader } from '../state/leaders.ts'
+import type { EndsAnswer, IoWaits, PartitionReader, WholeLeader } from '../state/leaders.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
 import type { ChunkedResponses } from './chunked-responses.ts'
@@ -32,8 +32,13 @@ export type Codec<T> = { write(out: FrameWriter, value: T): void; read(fields: F
 /** The functions of a storage node that methods call. cluster/storage-node/host.ts implements them. */
 export interface StorageNode {
   readonly recovery?: ReplicaRecovery
-  /** It notes the partitions that clients use, and names their tables in turn. */
-  readonly servedTables?: { note(partition: string): void; next(): string | undefined }
+  /** It notes the partitions that clients use, queues their calls, and names their tables in turn. */
+  readonly servedTables?: {
+    note(partition: string): void
+    inTurn(partition: string, start: () => void): void
+    next(): string | undefined
+  }
+  ioWaits?(): IoWaits
   detachedStores?(): DetachedStores | undefined
   leader(partition: string): WholeLeader | undefined
   replica(partition: string): PartitionReader | undefined

@@ -18,11 +18,14 @@ export const METHODS: ReadonlyMap<string, AnyMethod> = new Map(
     .map(method => [method.name, method] as const),
 )
 
-/** The names of the methods that show that a client is using a table. */
-export const OF_CLIENTS = new Set(
+/** The names of the methods that wait for their account's turn. Others may be waiting for a transaction's locks. */
+export const QUEUED = new Set(
   [
-    ...[items.get, items.getMany, items.range, items.search, items.write, items.writeMany],
+    ...[items.get, items.getMany, items.range, items.search, items.write, items.writeMany, items.bulkPut],
     ...[replicas.replicaGet, replicas.replicaGetMany, replicas.replicaRange, replicas.replicaSearch],
-    ...[transactions.prepare, transactions.commit, transactions.read],
+    transactions.read,
   ].map(({ name }) => name),
 )
+
+/** The names of the methods that show that a client is using a table. */
+export const OF_CLIENTS = new Set([...QUEUED, transactions.prepare.name, transactions.commit.name])

@@ -21,7 +21,7 @@ import {
 } from './frames.ts'
 import type { ConnectionLimits } from './limits.ts'
 import type { Answering } from './method.ts'
-import { type AnyMethod, METHODS, OF_CLIENTS } from './methods.ts'
+import { type AnyMethod, METHODS, OF_CLIENTS, QUEUED } from './methods.ts'
 import { Outbox } from './outbox.ts'
 
 export type ServerConnectionDeps = Answering & {
@@ -45,6 +45,8 @@ export class ServerConnection {
   readonly #splitter: FrameSplitter
   #running = 0
   #closing = false
+  /** A ping waits behind this partition's calls, so that it measures their wait. */
+  #lastQueued: string | undefined
 
   /** `head` holds the bytes that were read with the handshake. */
   constructor(deps: ServerConnectionDeps, socket: Socket, head: Buffer) {
@@ -84,13 +86,13 @@ export class ServerConnection {
     const call = fields.u32()
     const kind = fields.u8()
     if (kind === CALL) this.#call(call, fields)
-    else if (kind === PING) this.#pong(call)
+    else if (kind === PING) this.#inTurn(this.#lastQueued, () => this.#pong(call))
     else throw new BrokenFrame(`a frame of kind ${kind}`)
   }
 
   #pong(call: number): void {
-    const table = this.#deps.node.servedTables?.next()
-    this.#send(call, PONG, out => table !== undefined && out.text(table))
+    const { node } = this.#deps
+    this.#send(call, PONG, out => out.json({ table: node.servedTables?.next(), ...node.ioWaits?.() }))
   }
 
   #call(call: number, fields: FrameReader): void {
@@ -103,6 +105,27 @@ export class ServerConnection {
       if (!method) throw new RemoteError(`this version of Tavola knows no ${name}`)
       const request = this.#request(method, fields)
       if (OF_CLIENTS.has(name)) this.#deps.node.servedTables?.note(partition)
+      if (!QUEUED.has(name)) return void this.#start(call, partition, method, trace, request)
+      this.#lastQueued = partition
+      this.#inTurn(partition, () => this.#start(call, partition, method, trace, request))
+    } catch (error) {
+      this.#fail(call, partition, error)
+    }
+  }
+
+  /** A caller that has reset the connection has given its calls up, so they must not take effect later. */
+  #inTurn(partition: string | undefined, start: () => void): void {
+    const { servedTables } = this.#deps.node
+    if (partition === undefined || !servedTables) return void start()
+    this.#running += 1
+    servedTables.inTurn(partition, () => {
+      this.#running -= 1
+      if (!this.#socket.destroyed) start()
+    })
+  }
+
+  #start(call: number, partition: string, method: AnyMethod, trace: string, request: unknown): void {
+    try {
       const answer = this.#ask(method, partition, trace, request)
       if (answer instanceof Promise) this.#answerLater(call, partition, method, answer)
       else this.#answer(call, partition, method, answer)

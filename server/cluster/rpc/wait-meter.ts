@@ -29,11 +29,12 @@ export class WaitMeter {
     return this.#pending.promise
   }
 
-  answered(table: string | undefined): void {
+  /** A process of version 0.5 or earlier reports nothing. */
+  answered(report: Omit<ProbeAnswer, 'waitMs'> = { table: undefined }): void {
     if (!this.#pending) return
     const ms = this.#clock.monotonic() - this.#pending.sentAt
     this.#shortestMs = Math.min(ms, (this.#shortestMs < this.#longestMs ? DRIFT : 1) * this.#shortestMs)
-    this.#pending.resolve({ waitMs: Math.max(0, ms - JITTER * this.#shortestMs), table })
+    this.#pending.resolve({ waitMs: Math.max(0, ms - JITTER * this.#shortestMs), ...report })
     this.#pending = undefined
   }
 

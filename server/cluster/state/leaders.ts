@@ -126,7 +126,10 @@ export interface Leaders {
 export type WaitProbe = { probe(): Promise<ProbeAnswer | undefined> }
 
 /** `table` is the ID of one table that the process has just served. Successive answers name all of them in turn. */
-export type ProbeAnswer = { waitMs: number; table: string | undefined }
+export type ProbeAnswer = { waitMs: number; table: string | undefined } & Partial<IoWaits>
+
+/** The waits in front of a storage process's disk and its logs. */
+export type IoWaits = { diskMs: number; logMs: number }
 
 /** A replica that serves eventually consistent reads. It throws NotLeading while it cannot serve them. */
 export type PartitionReader = Pick<PartitionLeader, 'get' | 'getMany' | 'range' | 'search'>

@@ -15,7 +15,7 @@ import type { Position } from '../../ports/log/log.ts'
 import type { PartitionStores } from './partition-stores.ts'
 import { heldFiles, type Pace } from './snapshot-transfer.ts'
 
-const COPY: JobKind = { name: 'copy', priority: 'high' }
+const COPY: JobKind = { name: 'copy', priority: 'high', cost: 3 }
 const AT_ONCE = 2
 /** The log is kept for a copy, so any copy becomes urgent after this time. */
 const PATIENCE_MS = 300_000
@@ -81,7 +81,7 @@ export class CopyQueue {
         if (unpaid < FULL_PAGE.maxBytes) continue
         const result = { more: false, bytes: unpaid }
         unpaid = 0
-        // The step is only the permission to continue. The scheduler measures the whole thread, so it sees the cost.
+        // The step is only the permission to continue.
         await scheduler.run(COPY, { ...task, step: async () => result })
         signal?.throwIfAborted()
       }

@@ -7,6 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 import { ModuleThread } from '../../base/module-thread.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
+import type { JobShare } from '../../base/scheduler/job-share.ts'
 import { WorkLost } from '../../engine/detached/errors.ts'
 import type { StoreMethods, StoreRef } from '../../engine/detached/open-stores.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
@@ -23,6 +24,7 @@ import type { DetachedKind } from './partition-stores.ts'
 export type DetachedHostDeps = FreezerDeps & {
   /** The program of the thread, which offers `StoreMethods`. */
   program: URL
+  share?: JobShare
   metadata: Metadata
   encryption?: TableKeys
   childNumber?: number
@@ -33,6 +35,8 @@ export type DetachedHostDeps = FreezerDeps & {
 /** An open store keeps the indexes of its files in memory. `usedAt` is a monotonic time. */
 type Opened = { usedAt: number; keyring: Keyring | undefined; isWritten: boolean }
 
+/** Other processes wait 10 seconds for a call. */
+const PATIENCE_MS = 4000
 const SWEEP_MS = 5000
 /** A late call can create a store after its job has ended, so the folder is searched for this long after a change. */
 const SEARCH_MS = 5 * 60_000
@@ -54,6 +58,8 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     this.#freezer = new Freezer(deps)
     this.#thread = new ModuleThread(deps.program, {
       errorClasses: [WorkLost],
+      share: deps.share,
+      patienceMs: PATIENCE_MS,
       isInUse: () => this.#opened.size > 0,
       onFailure: () => this.#sessions.clear(),
     })

@@ -20,7 +20,7 @@ import { LogLost, type Position } from '../../ports/log/log.ts'
 import type { LogSpaceReader } from '../../ports/log/log-space.ts'
 import { LEADERS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
-import type { EndsAnswer } from '../state/leaders.ts'
+import type { EndsAnswer, IoWaits } from '../state/leaders.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaRecovery } from '../state/recovery-calls.ts'
 import type { ReplicaReport } from '../state/replica-reports.ts'
@@ -148,7 +148,7 @@ export class PartitionHost {
         for (const hosted of this.#hosted) hosted.trigger()
       },
     })
-    this.scheduler = new Scheduler(deps)
+    this.scheduler = new Scheduler({ ...deps, diskWaitMs: () => this.ioWaits().diskMs })
     const copies = new CopyQueue({ nodeClient, clock, stores, scheduler: this.scheduler }, copyRate)
     const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
     this.conversion = new Conversion({ ...deps, stores })
@@ -181,7 +181,9 @@ export class PartitionHost {
     const hosted = () => this.#hosted
     this.servedTables = new ServedTables(clock, partition => this.#hosted.get(partition))
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores, metadata)
-    this.#detached = detached && new DetachedHost({ ...deps, ...detached, stores, replica: id => this.replica(id) })
+    const { share } = this.scheduler
+    this.#detached =
+      detached && new DetachedHost({ ...deps, ...detached, stores, share, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
@@ -237,6 +239,10 @@ export class PartitionHost {
         each => each.replica || each.isStopped || each.isLockedOut || each.lacksLog || each.isUnborn,
       )
     return this.#isReady
+  }
+
+  ioWaits(): IoWaits {
+    return { diskMs: this.#deps.engine.readWaitMs?.() ?? 0, logMs: this.#deps.appends?.waitMs ?? 0 }
   }
 
   detachedStores(): DetachedHost | undefined {

@@ -36,6 +36,7 @@ function rowsJob({ bytesPerSecond }: ReencryptionDeps): Job<Replica> {
   return {
     ...COMMON,
     name: 'reencryption',
+    cost: 'time',
     lane: 'reencryption',
     rate: bytesPerSecond,
     isDue,
@@ -60,6 +61,7 @@ function fileJobs({ stores, isCopied }: ReencryptionDeps): Job<Replica>[] {
   const compaction: Job<Replica> = {
     ...COMMON,
     name: 'reencryption-compaction',
+    cost: 'time',
     lane: 'compaction',
     // Dead rows are not rewritten, and may have an earlier key (INV-E6).
     isDue: replica => isInPhase(replica) && !replica.space.hasDeadRows && !compacted.has(replica.encryption.state!),

@@ -142,9 +142,9 @@ export class FairQueue {
     probing.add(storage)
     void storage.probe().then(answer => {
       probing.delete(storage)
-      share.adjust(
-        answer ? [own, { ms: answer.waitMs, isShared: this.#isShared(account, storage, answer.table) }] : [own],
-      )
+      if (!answer) return share.adjust([own])
+      const { waitMs, diskMs, logMs, table } = answer
+      share.adjust([own, { ms: waitMs, diskMs, logMs, isShared: this.#isShared(account, storage, table) }])
     })
   }
 

@@ -4,21 +4,14 @@
  *
  * Every queue behind the API server serves in order of arrival. A request therefore waits for the work that others have
  * in progress, and for none that is held back here. The *window* limits an account's work in progress. It follows the
- * *pressure*, which is the measured wait as a multiple of its target:
- *
- *     window := window * exp(GAIN * (1 - pressure)) + STEP
- *
- * This is at rest where `window * GAIN * (pressure - 1)` is about `STEP`. Accounts that meet the same queues thus end
- * with the same window, however many tables and connections they have, and the wait stays near its target. No rate or
- * round-trip time appears in the rule, so a faster or more distant cluster simply gets larger windows.
+ * measured wait (base/wait-control.ts), so accounts that meet the same queues end with the same window, however many
+ * tables and connections they have.
  */
 import { invariant } from '../../base/invariant.ts'
+import { nextLimit } from '../../base/wait-control.ts'
 
-const GAIN = 0.08
-const STEP = 1
-/** A single long pause, such as a garbage collection, counts only this much. */
-const MAX_PRESSURE = 4
-/** An account begins with `first`. The largest windows bound the queues of disks and logs, which the pressure omits. */
+const CONTROL = { gain: 0.08, step: 1, maxPressure: 4 }
+/** An account begins with `first`. The largest windows bound a queue that has stood so long that it seems usual. */
 const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
 /**
  * A table has about four full pages in progress. They are read in slices and so cause little wait, but more of them
@@ -27,6 +20,8 @@ const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
 const MAX_SCAN_WORK = 1024
 /** The wait that an account may cause in a process that also serves others, and in one that does not. */
 const TARGET_MS = { shared: 11, alone: 80 }
+/** An append passes several processes, so it may wait this many times as long. */
+const LOG_HOPS = 3
 
 /** Work counts as recent for about this long. */
 export const RECENT_MS = 1000
@@ -51,7 +46,7 @@ export type LaneKind = 'read' | 'write' | 'scan' | 'background'
 export type Ticket = { table: string; kind: LaneKind; cost: number; since: number }
 
 /** The wait in one process, and whether that process serves anyone besides this account's busy tables. */
-export type MeasuredWait = { ms: number; isShared: boolean }
+export type MeasuredWait = { ms: number; diskMs?: number; logMs?: number; isShared: boolean }
 
 /** A sum whose parts fade. */
 class RecentWork {
@@ -80,6 +75,8 @@ export class Share<T extends Ticket> {
   readonly #inProgress = { busy: 0, quiet: 0 }
   readonly #recent = new RecentWork()
   #busiest = new RecentWork()
+  /** Whether the busiest lane has writes. */
+  #isWriting = false
   #window = WINDOW.first
   /** The most work in progress since the window was adjusted: when a request started, and when one was served. */
   #peak = { started: 0, served: 0 }
@@ -147,8 +144,13 @@ export class Share<T extends Ticket> {
 
   /** `waits` are those of the processes that one request passes. */
   adjust(waits: MeasuredWait[]): void {
-    const pressure = waits.reduce((sum, { ms, isShared }) => sum + ms / TARGET_MS[isShared ? 'shared' : 'alone'], 0)
-    const window = this.#window * Math.exp(GAIN * (1 - Math.min(pressure, MAX_PRESSURE))) + STEP
+    let pressure = 0
+    for (const { ms, diskMs = 0, logMs = 0, isShared } of waits) {
+      // The other waits include that for the thread. Slow logs are no reason to hold reads back.
+      const longestMs = Math.max(ms, diskMs, this.#isWriting ? logMs / LOG_HOPS : 0)
+      pressure += longestMs / TARGET_MS[isShared ? 'shared' : 'alone']
+    }
+    const window = nextLimit(this.#window, pressure, CONTROL)
     // The wait says nothing about a window that is not used.
     const proven = Math.max(WINDOW.first, 2 * this.#peak.served)
     const largest = WINDOW[waits.some(({ isShared }) => isShared) ? 'shared' : 'alone']
@@ -204,6 +206,7 @@ export class Share<T extends Ticket> {
     this.#recent.add(ticket.cost, now)
     recent.add(ticket.cost, now)
     if (recent !== this.#busiest && recent.at(now) > this.#busiest.at(now)) this.#busiest = recent
+    if (recent === this.#busiest) this.#isWriting = ticket.kind === 'write' || ticket.kind === 'background'
     return 'start'
   }
 

@@ -1,5 +1,6 @@
 /** Puts quotas, capacity enforcement and the fair queue in front of the routers. Parts that are off are not loaded. */
 
+import { JobShare } from '../../base/scheduler/job-share.ts'
 import type { Shutdown } from '../../base/shutdown.ts'
 import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
 import type { IdempotencyTokens } from '../../cluster/router/idempotency-tokens.ts'
@@ -13,6 +14,7 @@ import type { Items, Tables } from '../../cluster/state/database.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
 import { accountOf } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
+import { RecentRequests } from '../../engine/replica/recent-requests.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
 import type { AdmissionOptions } from '../../gateway/admission/options.ts'
 import { QuotaTables } from '../../gateway/admission/quota-tables.ts'
@@ -36,7 +38,10 @@ export type Admission = DataPlane & {
   queue: RouteSteps['queue']
 }
 
-type Queueing = RouteSteps & { inBackground<T>(table: TableRecord, items: number, work: () => Promise<T>): Promise<T> }
+type Queueing = RouteSteps & {
+  share?: JobShare
+  inBackground<T>(table: TableRecord, items: number, work: () => Promise<T>): Promise<T>
+}
 
 const NO_QUEUE: Queueing = { inBackground: (_table, _items, work) => work() }
 
@@ -70,6 +75,7 @@ export async function startAdmission(
     tablesOf: account => new QuotaTables(deps, account, deps.tablesOf(account)),
     bulk: {
       items: bulkItems(deps.items, quotas, queueing),
+      share: queueing.share,
       bytesLeft: account => quotas.bytesLeft(account),
       admit(table, items, write) {
         const refusal = quotas.bytesRefusal(accountOf(table))
@@ -89,10 +95,15 @@ async function fairQueueing({ clock, leaders, tokens, insights, requests }: Admi
   const operations = new QueuedOperations(queue, (table, error) =>
     countThrottle(insights, tableInsightsTarget(table), error),
   )
+  const recent = new RecentRequests(clock)
   return {
+    share: new JobShare(clock, () => recent.exist),
     inBackground: (table, items, work) =>
       queue.run({ account: accountOf(table), table: table.id, kind: 'background', cost: backgroundCost(items) }, work),
-    queue: (call, work, arrival, handle) => operations.run(call, work, arrival, handle),
+    queue(call, work, arrival, handle) {
+      recent.note()
+      return operations.run(call, work, arrival, handle)
+    },
   }
 }
 

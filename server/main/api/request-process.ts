@@ -88,7 +88,8 @@ async function routingToMain(base: Common, pipe: Socket, options: EmbeddedRoutin
   }
   const leaders = new WatchedMap(PARTITIONS, ({ key }) => remoteLeader(client, address, key.slice(PARTITIONS.length)))
   await leaders.start(base.metadata)
-  return embeddedRouting(base, partition => leaders.get(partition), remoteHost(client, address), options)
+  const routing = embeddedRouting(base, partition => leaders.get(partition), remoteHost(client, address), options)
+  return { ...routing, leaders: { ...routing.leaders, lastAnswering: () => connection } }
 }
 
 /** Requests only read backups. The jobs that write them run in the main process. */

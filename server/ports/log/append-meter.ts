@@ -1,12 +1,14 @@
 /** Measures the appends of one process at the log port, so that the figures mean the same for every adapter. */
 import type { Clock } from '../../base/clock.ts'
 import { DURATIONS, Histogram } from '../../base/histogram.ts'
+import { StandingWait } from '../../base/standing-wait.ts'
 
 export class AppendMeter {
   /** The times from the start of an append until its entry was durable. */
   readonly seconds = new Histogram(DURATIONS)
   bytes = 0
   readonly #clock: Clock
+  readonly #wait = new StandingWait()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -19,7 +21,14 @@ export class AppendMeter {
 
   end(begunAt: number, bytes: number): void {
     this.bytes += bytes
-    this.seconds.observe((this.#clock.monotonic() - begunAt) / 1000)
+    const now = this.#clock.monotonic()
+    this.seconds.observe((now - begunAt) / 1000)
+    this.#wait.note(begunAt, now)
+  }
+
+  /** The time for which appends now wait behind others. */
+  get waitMs(): number {
+    return this.#wait.msAt(this.#clock.monotonic())
   }
 
   /** Counts the appends that took longer than `seconds`, which must be the bound of a bucket. */

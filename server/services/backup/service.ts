@@ -30,6 +30,7 @@ export async function backup(
     ...stores,
     items: bulk.items,
     admitBulk: bulk.admit,
+    jobShare: bulk.share,
     bytesLeft: bulk.bytesLeft,
     // Only a main process runs jobs, and it has reporters.
     shareWith: { placement, reporters: reporters!, splitBytes, hasOwnStore, hasOwnBuckets: buckets === undefined },

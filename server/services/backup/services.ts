@@ -1,5 +1,6 @@
 /** Assembles the backup services that requests use and the jobs that do the work. */
 
+import type { JobShare } from '../../base/scheduler/job-share.ts'
 import { JobRunner } from '../../cluster/jobs/job-runner.ts'
 import { PartWorker } from '../../cluster/jobs/shared/part-worker.ts'
 import { SharedJobs } from '../../cluster/jobs/shared/shared-jobs.ts'
@@ -44,6 +45,7 @@ export type BackupCall = Call & { backup: BackupServices }
 export type ServiceDeps = BackupDeps & {
   tables: AllTables
   admitBulk: AdmitBulk
+  jobShare?: JobShare
   leaseKeeper: LeaseKeeper
   shareWith: Omit<Sharing, 'jobs' | 'onThread'>
   adoptBackups?: boolean
@@ -63,7 +65,7 @@ export type BackupSystem = {
 
 /** The job runner is returned unstarted, because only the controller runs it. */
 export function backupServices(given: ServiceDeps): BackupSystem {
-  const threads = new JobThreads()
+  const threads = new JobThreads(given.jobShare)
   const jobs = new SharedJobs({ ...given, errorClasses: JOB_ERRORS, startWorker: () => worker.start() })
   const deps = { ...given, sharing: { ...given.shareWith, jobs, onThread: threads.run } }
   const work = partWork(deps)

@@ -1,88 +1,102 @@
-/** The policy runs against a model of a thread, in steps of one millisecond. */
+/** The policy runs against a seeded model of a machine, in steps of one millisecond. */
 import test from 'ava'
-import { type Candidate, FULL_PAGE, Policy, SMALL_PAGE } from '../../../server/base/scheduler/policy.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
+import {
+  type Candidate,
+  FULL_PAGE,
+  nextShare,
+  Policy,
+  SHARE,
+  SMALL_PAGE,
+} from '../../../server/base/scheduler/policy.ts'
 
-const job = (name: string, priority: Candidate['priority'] = 'normal', isUrgent = false) => ({
+type ModelJob = Candidate & { workMs: number }
+
+const job = (name: string, more: Partial<ModelJob> = {}): ModelJob => ({
   name,
-  priority,
-  isUrgent,
+  priority: 'normal',
+  isUrgent: false,
+  workMs: 8,
+  ...more,
 })
 
-class Thread {
-  readonly #policy = new Policy()
-  #now = 0
-  #busyMs = 0
+const RUN_MS = 20_000
 
-  /** Runs for ten seconds. Other work arrives for the part `foreground` of the time, and a step causes `stepMs` of work. */
-  run(jobs: Candidate[], { foreground = 0, hasRequests = true, stepMs = 4 } = {}) {
-    const steps: Record<string, number> = Object.fromEntries(jobs.map(({ name }) => [name, 0]))
+class Machine {
+  readonly #policy = new Policy()
+  readonly #random: ReturnType<typeof randomOf>
+  #now = 0
+  #share = SHARE.least
+
+  constructor(seed = 1) {
+    this.#random = randomOf(seed, 0)
+  }
+
+  /** Requests wait when the jobs use more than the `spare` cores. Returns the cores that each job has used. */
+  run(given: ModelJob[], spare: number, hasRequests = true) {
+    let jobs = given
+    const cores: Record<string, number> = Object.fromEntries(jobs.map(({ name }) => [name, 0]))
     const pages = new Set<unknown>()
-    let [owedMs, jobMs, wakeAt] = [0, 0, 0]
-    for (const end = this.#now + 10_000; this.#now < end; this.#now++) {
-      if (owedMs === 0 && this.#now >= wakeAt) {
-        const decision = this.#policy.decide({ now: this.#now, busyMs: this.#busyMs, hasRequests }, jobs)
-        if (decision.kind === 'wait') wakeAt = this.#now + decision.ms
-        else {
-          steps[decision.candidate.name]! += 1
-          if (this.#now > end - 5000) pages.add(decision.page)
-          owedMs = stepMs
-        }
+    let [used, wakeAt] = [0, 0]
+    for (const end = this.#now + RUN_MS; this.#now < end; this.#now++) {
+      used *= 0.99
+      const waitMs = this.#random.chance((used - spare) / used) ? 10 * this.#random.next() : 0
+      if (this.#now % 10 === 0) this.#share = nextShare(this.#share, waitMs, hasRequests)
+      if (this.#now < wakeAt) continue
+      const load = { now: this.#now, share: this.#share, hasRequests }
+      const decision = this.#policy.decide(load, jobs)
+      if (decision.kind === 'wait') {
+        wakeAt = this.#now + decision.ms
+        continue
       }
-      const workedMs = Math.min(1, owedMs)
-      owedMs -= workedMs
-      jobMs += workedMs
-      this.#busyMs += Math.min(1, workedMs + foreground)
+      const { candidate, page } = decision
+      this.#policy.charge(load, candidate, candidate.workMs)
+      jobs = [...jobs.filter(other => other !== candidate), candidate]
+      pages.add(page)
+      used += candidate.workMs / 100
+      cores[candidate.name]! += candidate.workMs / RUN_MS
     }
-    return { steps, pages: [...pages], share: jobMs / 10_000 }
+    return { cores, pages: [...pages], total: Object.values(cores).reduce((sum, each) => sum + each) }
   }
 }
 
-const near = (value: number, expected: number) => Math.abs(value / expected - 1) < 0.05
+const near = (value: number, expected: number) => Math.abs(value / expected - 1) < 0.15
 
-test('an idle thread is used with full pages', t => {
-  const { share, pages } = new Thread().run([job('a')], { hasRequests: false })
-  t.true(share > 0.94, `${share}`)
+test('without requests, jobs are not limited and get full pages', t => {
+  const { total, pages } = new Machine().run([job('a')], 0, false)
+  t.true(total > SHARE.most, `${total}`)
   t.deepEqual(pages, [FULL_PAGE])
 })
 
-test('beside requests, all jobs together keep to one budget, whatever a step costs', t => {
-  for (const stepMs of [1, 4, 15])
-    for (const jobs of [[job('a')], [job('a'), job('b'), job('c')]]) {
-      const { share, pages } = new Thread().run(jobs, { foreground: 0.2, stepMs })
-      t.true(near(share + 0.2 * (1 - share), 0.6), `${share} with steps of ${stepMs} ms`)
+test('beside requests, all jobs together find the spare cores of any machine', t => {
+  for (const [seed, spare] of [0.4, 0.7, 1, 1.5, 2].entries())
+    for (const jobs of [[job('a')], [job('a'), job('b', { workMs: 3 }), job('c', { workMs: 15 })]]) {
+      const { total, pages } = new Machine(seed).run(jobs, spare)
+      t.true(near(total, spare), `${total} of ${spare}`)
       t.deepEqual(pages, [SMALL_PAGE])
     }
 })
 
-test('a saturated thread takes 25 small steps per second, also if no client causes the load', t => {
-  for (const hasRequests of [true, false]) {
-    const { steps, pages } = new Thread().run([job('a')], { foreground: 1, hasRequests })
-    t.true(near(steps.a!, 250), `${steps.a}`)
-    t.deepEqual(pages, [SMALL_PAGE])
-  }
+test('in a flood, jobs divide the least share by weight, whatever their steps cost', t => {
+  const jobs = [job('a', { priority: 'high' }), job('b', { workMs: 40 }), job('c', { priority: 'low' })]
+  const { cores, total } = new Machine().run(jobs, 0)
+  t.true(near(total, SHARE.least), `${total}`)
+  t.true(near(cores.a!, 4 * cores.c!) && near(cores.b!, 2 * cores.c!), JSON.stringify(cores))
 })
 
-test('steps are shared by weight, so the lowest priority does not starve', t => {
-  const { steps } = new Thread().run([job('a', 'high'), job('b'), job('c', 'low')], { foreground: 1 })
-  t.true(near(steps.a!, 4 * steps.c!) && near(steps.b!, 2 * steps.c!), JSON.stringify(steps))
+test('an urgent job does not yield, and leaves the others their share', t => {
+  const { cores } = new Machine().run([job('a', { isUrgent: true }), job('b', { priority: 'low' })], 0)
+  t.true(cores.a! > SHARE.most && near(cores.b!, SHARE.least), JSON.stringify(cores))
 })
 
-test('costly steps are rarer on a saturated thread, and do not take the share of other jobs', t => {
-  const costly = { ...job('a'), cost: 5 }
-  t.true(near(new Thread().run([costly], { foreground: 1 }).steps.a!, 50))
-  const { steps } = new Thread().run([costly, job('b')], { foreground: 1 })
-  t.true(near(steps.b!, 5 * steps.a!), JSON.stringify(steps))
+test('a long compaction delays only its own job', t => {
+  const { cores } = new Machine().run([job('a', { workMs: 60_000 }), job('b')], 0)
+  t.true(near(cores.b!, SHARE.least / 2), JSON.stringify(cores))
 })
 
-test('an urgent job hardly yields, and leaves steps to the others', t => {
-  const { steps } = new Thread().run([job('a', 'normal', true), job('b', 'low')], { foreground: 1 })
-  t.true(steps.a! > 1500 && near(steps.a!, 16 * steps.b!), JSON.stringify(steps))
-  t.deepEqual(new Thread().run([job('a', 'normal', true)], { foreground: 1 }).pages, [FULL_PAGE])
-})
-
-test('neither an absent job nor an idle thread saves up steps', t => {
-  const thread = new Thread()
-  thread.run([job('a')], { stepMs: 0 })
-  const { steps } = thread.run([job('a'), job('b')], { foreground: 1 })
-  t.true(near(steps.a!, steps.b!) && steps.a! < 135, JSON.stringify(steps))
+test('neither an absent job nor an idle machine saves up steps', t => {
+  const machine = new Machine()
+  machine.run([job('a', { workMs: 0 })], 1)
+  const { cores, total } = machine.run([job('a'), job('b')], 0)
+  t.true(near(cores.a!, cores.b!) && near(total, SHARE.least), JSON.stringify(cores))
 })

@@ -115,30 +115,35 @@ test('no step follows when a partition is closed or the scheduler is stopped', a
   t.deepEqual(steps, ['a p0', 'a p1', 'a p1'])
 })
 
-test('steps wait while the thread is busy, and their own waits cost nothing', async t => {
+/** Returns a scheduler beside requests, whose timers and disk are late by the given times. */
+function beside({ lateMs = 0, diskMs = 0 }) {
+  const clock = new ManualClock()
+  const after = (ms: number, task: () => void) => clock.after(ms + lateMs, task)
+  const deps = { logger: silent, requests: { exist: true }, diskWaitMs: () => diskMs }
+  return { clock, scheduler: new Scheduler({ ...deps, clock: { ...clock, after, busyMs: () => 0 } }) }
+}
+
+test('a job keeps a fifth of the time while requests wait for the thread or the disk, and else takes all', async t => {
   const counts = []
-  for (const busyShare of [0, 1]) {
-    const clock = new ManualClock()
-    const busyClock = { ...clock, busyMs: () => busyShare * clock.monotonic() }
-    const scheduler = new Scheduler({ clock: busyClock, logger: silent, requests: { exist: true } })
-    const step = () => sleep(clock, 10).then(() => ({ more: true }))
-    void scheduler.run({ name: 'a', priority: 'high' }, { partition: 'p', step })
-    await clock.advance(995)
-    counts.push(scheduler.statistics.get('a')!.steps)
+  for (const waits of [{ lateMs: 3 }, { diskMs: 3 }, {}]) {
+    const { clock, scheduler } = beside(waits)
+    const step = () => sleep(clock, 100).then(() => ({ more: true }))
+    void scheduler.run({ name: 'a', priority: 'high', cost: 'time' }, { partition: 'p', step })
+    await clock.advance(2000)
+    const before = scheduler.statistics.get('a')!.steps
+    await clock.advance(2000)
+    counts.push(scheduler.statistics.get('a')!.steps - before)
   }
-  t.deepEqual(counts, [100, 25])
+  t.deepEqual(counts, [4, 4, 20])
 })
 
 test('a step can become urgent while it waits', async t => {
-  const clock = new ManualClock()
-  const scheduler = new Scheduler({ clock: { ...clock, busyMs: clock.monotonic }, logger: silent })
-  await scheduler.run({ name: 'a', priority: 'low' }, { partition: 'p', step: async () => ({ more: false }) })
-  await clock.advance(1000)
-  const task = { partition: 'p', step: async () => ({ more: false }), isUrgent: () => clock.monotonic() > 1100 }
-  for (let i = 0; i < 20; i++) void scheduler.run({ name: 'a', priority: 'low' }, task)
+  const { clock, scheduler } = beside({ diskMs: 100 })
+  const task = { partition: 'p', step: async () => ({ more: false }), isUrgent: () => clock.monotonic() > 100 }
+  for (let i = 0; i < 10; i++) void scheduler.run({ name: 'a', priority: 'low', cost: 100 }, task)
   await clock.advance(100)
-  t.is(scheduler.statistics.get('a')!.tasks, 17)
-  await clock.advance(120)
+  t.is(scheduler.statistics.get('a')!.tasks, 9)
+  await clock.advance(60)
   t.is(scheduler.statistics.get('a')!.tasks, 0)
 })
 

@@ -46,6 +46,15 @@ test.serial(
   },
 )
 
+test.serial('the queues of a slow disk and of slow logs stay short too', async t => {
+  for (const [queueAt, limitMs] of [['diskMs', 40] as const, ['logMs', 90] as const])
+    for (const seed of SEEDS) {
+      const [flood, quiet] = await new QueueModel(seed, queueAt).run(FLOOD, QUIET)
+      const p99 = percentile(quiet.waits, 0.99)
+      t.true(p99 < limitMs && flood.share > 0.85, `${queueAt}, seed ${seed}: ${p99} ms, ${flood.share}`)
+    }
+})
+
 test.serial('requests that wait for a leader do not block the rest of their table', async t => {
   for (const seed of SEEDS) {
     const [{ share }] = await new QueueModel(seed).run({ clients: 3000, cost: 14, stuck: 0.2 }, QUIET)

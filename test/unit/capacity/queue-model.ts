@@ -2,6 +2,7 @@
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { type Clock, sleep } from '../../../server/base/clock.ts'
 import { RecentKeys } from '../../../server/base/recent-keys.ts'
+import { StandingWait } from '../../../server/base/standing-wait.ts'
 import { WaitMeter } from '../../../server/cluster/rpc/wait-meter.ts'
 import { FairQueue, type QueuedWork } from '../../../server/gateway/admission/fair-queue.ts'
 import { TURN_MS, VirtualTime } from '../../simulation/environment/time.ts'
@@ -11,6 +12,9 @@ export type Load = Partial<QueuedWork> & { clients: number; server?: number; pau
 
 /** `share` is the part of the storage process's time. `waits` are sorted, and exclude the network. */
 export type Outcome = { share: number; waits: number[]; refused: number }
+
+/** A ping does not pass the queue of a disk or a log. */
+type QueueAt = 'thread' | 'diskMs' | 'logMs'
 
 const WARM_UP_MS = 4000
 const MEASURED_MS = 3000
@@ -27,10 +31,14 @@ export class QueueModel {
   readonly #tables = new RecentKeys()
   readonly #unitMs: number
   readonly #roundTripMs: number
+  readonly #queueAt: QueueAt
+  readonly #ioWait = new StandingWait()
   #busyUntil = 0
 
   /** The seed chooses the speed of the machine and the distance. */
-  constructor(seed: number) {
+  constructor(seed: number, queueAt: QueueAt = 'thread') {
+    this.#queueAt = queueAt
+    this.#ioWait.note(0, 1)
     this.#random = randomOf(seed, 0)
     this.#unitMs = [0.06, 0.25][seed % 2]!
     this.#roundTripMs = [0.2, 2, 30][seed % 3]!
@@ -55,7 +63,11 @@ export class QueueModel {
 
   #server(): FairQueue {
     const meter = new WaitMeter(this.#clock)
-    const ping = () => this.#call(0).then(() => meter.answered(this.#tables.next(this.#time.now)))
+    const ping = async () => {
+      await (this.#queueAt === 'thread' ? this.#call(0) : sleep(this.#clock, this.#roundTripMs))
+      const { now } = this.#time
+      meter.answered({ table: this.#tables.next(now), [this.#queueAt]: this.#ioWait.msAt(now) })
+    }
     const storage = { probe: () => meter.measure(ping) }
     void storage.probe()
     const leaders = { lastAnswering: () => storage }
@@ -81,6 +93,8 @@ export class QueueModel {
   #call(cost: number): Promise<void> {
     const { now } = this.#time
     this.#busyUntil = Math.max(now, this.#busyUntil) + cost * this.#unitMs * (0.5 + this.#random.next())
+    if (this.#queueAt !== 'thread')
+      this.#time.after(this.#busyUntil - now, () => this.#ioWait.note(now, this.#time.now))
     return sleep(this.#clock, this.#busyUntil - now + this.#roundTripMs)
   }
 }

@@ -1,6 +1,6 @@
 /** A job that reads a whole partition yields to requests, and still finishes. */
 import test from 'ava'
-import { Policy } from '../../../server/base/scheduler/policy.ts'
+import { Policy, ROW_MS, SHARE } from '../../../server/base/scheduler/policy.ts'
 import { BACKFILL_COST } from '../../../server/engine/replica/backfill.ts'
 import { GrowthRace } from '../../../server/engine/replica/growth-race.ts'
 import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
@@ -17,9 +17,11 @@ function backfill(newItemsPerMs: number) {
   let [steps, urgent] = [0, 0]
   for (let [now, done] = [0, 0]; done < 1 && size.items < 10 * FIRST_ITEMS; now++) {
     size.items = FIRST_ITEMS + newItemsPerMs * now
-    const candidate = { name: 'a', priority: 'high', cost: BACKFILL_COST, isUrgent: race.isBehind } as const
-    const decision = policy.decide({ now, busyMs: now, hasRequests: true }, [candidate])
+    const candidate = { name: 'a', priority: 'high', isUrgent: race.isBehind } as const
+    const load = { now, share: SHARE.least, hasRequests: true }
+    const decision = policy.decide(load, [candidate])
     if (decision.kind === 'wait') continue
+    policy.charge(load, candidate, BACKFILL_COST * ROW_MS * decision.page.limit)
     steps += 1
     urgent += Number(candidate.isUrgent)
     // New keys are random, so the cursor advances by a page's share of all items.

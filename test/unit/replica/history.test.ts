@@ -90,22 +90,22 @@ test('pages of rows follow one another, whatever is written in between', async t
   )
 })
 
-test('while requests keep the thread busy, pages wait for their turn, unless the backup is urgent', async t => {
+test('while requests arrive, pages wait for their turn, unless the backup is urgent', async t => {
   const manual = new ManualClock()
   const { leader } = await lead({ clock: { ...manual, busyMs: manual.monotonic } })
   const { history } = leader
   const pad = { S: 'x'.repeat(10_000) }
   for (let i = 0; i < 80; i++) await leader.write(put(item('a', i, { pad })))
   const first = await history.rows(undefined)
-  t.true(first.rows.length <= 27, `${first.rows.length} rows`)
+  t.true(first.rows.length <= 14, `${first.rows.length} rows`)
 
   await manual.advance(10)
   let isRead = false
   const second = history.rows(first.next).finally(() => (isRead = true))
-  await manual.advance(109)
+  await manual.advance(10)
   await flushTasks()
   t.false(isRead)
-  await manual.advance(1)
+  await manual.advance(20)
   const { next } = await second
 
   await manual.advance(5)

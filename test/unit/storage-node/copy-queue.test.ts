@@ -13,12 +13,12 @@ import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 const never = () => new Promise<never>(() => {})
 
-function queueOf(nodeClient = noOtherNodes, clock = new ManualClock(), rate?: number): CopyQueue {
+function queueOf(nodeClient = noOtherNodes, clock = new ManualClock(), rate?: number, waitMs = 0): CopyQueue {
   const stores = new PartitionStores('none', {} as Metadata, 'n', {} as Engine, {
     ...systemFiles,
     exists: async () => false,
   })
-  const scheduler = new Scheduler({ clock, logger: silent, requests: { exist: true } })
+  const scheduler = new Scheduler({ clock, logger: silent, requests: { exist: true }, diskWaitMs: () => waitMs })
   return new CopyQueue({ nodeClient, clock, stores, scheduler }, rate)
 }
 
@@ -63,16 +63,16 @@ test('a stalled copy holds the log until it is cancelled', async t => {
   t.is(copies.needed('p'), undefined)
 })
 
-test('a copy yields to a busy thread, less so if it is urgent, and keeps within its rate', async t => {
+test('a copy yields to waiting requests unless it is urgent, and keeps within its rate', async t => {
   const megabyte = new Uint8Array(2 ** 20)
-  const copiedInASecond = async (busyShare: number, isUrgent: boolean, rate?: number) => {
+  const copiedInASecond = async (waitMs: number, isUrgent: boolean, rate?: number) => {
     const manual = new ManualClock()
     const soon = (task: () => void) => void manual.after(0, task)
-    const clock = Object.assign(manual, { soon, busyMs: () => manual.monotonic() * busyShare })
+    const clock = Object.assign(manual, { soon, busyMs: () => 0 })
     async function* snapshot() {
       for (let i = 0; i < 300; i++) yield megabyte
     }
-    const copy = queueOf({ ...noOtherNodes, snapshot }, clock, rate).from(
+    const copy = queueOf({ ...noOtherNodes, snapshot }, clock, rate, waitMs).from(
       'n',
       'p',
       new AbortController().signal,
@@ -80,17 +80,16 @@ test('a copy yields to a busy thread, less so if it is urgent, and keeps within 
     )
     let count = 0
     void (async () => {
-      // The first chunk takes time, so that the scheduler has a measurement.
-      for await (const _ of copy) if (count++ === 1) await sleep(clock, 100)
+      for await (const _ of copy) count++
     })()
-    await clock.advance(1100)
+    await clock.advance(1000)
     return count
   }
-  t.is(await copiedInASecond(0.1, false), 300)
-  const [limited, usual, urgent] = [
-    await copiedInASecond(0.1, true, 10 * 2 ** 20),
-    await copiedInASecond(1, false),
-    await copiedInASecond(1, true),
+  const [limited, free, usual, urgent] = [
+    await copiedInASecond(0, true, 10 * 2 ** 20),
+    await copiedInASecond(0, false),
+    await copiedInASecond(10, false),
+    await copiedInASecond(10, true),
   ]
-  t.true(limited <= 13 && usual > 20 && usual < 30 && urgent > 150 && urgent < 210, `${[limited, usual, urgent]}`)
+  t.true(limited <= 13 && free > 100 && usual > 30 && usual < 40 && urgent === 300, `${[limited, free, usual, urgent]}`)
 })

@@ -65,7 +65,7 @@ test('a sweep takes few large items at a time, and is urgent when items arrive f
   const sweeper = new TtlSweeper(5000, () => [leader.table])
   await write(10, { ...expired, pad: S('x'.repeat(100_000)) })
   await sweeper.step(replica, SMALL_PAGE)
-  t.deepEqual([leader.statistics().items, sweeper.isUrgent(replica)], [7, false])
+  t.deepEqual([leader.statistics().items, sweeper.isUrgent(replica)], [8, false])
   await write(4)
   t.true(sweeper.isUrgent(replica))
 })

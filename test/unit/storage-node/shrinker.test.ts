@@ -42,7 +42,7 @@ function start(
   const stores = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
   const logger = { ...silent, warn: () => void calls.push('warning') }
   const scheduler = new Scheduler({ clock, logger })
-  for (const job of shrinkerJobs({ clock, logger, stores: stores as unknown as PartitionStores, level: () => level }))
+  for (const job of shrinkerJobs({ logger, stores: stores as unknown as PartitionStores, level: () => level }))
     scheduler.add(job, { all: () => [replica as unknown as Replica], has: () => !replica.closed })
   scheduler.start()
   t.teardown(() => scheduler.stop())

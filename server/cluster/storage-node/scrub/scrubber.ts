@@ -78,6 +78,8 @@ const FIRST_PAGE: Page = { from: undefined, decrypted: 0 }
 export class Scrubber implements Job<Replica> {
   readonly name = 'scrub'
   readonly priority = 'low'
+  /** Its pages do not shrink beside requests. */
+  readonly cost = 4
   readonly lane = 'scrub'
   readonly warning = 'comparing replicas failed; retrying later'
   readonly rate: number

@@ -2,7 +2,6 @@
  * The jobs that remove what deleted rows leave behind. The engine does that only in a compaction, and compacts by itself
  * only as far as new writes push it. A compaction rewrites files while the replica serves, so it must be worth that.
  */
-import { sleep } from '../../../base/clock.ts'
 import type { Job } from '../../../base/scheduler/job.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { SPAN_COMPACTION_BYTES } from '../../../engine/store/engines/engine.ts'
@@ -14,10 +13,6 @@ const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
 /** A thread deletes the dead rows, so its pages are this many times as large as those of the request thread. */
 const CLEANUP_PAGES = 32
-/** The scheduler sees only the request thread. While requests arrive, the cleanup rests this many times as long as it works. */
-const CLEANUP_REST = 3
-/** A step may have waited for another compaction, and a process that stops waits for the step. */
-const MAX_REST_MS = 1000
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
@@ -28,26 +23,26 @@ const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
   full: { bytes: MIB, share: 0.02 },
 }
 
-type ShrinkerDeps = Pick<HostedDeps, 'stores' | 'clock' | 'requests' | 'logger'> & { level(): DiskLevel }
+type ShrinkerDeps = Pick<HostedDeps, 'stores' | 'logger'> & { level(): DiskLevel }
 
 export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
   return [cleanup(deps), compaction(deps), spanCompaction(deps)]
 }
 
 /** Deletes the rows of cleared tables, and those that the child of a split does not serve. */
-function cleanup({ clock, requests }: ShrinkerDeps): Job<Replica> {
+function cleanup({ level }: ShrinkerDeps): Job<Replica> {
   return {
     name: 'cleanup',
     priority: 'low',
+    cost: 'time',
     lane: 'cleanup',
     everyMs: INTERVAL_MS,
     retryMs: RETRY_MS,
     warning: 'obsolete rows could not be deleted; it will be tried again',
     isDue: ({ space }) => space.isCleanupDue,
+    isUrgent: () => level() === 'full',
     async step({ space }, { limit }) {
-      const start = clock.monotonic()
       await space.cleanUp(CLEANUP_PAGES * limit)
-      if (requests?.exist) await sleep(clock, Math.min(MAX_REST_MS, CLEANUP_REST * (clock.monotonic() - start)))
       return { more: true }
     },
   }
@@ -59,6 +54,7 @@ function compaction({ stores, logger, level }: ShrinkerDeps): Job<Replica> {
   return {
     name: 'compaction',
     priority: 'high',
+    cost: 'time',
     lane: 'compaction',
     everyMs: INTERVAL_MS,
     retryMs: RETRY_MS,
@@ -67,6 +63,7 @@ function compaction({ stores, logger, level }: ShrinkerDeps): Job<Replica> {
       const { bytes, share } = WORTHWHILE[level()]
       return freeable(replica) >= Math.max(bytes, replica.space.bytes * share) && !replica.space.hasDeadRows
     },
+    isUrgent: () => level() === 'full',
     async step(replica) {
       const { space, partition } = replica
       const [before, expected] = [space.bytes, freeable(replica)]
@@ -87,6 +84,7 @@ function spanCompaction({ stores, logger }: ShrinkerDeps): Job<Replica> {
   return {
     name: 'span-compaction',
     priority: 'high',
+    cost: 'time',
     lane: 'compaction',
     everyMs: 1000,
     retryMs: RETRY_MS,

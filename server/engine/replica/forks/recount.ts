@@ -1,13 +1,13 @@
 /** Makes the estimated totals of a child exact, by counting its foreign items on the leader (store/foreign-rows.ts). */
-import type { JobKind, StepResult } from '../../../base/scheduler/job.ts'
+import type { JobKind, PageSize, StepResult } from '../../../base/scheduler/job.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { Store } from '../../store/store.ts'
 import type { AppendPipeline } from '../pipeline.ts'
 
-const JOB: JobKind = { name: 'recount', priority: 'high' }
-/** A thread counts, so a page can be far larger than one of the request thread. */
-const PAGE_ITEMS = 32_768
+const JOB: JobKind = { name: 'recount', priority: 'high', cost: 'time' }
+/** A thread counts, so its pages are this many times as large as those of the request thread. */
+const PAGES = 128
 
 export type RecountDeps = {
   partition: string
@@ -28,11 +28,11 @@ export async function recount({ partition, store, pipeline, scheduler, signal }:
   // A retired partition may give up its items meanwhile.
   const isOver = () => signal.aborted || !foreign.uncounted
 
-  async function step(): Promise<StepResult> {
+  async function step({ limit }: PageSize): Promise<StepResult> {
     const [first] = left
     if (!first || isOver()) return { more: false }
     const { span, total } = first
-    const { items, bytes, next } = await store.afterCommit(database => database.count(span, PAGE_ITEMS))
+    const { items, bytes, next } = await store.afterCommit(database => database.count(span, PAGES * limit))
     total.items -= items
     total.bytes -= bytes
     span.from = next

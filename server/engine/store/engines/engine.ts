@@ -66,6 +66,8 @@ export interface Engine {
    */
   open(path: string, partition: string): Promise<{ database: Database; resident: Row[] }>
   usage?(): EngineUsage
+  /** Returns the time for which the uncached reads of requests now wait behind others. */
+  readWaitMs?(): number
   /** Ends the threads. All databases must be closed. */
   close(): Promise<void>
 }

@@ -1,6 +1,7 @@
 /** The threads on which an API server parses and formats the items of large jobs. All I/O stays on its main thread. */
 import { availableParallelism } from 'node:os'
 import { ModuleThread } from '../../../base/module-thread.ts'
+import type { JobShare } from '../../../base/scheduler/job-share.ts'
 import { JOB_ERRORS } from './errors.ts'
 
 /** The functions through which work reads and writes. Their arguments and results must be plain data. */
@@ -26,11 +27,11 @@ export class JobThreads {
   readonly #threads: ModuleThread<ThreadCalls, HostCalls>[]
   #lastId = 0
 
-  constructor() {
+  constructor(share?: JobShare) {
     const offered: HostCalls = { host: (id, name, args) => this.#hosts.get(id)![name]!(...(args as never[])) }
     this.#threads = Array.from(
       { length: THREADS },
-      () => new ModuleThread(PROGRAM, { errorClasses: JOB_ERRORS, offered }),
+      () => new ModuleThread(PROGRAM, { errorClasses: JOB_ERRORS, offered, share }),
     )
   }
 

@@ -26,9 +26,6 @@ export function compactionMethods(
   /** A compaction collects the oldest quarter of the blob files, rounded down. */
   const COLLECTED_FROM = 4
 
-  // On Linux, this concerns only the calling thread, which then uses the time that requests leave.
-  if (process.platform === 'linux') process.getBuiltinModule('node:os').setPriority(19)
-
   /** Closing a handle cancels its compaction, and waits for that. */
   async function using<T>({ opening, isCancelled }: Target, work: (database: RocksDatabase) => Promise<T>): Promise<T> {
     const database = open(opening)

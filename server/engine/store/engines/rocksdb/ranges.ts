@@ -79,12 +79,14 @@ export class Ranges {
     const { slowSpans } = this
     const isSlow = bytes >= SLOW_FROM_BYTES && (slowSpans.isHot(extent) || (isLong && slowSpans.hasManyDeletes))
     if (!isCold && !isSlow) return undefined
+    const begunAt = performance.now()
     const watch = this.gaps.watch()
     const request = { extent, parts: this.gaps.partsOf(extent), options: RANGE_OPTIONS[priority] }
     return handle
       .keepFor(this.#threads.ranges[priority].read(handle.id, handle.opening, request))
       .finally(() => this.gaps.unwatch(watch))
       .then(({ rows, isComplete, cost, waitedMs, gap }) => {
+        if (priority === 'requests') this.#threads.waits.ranges.note(begunAt + cost.ms, performance.now())
         if (gap) this.gaps.add(gap, watch)
         const wastedMs = this.#observe(extent, isComplete, cost, gap)
         if (isRequest) this.#slowReads.observeThread(Math.max(waitedMs, wastedMs))

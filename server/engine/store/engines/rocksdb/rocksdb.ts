@@ -69,6 +69,11 @@ export class RocksEngine implements Engine {
     this.#threads.files.start()
   }
 
+  readWaitMs(): number {
+    const [{ fetches, ranges }, now] = [this.#threads.waits, performance.now()]
+    return Math.max(fetches.msAt(now), ranges.msAt(now))
+  }
+
   usage(): EngineUsage {
     return this.#threads.usage()
   }
@@ -165,7 +170,12 @@ class RocksPartition implements Database, BufferOwner, Writable {
     if (!(value instanceof Promise)) return value
     const threads = this.#threads
     threads.fetches += 1
-    return handle!.keepFor(value.finally(() => (threads.fetches -= 1)))
+    const begunAt = performance.now()
+    const end = () => {
+      threads.fetches -= 1
+      threads.waits.fetches.note(begunAt, performance.now())
+    }
+    return handle!.keepFor(value.finally(end))
   }
 
   readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {

@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os'
 import pLimit from 'p-limit'
 import type { Logger } from '../../../../base/logger.ts'
+import { StandingWait } from '../../../../base/standing-wait.ts'
 import { Thread } from '../../../../base/thread.ts'
 import type { EngineUsage, Priority } from '../engine.ts'
 import { LayerBudget } from '../layer-budget.ts'
@@ -36,6 +37,7 @@ export class Threads {
   readonly compactions = new Thread(compactionMethods, openHandle, rangeOf, timedRange, blobFiles, deadRowMethods)
   /** The lookups that are waiting for Node's thread pool. */
   fetches = 0
+  readonly waits = { fetches: new StandingWait(), ranges: new StandingWait() }
   readonly turns = new FileTurns()
   readonly inCommitTurn = pLimit(COMMITS_AT_ONCE)
   readonly writeBuffers = new WriteBuffers(memoryShare())

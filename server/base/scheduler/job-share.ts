@@ -1,0 +1,51 @@
+/** Measures the wait of requests while jobs run, and keeps the share that follows from it (policy.ts). */
+import type { Clock } from '../clock.ts'
+import { type Load, nextShare, SHARE } from './policy.ts'
+
+const TICK_MS = 10
+/** Timers count whole milliseconds, so they are late by this much on an idle thread too. */
+const ROUNDING_MS = 1
+/** Work that waits asks for the share at least this often. */
+export const ASK_MS = 50
+/** The measuring ends when nobody has asked for this long. */
+const LINGER_MS = 4 * ASK_MS
+/** An older measurement says nothing about the present load. */
+const VALID_MS = 2000
+
+export class JobShare {
+  readonly #clock: Clock
+  readonly #hasRequests: () => boolean
+  readonly #diskWaitMs: () => number
+  #share = SHARE.most
+  #askedAt = Number.NEGATIVE_INFINITY
+  #isMeasuring = false
+
+  constructor(clock: Clock, hasRequests: () => boolean, diskWaitMs = () => 0) {
+    this.#diskWaitMs = diskWaitMs
+    this.#clock = clock
+    this.#hasRequests = hasRequests
+  }
+
+  /** Jobs begin slowly beside requests. Where work takes no time, as in a simulation, they are never limited. */
+  ask(): Load {
+    const [now, hasRequests] = [this.#clock.monotonic(), this.#hasRequests()]
+    if (!this.#isMeasuring && this.#clock.busyMs) {
+      if (now - this.#askedAt > VALID_MS) this.#share = hasRequests ? SHARE.least : SHARE.most
+      this.#isMeasuring = true
+      this.#measure(now)
+    }
+    this.#askedAt = now
+    return { now, share: this.#share, hasRequests }
+  }
+
+  /** The lateness of a timer is the time for which any event waits in this process. */
+  #measure(since: number): void {
+    this.#clock.after(TICK_MS, () => {
+      const now = this.#clock.monotonic()
+      const waitMs = Math.max(this.#diskWaitMs(), now - since - TICK_MS - ROUNDING_MS)
+      this.#share = nextShare(this.#share, waitMs, this.#hasRequests())
+      this.#isMeasuring = now - this.#askedAt < LINGER_MS
+      if (this.#isMeasuring) this.#measure(now)
+    })
+  }
+}

@@ -1,0 +1,45 @@
+/** Keeps a job's thread within the share of a core that its parent writes to shared memory. */
+import { ASK_MS } from './job-share.ts'
+
+/** The share is stored in thousandths. */
+export const WHOLE_CORE = 1000
+/** The thread rests between its tasks, at most this often. */
+const CHECK_MS = 10
+/** A thread that has waited may use this much time at once. */
+const MAX_CREDIT_MS = 50
+
+/** Returns a function that the thread calls when it gets work. It then rests whenever it has used up its share. */
+export function threadPace(share: Int32Array): () => void {
+  let last = { at: performance.now(), usedMs: usedMs() }
+  let creditMs = MAX_CREDIT_MS
+  let isChecking = false
+
+  function settle(thousandths: number): void {
+    const now = { at: performance.now(), usedMs: usedMs() }
+    const gainMs = ((now.at - last.at) * thousandths) / WHOLE_CORE - (now.usedMs - last.usedMs)
+    creditMs = thousandths >= WHOLE_CORE ? MAX_CREDIT_MS : Math.min(MAX_CREDIT_MS, creditMs + gainMs)
+    last = now
+  }
+
+  function rest(): void {
+    for (;;) {
+      const thousandths = Atomics.load(share, 0)
+      settle(thousandths)
+      if (creditMs >= 0) return
+      Atomics.wait(share, 0, thousandths, Math.min(ASK_MS, 1 - (creditMs * WHOLE_CORE) / thousandths))
+    }
+  }
+
+  function check(): void {
+    rest()
+    isChecking = Atomics.load(share, 0) < WHOLE_CORE
+    if (isChecking) setTimeout(check, CHECK_MS).unref()
+  }
+
+  return () => (isChecking ? rest() : check())
+}
+
+function usedMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
