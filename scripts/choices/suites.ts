@@ -114,6 +114,10 @@ export const LONG_SUITES: Choices = {
     onKubelets('kube-router', 'test/long/kubelet/three-zones.test.ts'),
     'The defaults on three real kubelets, with NetworkPolicies, a drain and recoveries.',
   ],
+  'nats-restart': [
+    onKubelets('', 'test/long/kubelet/nats-restart.test.ts'),
+    'A real kubelet restarts a NATS server whose JetStream has stopped.',
+  ],
   limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
   examples: [
     fetching('clients', 'sh scripts/packages && node test/package/examples.ts'),

@@ -41,8 +41,9 @@ export class Application {
   }
 
   /** Creates the Table `orders`. */
-  createTable(replicas: number): Promise<void> {
-    return this.#create({ apiVersion: 'tavola.dev/v1beta1', kind: 'Table', spec: { ...KEYS, replicas } }, 'orders')
+  createTable(replicas: number, more: object = {}): Promise<void> {
+    const spec = { ...KEYS, replicas, ...more }
+    return this.#create({ apiVersion: 'tavola.dev/v1beta1', kind: 'Table', spec }, 'orders')
   }
 
   /** The pod takes Node.js and the server's modules from Tavola's image. The SDK and the tests are copied into it. */

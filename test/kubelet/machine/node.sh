@@ -60,6 +60,8 @@ pretend_settings
 mkdir -p "/mnt/work/$name" "/mnt/logs/$name"
 mount --bind "/mnt/work/$name" /var/lib
 mount --bind "/mnt/logs/$name" /var/log
+# A test that needs a full volume declares this one.
+mount --mkdir -t tmpfs -o size=64m tmpfs /var/lib/small-disk
 mount --make-rshared /
 connect
 
