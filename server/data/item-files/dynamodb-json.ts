@@ -11,7 +11,10 @@ const TYPES = new Set<string>(ATTRIBUTE_TYPES)
 /** Further names of the types. */
 type Spelling = ReadonlyMap<string, string>
 
-/** AWS Data Pipeline begins each type with a small letter. */
+/**
+ * AWS Data Pipeline writes the field names of `AttributeValue` in the AWS SDK for Java 1, which begin with a small letter.
+ * That class has `nULL` in early releases, and `nULLValue` in later ones.
+ */
 const DATA_PIPELINE: Spelling = new Map([
   ...ATTRIBUTE_TYPES.map(type => [type[0]!.toLowerCase() + type.slice(1), type] as const),
   ['nULLValue', 'NULL'],

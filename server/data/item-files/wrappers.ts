@@ -1,9 +1,6 @@
-/**
- * The strict reader of all objects that stand around items or define tables. A caller takes the members that it knows,
- * and every other one is named to the user.
- */
-import { getOwn } from '../model/item.ts'
+/** Opens the objects that stand around items, and names each member of them or of a definition that nobody has taken. */
 import type { JsonStream } from './json-stream.ts'
+import { Members } from './members.ts'
 import { Notes } from './notes.ts'
 import { quoted, type ReadOptions } from './options.ts'
 
@@ -18,10 +15,10 @@ export const ENVELOPE = new Set([
 
 /** `parent` is the path of the object that has the member. The outermost one has none. */
 type Place = { line?: number; parent?: string }
-type Members<Value> = Record<string, Value>
+type Fields<Value> = Record<string, Value>
 /** Returns the members of a value that is an object, in JSON or in Ion. */
-type Opener<Value> = (value: Value | undefined) => Members<Value> | undefined
-type Content<Value> = { object: Members<Value>; isDelete?: true }
+type Opener<Value> = (value: Value | undefined) => Fields<Value> | undefined
+type Content<Value> = { object: Fields<Value>; isDelete?: true }
 
 export class Wrappers {
   readonly #notes: Notes
@@ -45,35 +42,33 @@ export class Wrappers {
   }
 
   /** Opens a line of a full or incremental export, the answer of GetItem, or a request of BatchWriteItem. */
-  entry<Value>(wrapper: Members<Value>, open: Opener<Value>, line?: number): Content<Value> | undefined {
-    const at = (...path: string[]) => {
-      const levels: (Members<Value> | undefined)[] = [wrapper]
-      for (const name of path) levels.push(open(levels.at(-1)?.[name]))
-      const found = levels.pop()
-      if (found)
-        for (const [i, level] of levels.entries()) this.#only(level!, [path[i]!], { line, parent: path[i - 1] })
-      return found
-    }
-    const item = at('Item') ?? at('PutRequest', 'Item')
+  entry<Value>(wrapper: Fields<Value>, open: Opener<Value>, line?: number): Content<Value> | undefined {
+    const at = (name: string, object = wrapper, parent?: string) =>
+      this.read(object, { line, parent }, members => open(members.take(name)))
+    const inRequest = (request: string, name: string) =>
+      this.read(wrapper, { line }, members => at(name, open(members.take(request)) ?? {}, request))
+    const item = at('Item') ?? inRequest('PutRequest', 'Item')
     if (item) return { object: item }
-    const key = at('DeleteRequest', 'Key')
+    const key = inRequest('DeleteRequest', 'Key')
     if (key) return { object: key, isDelete: true }
-    const change = open(wrapper.Metadata) && open(wrapper.Keys) ? wrapper : undefined
-    return change && this.change(change, open, { line })
+    return open(wrapper.Metadata) && open(wrapper.Keys) && this.change(wrapper, open, { line })
   }
 
-  /** Opens a record of an incremental export. */
-  change<Value>(record: Members<Value>, open: Opener<Value>, place: Place): Content<Value> | undefined {
-    const [keys, image] = [open(record.Keys), open(record.NewImage)]
-    if (!image && (!keys || getOwn(record, 'NewImage') !== undefined)) return undefined
-    this.#only(record, ['Metadata', 'Keys', 'NewImage', 'OldImage'], place)
-    return image ? { object: { ...keys, ...image } } : { object: keys!, isDelete: true }
+  /** Opens a record of an incremental export. Its time and old image are not needed. */
+  change<Value>(record: Fields<Value>, open: Opener<Value>, place: Place): Content<Value> | undefined {
+    return this.read(record, place, (members): Content<Value> | undefined => {
+      const [keys, image] = ['Keys', 'NewImage', 'OldImage', 'Metadata'].map(name => open(members.take(name)))
+      if (image) return { object: { ...keys, ...image } }
+      return keys && !members.all.has('NewImage') ? { object: keys, isDelete: true } : undefined
+    })
   }
 
-  /** Returns one member, and names the others. */
-  member<Value>(wrapper: Members<Value>, name: string, line: number): Value | undefined {
-    this.#only(wrapper, [name], { line })
-    return getOwn(wrapper, name)
+  /** If `find` returns something, the members that it has not taken are named. */
+  read<Value, Found>(object: Fields<Value>, place: Place, find: (members: Members<Value>) => Found): Found {
+    const members = new Members(new Map(Object.entries(object)))
+    const found = find(members)
+    if (found) for (const [name] of members.unread()) if (!ANSWER.includes(name)) this.#name(name, place)
+    return found
   }
 
   /** Accounts for a member of an answer or a definition that nobody has read. */
@@ -91,10 +86,6 @@ export class Wrappers {
         '',
         () => `The file may be only a part of the table, because its last page has a ${name}.`,
       )
-  }
-
-  #only(object: object, used: string[], place: Place): void {
-    for (const name in object) if (!used.includes(name) && !ANSWER.includes(name)) this.#name(name, place)
   }
 
   #name(name: string, { line, parent }: Place): void {

@@ -186,7 +186,7 @@ test('the members of a wrapper that are not read are named', async t => {
 
 test('an attribute that has slipped out of its item is named, whatever it is called', async t => {
   const file = '{"t":[{"PutRequest":{"Item":{"id":{"S":"a"}},"price":{"N":"5"}},"Count":{"N":"1"}}]}'
-  t.regex(await notesOn(file), /"Count" is skipped.*"price" of PutRequest is skipped/s)
+  t.regex(await notesOn(file), /"price" of PutRequest is skipped.*"Count" is skipped/s)
 })
 
 test('a wrapper that has the key is one item, with a note on its list', async t => {

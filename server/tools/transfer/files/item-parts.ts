@@ -54,7 +54,7 @@ async function* ionEntries(
     for await (const found of linesOf(bytes, 'NONE', { format: 'ION', endsAtLongLine: true })) {
       line = found.number
       if (found.text === undefined) throw new RowRefused(found.problem)
-      const object = open(wrappers.member(parse(found.text), wrapper, line))
+      const object = wrappers.read(parse(found.text), { line }, members => open(members.take(wrapper)))
       const content =
         object && (wrapper === 'Item' ? { object } : wrappers.change(object, open, { line, parent: wrapper }))
       if (!content) throw new RowRefused(`The line has no valid ${wrapper}`)

@@ -1,6 +1,7 @@
 /** Reads a part of a template or definition as the type that its place requires, and remembers what nobody has read. */
 import type { Tree } from '../../../base/tagged-yaml.ts'
 import { InvalidFile } from '../../../base/text-file.ts'
+import { Members } from '../../../data/item-files/members.ts'
 import type { Functions } from './functions.ts'
 import { MissingValue, quoted } from './inputs.ts'
 
@@ -17,19 +18,20 @@ export class Property {
   readonly #functions: Functions | undefined
   /** The members that have been asked for. Those without a value are undefined. */
   readonly #members = new Map<string | number, Property | undefined>()
-  readonly #seen = new Set<string>()
+  readonly #mapping: Members<Tree> | undefined
   #skipped: string | undefined
 
   /** The outermost function of `value` has been evaluated. Only a template has `functions`. */
   constructor(path: string, value: Tree, functions?: Functions) {
     this.path = path
     this.#value = value
+    if (value instanceof Map) this.#mapping = new Members(value)
     this.#functions = functions
   }
 
   /** Returns undefined for a field that is missing, empty or AWS::NoValue. */
   get(name: string): Property | undefined {
-    return this.#member(name, this.#fields().get(name))
+    return this.#member(name, this.raw(name))
   }
 
   required(name: string): Property {
@@ -50,13 +52,12 @@ export class Property {
 
   /** These fields say nothing about the new table, so they do not count as left out. */
   ignore(names = this.names()): undefined {
-    for (const name of names) this.#seen.add(name)
+    for (const name of names) this.#mapping?.take(name)
   }
 
   /** Returns a field without evaluating it. It no longer counts as left out. */
   raw(name: string): Tree | undefined {
-    this.#seen.add(name)
-    return this.#fields().get(name)
+    return this.#fields().take(name)
   }
 
   /** Returns a text field, or skips it if it needs a value that was not given. */
@@ -79,7 +80,7 @@ export class Property {
   }
 
   names(): string[] {
-    return [...this.#fields().keys()]
+    return [...this.#fields().all.keys()]
   }
 
   list(): Property[] {
@@ -131,11 +132,9 @@ export class Property {
 
   leftOut(): LeftOut[] {
     if (this.#skipped !== undefined) return [{ parent: this, reason: this.#skipped }]
-    const fields = this.#value instanceof Map ? [...this.#value] : []
-    const unread = fields.filter(([name]) => !this.#members.has(name) && !this.#seen.has(name))
-    this.evaluate(() => this.#functions?.budget.spend(fields.length))
+    this.evaluate(() => this.#functions?.budget.spend(this.#mapping?.all.size ?? 0))
     return [
-      ...unread.map(([name, value]) => ({ parent: this, name, value })),
+      ...(this.#mapping?.unread() ?? []).map(([name, value]) => ({ parent: this, name, value })),
       ...[...this.#members.values()].flatMap(member => member?.leftOut() ?? []),
     ]
   }
@@ -158,8 +157,8 @@ export class Property {
     return this.#functions ? this.#functions.assuming(false, work) : work()
   }
 
-  #fields(): Map<string, Tree> {
-    return this.#value instanceof Map ? this.#value : this.fail('it must be a mapping')
+  #fields(): Members<Tree> {
+    return this.#mapping ?? this.fail('it must be a mapping')
   }
 
   #member(key: string | number, tree: Tree | undefined): Property | undefined {
