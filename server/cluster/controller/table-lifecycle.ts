@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Periodic } from '../../base/periodic.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
+import { qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { LEADERS, SYSTEM_TABLES, TABLES } from '../../ports/metadata/keys.ts'
 import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
@@ -14,9 +15,9 @@ import { isKnownEverywhere } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
 import { hasBacklog, wantsSharing } from '../state/shared-schemas.ts'
 import { mayShare, tableChanges } from '../state/table-changes.ts'
-import { advance, countTold } from '../state/table-partitions.ts'
+import { advance, countTold, type LeaderRecords, type LifecycleStep } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
-import { advanceResharding } from './resharding/resharding.ts'
+import { advanceResharding, reopenParents } from './resharding/resharding.ts'
 
 /** Tables are also checked at this interval, because some steps depend on time or must be retried. */
 const RESYNC_MS = 1000
@@ -81,6 +82,18 @@ export class TableLifecycle {
     return mayShare(this.#metadata, table)
   }
 
+  async #reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): Promise<LifecycleStep | undefined> {
+    const step = reopenParents(table, leaders, now)
+    // A process may have been rolled back since the merge began.
+    if (!step || !(await isKnownEverywhere(this.#metadata, 'reopened parents'))) return undefined
+    const partitions = table.resharding!.parents.filter(id => !leaders(id)?.sealed)
+    this.#logger.warn(
+      { table: qualifiedName(table), partitions },
+      'giving up a merge, because these partitions have not handed over their rows in time',
+    )
+    return step
+  }
+
   /** Commits a table's next step. If a guard fails, the newer record's watch event starts another attempt. */
   async #advance({ entry, record }: CachedTable): Promise<void> {
     const leaders = (id: string) => this.#leaders.get(id)
@@ -97,7 +110,8 @@ export class TableLifecycle {
       (needsUpkeep ? { record, drop: [] } : undefined) ??
       advance(record, leaders) ??
       advanceResharding(record, leaders, now, isUpgrading) ??
-      (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs))
+      (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs)) ??
+      (await this.#reopenParents(record, leaders, now))
     if (!step) return
     const at = { key: entry.key, version: entry.version }
     const commit: Required<Commit> =

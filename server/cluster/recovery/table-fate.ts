@@ -87,7 +87,7 @@ function rebuilt(damaged: SurveyedTable, deps: Deps): TableRecord {
   return mustFinishResharding(damaged) ? { ...next, resharding } : next
 }
 
-/** A split or merge is given up, unless it has sealed a partition of the table, which cannot be undone. */
+/** A split or merge is given up, unless it has sealed a partition of the table. Only the controller undoes that. */
 function mustFinishResharding({ table: { resharding }, partitions }: SurveyedTable): boolean {
   const isSealed = (id: string) => partitions.some(({ record, best }) => record.id === id && best?.isSealed)
   return resharding?.index === undefined && resharding?.parents.some(isSealed) === true

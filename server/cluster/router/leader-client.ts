@@ -100,7 +100,7 @@ export class LeaderClient {
     return isSealing(this.latest(table), partition)
   }
 
-  /** Waits until a sealing partition has been replaced. Errors: InternalServerError, or the error of `gone`. */
+  /** Waits until a sealing partition is replaced or reopened. Errors: InternalServerError, or the error of `gone`. */
   async untilReplaced(partition: string, table: TableRecord): Promise<void> {
     const schedule = { pauseMs: LEADER_CHECK_MS, limitMs: this.#leaders.waitMs ?? LEADER_WAIT_MS }
     const outcome = await poll(this.#clock, schedule, () => this.gone(table) ?? !this.isSealing(partition, table))

@@ -72,7 +72,7 @@ export class ClusterStreams implements Streams {
 
 /**
  * INV-S8: the children of a split open their shards a moment after the table record names them, and must not be
- * reported as missing meanwhile. A partition that was already sealed when the stream was enabled never has a shard.
+ * reported as missing meanwhile. A partition that was already sealed when the stream was enabled has no shard.
  */
 function isDue({ status, table }: StreamRecord, partition: string): boolean {
   return status === 'ENABLED' && !isSealing(table, partition) && table.partitions.some(({ id }) => id === partition)

@@ -37,6 +37,8 @@ const REVISIONS = {
   'frequent keys': 11,
   /** The parts of an import report the files that they have read. */
   'accounted imports': 12,
+  /** The sealed parents of a merge serve again if it is given up. */
+  'reopened parents': 12,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

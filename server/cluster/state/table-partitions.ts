@@ -52,7 +52,7 @@ export function isFork(resharding: Resharding | undefined): boolean {
   return resharding?.forksUntil !== undefined
 }
 
-/** Whether the partition is a parent that is sealed or about to be. It never serves again once it has stopped. */
+/** Whether the partition is a parent that is sealed or about to be. */
 export function isSealing({ resharding }: TableRecord, partition: string): boolean {
   return resharding?.phase === 'sealing' && resharding.parents.includes(partition)
 }

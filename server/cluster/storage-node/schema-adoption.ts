@@ -43,6 +43,7 @@ export class SchemaAdoption {
     // Sealing waits for transactions, which may be waiting for this leader to announce itself.
     if (isSealed(schema) && this.#reported === '') await this.#report()
     if (schema) await this.#leader.adopt(schema)
+    if (!schema?.sealed) this.#sealed = undefined
     // Requests wait during sealing, so one report covers both the schema and the sealed position.
     if (!isSealed(schema) || this.#sealed) await this.#report()
     if (this.#leader.isEstimated) this.#leader.recount().catch(error => this.#interrupted(error))
@@ -68,7 +69,7 @@ export class SchemaAdoption {
   /** Reports a sealed partition once its successors have all of its rows. */
   async #handOver(): Promise<void> {
     const sealed = await this.#leader.handedOver()
-    if (!this.#leader.leads) return
+    if (!sealed || !this.#leader.leads) return
     this.#sealed = sealed
     await this.#report()
   }

@@ -95,6 +95,9 @@ export type Resharding = {
    * has not reached sealing by this time.
    */
   forksUntil?: number
+  /** A merge is given up this long after `sealingSince`. It has no deadline if an earlier version has begun or sealed it. */
+  sealMs?: number
+  sealingSince?: number
 }
 
 /**

@@ -2,7 +2,7 @@
  * Applies a log entry inside the caller's store transaction, as a synchronous function of state and entry (INV-P2). The
  * caller keeps the item and byte counts and saves them with the log position.
  *
- * INV-G1  The rows of a partition never change after it is sealed for a split or merge.
+ * INV-G1  The rows of a partition do not change while it is sealed for a split or merge.
  */
 
 import { invariant } from '../../base/invariant.ts'

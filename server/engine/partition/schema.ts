@@ -28,7 +28,7 @@ export type PartitionSchema = {
   fork?: Fork
   /** The partition is a child that is still receiving rows. It serves no requests yet. */
   filling?: boolean
-  /** The children are taking over. The rows never change again, and no requests are served. */
+  /** The children are taking over. The rows do not change, and no requests are served. */
   sealed?: boolean
   /** The children have taken over. The partition still answers for the client tokens of transactions it decided. */
   retired?: boolean

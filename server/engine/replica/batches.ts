@@ -102,6 +102,11 @@ export class Batches {
     return this.#schema?.sealed === true
   }
 
+  /** Whether the seal is final, because the partition is retired or its table is being deleted. */
+  get staysSealed(): boolean {
+    return this.isSealed && this.#schema!.closing === true
+  }
+
   /**
    * Proposes a schema and resolves when it is applied. Errors: NotLeading.
    *

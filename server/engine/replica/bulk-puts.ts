@@ -73,9 +73,9 @@ export class BulkPuts {
     const receipt = stored ? (JSON.parse(stored.request) as Receipt) : NO_RECEIPT
     if (request.call <= receipt.call || clock.now() - request.sentAt > CALL_WINDOW_MS)
       throw new NotLeading('the call of the bulk operation is outdated; check the clocks if this repeats')
-    if (!isSealed) return this.#write(token, receipt, request)
+    if (!batches.staysSealed) return this.#write(token, receipt, request)
     const forget: TransactionStep = { kind: 'forget', time: request.keepUntil, transactions: [], tokens: [token] }
-    // A sealed partition needs no fence, but only a logged step proves that the seal is durable.
+    // A final seal needs no fence, but only a logged step proves that it is durable.
     const batch = batches.addAll([], [request.releases ? forget : { ...forget, tokens: [] }])
     return batches.after(batch, () => ({ receipt, refusals: [], postponed: [], units: 0 }))
   }

@@ -356,6 +356,7 @@ export class Leader {
   async adopt({ sharedRoutes, ...schema }: PartitionSchema): Promise<void> {
     if (sharedRoutes) this.#senders.reroute(sharedRoutes)
     if (schema.version <= this.schemaVersion) return
+    if (!schema.sealed) this.#locks.open()
     const isSealed = this.#deps.applier.schema?.sealed
     await (schema.sealed && !isSealed ? seal(schema, this.#sealDeps) : this.#batches.adopt(schema))
   }
@@ -367,8 +368,8 @@ export class Leader {
     return built
   }
 
-  /** Resolves when a sealed partition has delivered all of its rows. */
-  handedOver(): Promise<HandedOver> {
+  /** Resolves when a sealed partition has delivered all of its rows, or with undefined if it has been reopened. */
+  handedOver(): Promise<HandedOver | undefined> {
     return handedOver(this.#sealDeps)
   }
 

@@ -14,7 +14,7 @@ export type Stage =
   | 'serving'
   /** It serves, and sends all rows to its children. */
   | 'handing'
-  /** Its rows never change again, and its children are about to take over. */
+  /** Its rows do not change, and its children are about to take over. It serves again if its merge is given up. */
   | 'sealed'
   /** Its children have taken over. It still answers for the client tokens of the transactions that it decided. */
   | 'retired'

@@ -41,7 +41,7 @@ export class LeaderLease {
 }
 
 /**
- * INV-G2  A partition serves no reads while it is being filled, after it was sealed for a split or merge, or after its
+ * INV-G2  A partition serves no reads while it is being filled, while it is sealed for a split or merge, or after its
  * table was deleted, because its rows may be incomplete or outdated. Errors: NotLeading.
  */
 export function checkServing(schema: PartitionSchema | undefined): void {

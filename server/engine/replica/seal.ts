@@ -1,6 +1,7 @@
 /**
  * Seals a partition for a split or merge: no new locks are taken, prepared transactions finish, and a schema entry
- * ends all service (INV-G1, INV-G2). The successors start when they have received all rows.
+ * ends all service (INV-G1, INV-G2). The successors start when they have received all rows. If a merge is given up
+ * instead, a later schema entry reopens the partition (INV-G5).
  */
 import { invariant } from '../../base/invariant.ts'
 import type { Position } from '../../ports/log/log.ts'
@@ -37,7 +38,7 @@ export async function seal(schema: PartitionSchema, { batches, locks }: SealDeps
 }
 
 /**
- * Resolves when the transactions that hold a parent's items now have ended. A seal cannot be taken back, so sealing
+ * Resolves when the transactions that hold a parent's items now have ended. A seal stops all service, so sealing
  * must not begin while a transaction waits for a partition that is down.
  */
 export async function untilSealable({ applier, locks }: SealDeps): Promise<void> {
@@ -46,12 +47,19 @@ export async function untilSealable({ applier, locks }: SealDeps): Promise<void>
     isFree = await locks.settled(WAIT_MS, held)
 }
 
-/** The successors need the final position and, for an index partition, the received position of each source. */
-export type HandedOver = { position: Position; consumed?: Record<string, Position> }
+/**
+ * The successors need the final position and, for an index partition, the received position of each source. `handing` is
+ * the ID of the split or merge.
+ */
+export type HandedOver = { position: Position; consumed?: Record<string, Position>; handing?: string }
 
-/** Resolves when the rows of all entries are delivered. */
-export async function handedOver({ reader, applier, senders }: SealDeps): Promise<HandedOver> {
+/** Resolves when the rows of all entries are delivered, or with undefined if the partition has been reopened. */
+export async function handedOver({ reader, applier, senders }: SealDeps): Promise<HandedOver | undefined> {
   const { position } = applier.state
+  const { sealed, handing, index } = applier.schema ?? {}
+  if (!sealed) return undefined
   await senders.reachedAll(position)
-  return applier.schema?.index ? { position, consumed: reader.allConsumed() } : { position }
+  // Reopening stops the senders, which also ends the wait.
+  if (applier.schema!.handing !== handing) return undefined
+  return { position, handing, ...(index && { consumed: reader.allConsumed() }) }
 }

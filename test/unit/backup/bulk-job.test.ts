@@ -123,7 +123,9 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     },
     /** Replaces the partition with one that has no receipt. */
     async split() {
-      await partitions.get('source')!.leader.adopt(partitionSchema(PLAIN, {}, { version: 2, sealed: true }))
+      await partitions
+        .get('source')!
+        .leader.adopt(partitionSchema(PLAIN, {}, { version: 2, sealed: true, closing: true }))
       partitions.set('child', await lead({ clock }))
       const [slice] = state.table.partitions
       const retired = [{ ...slice!, heirs: ['child'], since: 0 }]
@@ -371,4 +373,13 @@ test('a job reads all zstd frames, and fails if the download ends after one of t
   for (const { input, run } of [whole, short]) await input.put('a', likePzstd(texts)).then(() => run())
   t.like(await whole.record(), { status: 'COMPLETED', checkpoint: { processed: 2 } })
   t.like(await short.record(), { status: 'FAILED', outcome: { failure: { code: 'ObjectModifiedInS3DuringImport' } } })
+})
+
+test('a call that a sealed partition has fenced stays refused when the partition is reopened', async t => {
+  const { leader } = await lead()
+  const request = { operation: 'id', sentAt: Date.now(), keepUntil: Date.now() + 1e6, base: 0, puts: [] }
+  await leader.adopt(partitionSchema(PLAIN, {}, { version: 2, sealed: true }))
+  await leader.bulkPut({ ...request, call: 2 })
+  await leader.adopt(partitionSchema(PLAIN, {}, { version: 3 }))
+  await t.throwsAsync(leader.bulkPut({ ...request, call: 1 }), { message: /outdated/ })
 })

@@ -7,7 +7,8 @@ import type { TableChange, Tables } from '../../../server/cluster/state/database
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
 import { readProcessProblems } from '../../../server/cluster/state/process-problems.ts'
-import { nodeKey } from '../../../server/cluster/state/records.ts'
+import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
+import { nodeKey, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
 import { partitionsFor } from '../../../server/data/capacity/demand.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -29,19 +30,30 @@ type Given = {
   busy?: number
   volumeBytes?: number
   seconds?: number
+  protocol?: number
+  replicas?: string[]
 }
 
 /** Checks a table every five seconds, and returns what has begun: the numbers of parents and children, and the problems. */
 async function outcomeOf(t: ExecutionContext, given: Given) {
-  const { rate = 0, processRate = rate, busy = 0, volumeBytes, seconds = 0 } = given
+  const {
+    rate = 0,
+    processRate = rate,
+    busy = 0,
+    volumeBytes,
+    seconds = 0,
+    protocol = PROTOCOL,
+    replicas = NODES,
+  } = given
   const metadata = new LocalMetadata(':memory:', systemRandom)
   t.teardown(() => metadata.close())
-  await metadata.commit({
-    guards: [],
-    puts: NODES.map(node => ({ key: nodeKey(node), value: JSON.stringify({ node }) })),
-  })
-  const clock = new ManualClock()
   let record = table({ partitions: cut(1), ...given.record })
+  const puts = [
+    ...NODES.map(node => ({ key: nodeKey(node), value: JSON.stringify({ node, protocol }) })),
+    ...record.partitions.map(({ id }) => ({ key: partitionKey(id), value: JSON.stringify({ id, replicas }) })),
+  ]
+  await metadata.commit({ guards: [], puts })
+  const clock = new ManualClock()
   const start = clock.monotonic()
   const counted = (perSecond: number) => (perSecond * (clock.monotonic() - start)) / 1000
   const quantiles = Array.from({ length: 31 }, (_, i) => (i + 1) * 2 ** 27)
@@ -68,6 +80,7 @@ async function outcomeOf(t: ExecutionContext, given: Given) {
     await clock.advance(5000)
   }
   const { parents, children, forksUntil } = record.resharding ?? {}
+  if (children?.length === 1) t.is(record.resharding!.sealMs, 3000)
   const begun = parents ? [`${parents.length} ${forksUntil ? 'fork' : 'copy'} into ${children!.length}`] : []
   const problems = await readProcessProblems(metadata, clock.now())
   return [...begun, ...problems.map(({ what }) => what.split(', but ')[1])].join('; ')
@@ -92,6 +105,8 @@ const CASES: [string, Given, string][] = [
     '1 fork into 3',
   ],
   ['idle partitions are merged', { record: { partitions: cut(5) }, seconds: 20 }, '2 copy into 1'],
+  ['no merge begins beside version 0.5', { record: { partitions: cut(5) }, seconds: 20, protocol: 11 }, ''],
+  ['no merge begins while a node is down', { record: { partitions: cut(5) }, seconds: 20, replicas: ['a', 'e'] }, ''],
   ['merges keep what is demanded', { record: { partitions: cut(5), ...warm(15_000, 1) }, seconds: 20 }, ''],
   [
     'merges keep what takes a noticeable share of a thread',

@@ -1,7 +1,11 @@
 /** The table record during splits and merges. */
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import { advanceResharding, beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
+import {
+  advanceResharding,
+  beginResharding,
+  reopenParents,
+} from '../../../server/cluster/controller/resharding/resharding.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
 import { partitionRecords, slices } from '../../../server/cluster/state/table-partitions.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
@@ -62,6 +66,39 @@ test('partitions are not sealed while an index is being built or has no leader',
   const [away] = record.globalIndexes[0]!.partitions
   t.is(phase(undefined, 'ACTIVE', away!.id), undefined)
   t.is(phase(undefined, 'DELETING'), 'sealing')
+})
+
+/** Returns a table whose merge `m` has begun its sealing at the time 10,000. */
+function sealingMerge(sealMs?: number, more: Partial<TableRecord> = {}): TableRecord {
+  const record = table()
+  const begun = beginResharding(record, { parents: record.partitions, cuts: [], sealMs }, () => 'm', 1)!
+  const filling: TableRecord = { ...begun, ...more, resharding: { ...begun.resharding!, phase: 'filling' } }
+  return advanceResharding(filling, () => leader({ built: ['m'] }), 10_000, true)!.record as TableRecord
+}
+
+test('an overdue merge is given up, unless somebody takes its seal as final', t => {
+  const at = (now: number, record: TableRecord) => reopenParents(record, () => undefined, now)
+  const merge = sealingMerge(3000)
+  t.is(at(13_000, merge), undefined)
+  t.like(at(13_001, merge), { drop: ['m'], record: { resharding: undefined, partitions: merge.partitions } })
+  t.truthy(at(0, merge), 'the clock has stepped back')
+  t.is(at(20_000, sealingMerge()), undefined, 'version 0.5 has begun it')
+  t.is(at(20_000, sealingMerge(3000, { stream: { viewType: 'KEYS_ONLY' } })), undefined, 'it has closed shards')
+  const members = { here: { status: 'ACTIVE' }, there: { status: 'ACTIVE' } }
+  t.is(
+    at(20_000, { ...merge, group: { self: 'here', members } } as unknown as TableRecord),
+    undefined,
+    'it has become global',
+  )
+})
+
+test('the seal of an earlier merge does not count', t => {
+  const merge = sealingMerge(3000)
+  const stepWith = (record: TableRecord, handing?: string) =>
+    advanceResharding(record, () => leader({ built: ['m'], sealed: { position: 1, handing } }), 10_001)
+  t.truthy(stepWith(merge, 'm'))
+  t.is(stepWith(merge, 'earlier'), undefined)
+  t.is(stepWith({ ...merge, resharding: { ...merge.resharding!, phase: 'filling' } }), undefined)
 })
 
 test('an index is not split beyond what fits in one commit', t => {

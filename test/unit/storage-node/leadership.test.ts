@@ -31,6 +31,29 @@ test('a new leader reports itself before sealing, which may wait for an index', 
   t.truthy(reports[1]!.sealed)
 })
 
+test('a reopened leader reports no seal, not even for a late record', async t => {
+  const schema = partitionSchema(INDEXED, { [BY_OWNER.id]: [{ id: 'all', ...ALL_HASHES }] })
+  const { leader, indexes } = await lead({ schema })
+  const seals = new Set<unknown>()
+  const report = async (_: Lease, { sealed }: LeaderRecord) => seals.add(sealed?.handing ?? sealed).size > 0
+  const hooks = { logger: silent, deposed: t.fail, interrupted: t.fail }
+  const adoption = new SchemaAdoption(leader, {} as Lease, { report } as unknown as LeaderKey, hooks)
+  const first = { ...schema, version: 2, sealed: true, handing: 'first' }
+  indexes.away = true
+  await leader.write(put(item('a', 1, { owner: S('o'), date: S('d') })))
+  await adoption.perform(first)
+  await settled()
+  await adoption.perform({ ...schema, version: 3 })
+  await adoption.perform(first)
+  indexes.away = false
+  await leader.indexCaughtUp(BY_OWNER.id)
+  await leader.write(put(item('b', 1)))
+  await settled()
+  await adoption.perform({ ...first, version: 4, handing: 'second' })
+  await until(() => seals.has('second'))
+  t.deepEqual([...seals], [undefined, 'second'])
+})
+
 test('a delayed report does not overwrite a newer one', async t => {
   const schema = partitionSchema(INDEXED)
   const { leader } = await lead({ schema })

@@ -36,7 +36,8 @@ function merge({ partitions }: TableRecord, number = 0): Cuts {
 
 /** Every leader is ready for the next phase. */
 function ready({ resharding }: TableRecord): () => LeaderRecord {
-  const progress = { schemaVersion: Infinity, built: [resharding?.id ?? ''], sealed: { position: 10 } }
+  const sealed = resharding?.phase === 'sealing' ? { position: 10 } : undefined
+  const progress = { schemaVersion: Infinity, built: [resharding?.id ?? ''], sealed }
   return () => ({ node: 'n', lease: 'l', epoch: 1, closed: true, ...progress })
 }
 

@@ -12,6 +12,7 @@ import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
+import { isKnownEverywhere, isKnownToHolders } from '../../state/protocol.ts'
 import { listNodes, type PlacementRecord } from '../../state/records.ts'
 import { askForReports, type Reporters } from '../../state/replica-reports.ts'
 import { isFork } from '../../state/table-partitions.ts'
@@ -50,6 +51,8 @@ const IDLE_PER_ROUND = 16
 const SAMPLES_AT_ONCE = 500
 /** The status shows a fork that has not ended after this time. */
 const SLOW_FORK_MS = 30_000
+/** A merge is given up if its sealing takes longer. Requests wait longer than this for a partition. */
+const SEAL_MS = 3000
 
 const SLOW_FORK: Obstacle = {
   why: 'its children are still waiting for their stores or leaders',
@@ -184,9 +187,19 @@ export class AutoSplit extends Periodic {
     if (chosen.cuts) return chosen
     for (const parents of dueMerges(partitions, samples, policy)) {
       const ids = parents.map(({ id }) => id)
-      if (!(await room()).reserve(ids)) return { ...chosen, cuts: { parents, cuts: [], index: index?.id } }
+      if (!(await this.#canReopen(ids))) break
+      const cuts = { parents, cuts: [], index: index?.id, sealMs: SEAL_MS }
+      if (!(await room()).reserve(ids)) return { ...chosen, cuts }
     }
     return chosen
+  }
+
+  /** A merge is never urgent, so it begins only if it can be given up after a seal. */
+  async #canReopen(parents: string[]): Promise<boolean> {
+    const { metadata } = this.#deps
+    if (!this.#isInCluster) return true
+    for (const id of parents) if (!(await isKnownToHolders(metadata, id, 'reopened parents'))) return false
+    return isKnownEverywhere(metadata, 'reopened parents')
   }
 
   async #readRoom(): Promise<SplitRoom> {

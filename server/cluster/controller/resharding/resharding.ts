@@ -21,8 +21,9 @@ import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
 /**
  * Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. With
  * `forkMs`, each parent is split on its own by a fork, which may take that long. Otherwise they must be adjacent.
+ * `sealMs` limits the sealing of a merge. All nodes of its parents must know the rule `reopened parents`.
  */
-export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string; forkMs?: number }
+export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string; forkMs?: number; sealMs?: number }
 
 /**
  * Returns the table record that starts turning the parents into children. Returns undefined if another split or merge
@@ -30,7 +31,7 @@ export type Cuts = { parents: PartitionSlice[]; cuts: number[]; index?: string; 
  */
 export function beginResharding(
   table: TableRecord,
-  { parents, cuts, index, forkMs }: Cuts,
+  { parents, cuts, index, forkMs, sealMs }: Cuts,
   uuid: () => string,
   now: number,
 ): TableRecord | undefined {
@@ -49,6 +50,7 @@ export function beginResharding(
     ...(index !== undefined && { index }),
     since: now,
     ...(forkMs !== undefined && { forksUntil: now + forkMs }),
+    ...(sealMs !== undefined && { sealMs }),
   }
   return mergesShards(table, resharding) ? undefined : withVersionForAffected({ ...table, resharding })
 }
@@ -108,8 +110,8 @@ export function advanceResharding(
   // The first schema of a clone has the version 0, and later ones need not reach it.
   const version = isFork(resharding) ? 1 : (table.schemaVersion ?? 0)
   const knows = (partition: string) => (leaders(partition)?.schemaVersion ?? -1) >= version
-  const next = (phase: Resharding['phase']) =>
-    step({ record: { ...table, resharding: { ...resharding, phase } }, drop: [] }, leaders)
+  const next = (phase: Resharding['phase'], sealingSince?: number) =>
+    step({ record: { ...table, resharding: { ...resharding, phase, sealingSince } }, drop: [] }, leaders)
   switch (phase) {
     case 'making':
       return children.every(child => knows(child.id)) ? next('filling') : undefined
@@ -119,14 +121,41 @@ export function advanceResharding(
       if (resharding.index === undefined && !table.globalIndexes.every(index => canReceive(index, leaders)))
         return undefined
       if (isFork(resharding) && !children.every(child => leaders(child.id)?.isReady)) return undefined
-      return parents.every(parent => leaders(parent)?.built.includes(id)) ? next('sealing') : undefined
+      // A leader of version 0.5 would keep reporting the seal of a merge that was given up.
+      if (!parents.every(parent => leaders(parent)?.built.includes(id) && !leaders(parent)!.sealed)) return undefined
+      // Consumers take the end of a shard as final, so a seal that closes one has no deadline.
+      return next('sealing', mergesShards(table, resharding) ? undefined : now)
     case 'sealing': {
-      const sealed = new Map(parents.flatMap(id => (leaders(id)?.sealed ? [[id, leaders(id)!.sealed!] as const] : [])))
+      const sealed = sealedParents(resharding, leaders)
       // The parents of a fork do not wait for each other.
       if (sealed.size < (isFork(resharding) ? 1 : parents.length)) return undefined
       return step(switchOver(table, sealed, now, isUpgrading), leaders)
     }
   }
+}
+
+/** INV-G5: a report counts only for the split or merge that it names. Those of version 0.5 name none. */
+function sealedParents({ id, parents }: Resharding, leaders: LeaderRecords): Sealed {
+  const all: Sealed = new Map()
+  for (const parent of parents) {
+    const sealed = leaders(parent)?.sealed
+    if (sealed && (sealed.handing ?? id) === id) all.set(parent, sealed)
+  }
+  return all
+}
+
+/**
+ * Gives up a merge whose sealing is overdue, which reopens its parents. This step and the switch replace the same record,
+ * so only one of them is committed, and the child has served nothing (INV-G5).
+ */
+export function reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): LifecycleStep | undefined {
+  const { resharding, status } = table
+  if (resharding?.sealMs === undefined || resharding.sealingSince === undefined) return undefined
+  // The table has become global during the seal. Other regions never read a partition again that they have seen sealed.
+  if (status === 'DELETING' || (resharding.index === undefined && isGlobal(table))) return undefined
+  // The clock may have stepped back.
+  const isOverdue = Math.abs(now - resharding.sealingSince) > resharding.sealMs
+  return isOverdue ? step(giveUp(table, resharding), leaders) : undefined
 }
 
 /** Deletes the children. The parents of an index are sent a schema again, because they would otherwise keep their last. */

@@ -41,5 +41,6 @@ export async function recount({ partition, store, pipeline, scheduler, signal }:
   }
 
   await scheduler.run(JOB, { partition, step })
-  if (!isOver()) await pipeline.propose({ kind: 'recount', correction })
+  // The signal of a reopened partition is no longer aborted.
+  if (left.length === 0 && !isOver()) await pipeline.propose({ kind: 'recount', correction })
 }

@@ -52,6 +52,10 @@ export class Locks {
     this.#isClosed = true
   }
 
+  open(): void {
+    this.#isClosed = false
+  }
+
   /** Errors: NotLeading. */
   take(row: PreparedRow, since = this.#clock.monotonic()): void {
     if (this.#isClosed) throw new NotLeading('other partitions are taking over')
