@@ -18,6 +18,8 @@ export function say({ seed, setup, steps, faults }: Script): string {
     `Leases of ${seconds(leaseMs)}, logs that take ${counted(depth, 'append')} at once.`,
   ]
   if (setup.consumers) lines.push(`Consumers read the streams every ${seconds(setup.consumers.pauseMs)}.`)
+  if (setup.sealMs !== undefined) lines.push(`Merges are given up after ${seconds(setup.sealMs)} of sealing.`)
+  if (setup.backupAt !== undefined) lines.push(`After ${seconds(setup.backupAt)} a backup is taken, and then restored.`)
   const upgradedAt = setup.consumers?.upgradedAt
   if (upgradedAt !== undefined) lines.push(`After ${seconds(upgradedAt)} an upgrade is complete.`)
   for (const [client, own] of Map.groupBy(steps, ({ client }) => client))

@@ -92,7 +92,21 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const script = seed % 5 === 0 ? withConsumers(plain, randomOf(seed, 2)) : plain
   const padded = seed % 7 < 2 ? withLargeItems(script, randomOf(seed, 3)) : script
   const whole = seed % 13 === 0 ? withVectors(padded, randomOf(seed, 13)) : padded
-  return seed % 11 === 0 ? withDisaster(whole, randomOf(seed, 5)) : whole
+  const merged = seed % 23 > 19 ? withStalledMerges(whole, randomOf(seed, 23)) : whole
+  if (seed % 11 === 0) return withDisaster(merged, randomOf(seed, 5))
+  // With late encryption, the simulated API has no keys. The wait for a restore would postpone the check of liveness.
+  if (seed % 11 === 8 && !setup.encryption?.isLate && !setup.checksLiveness)
+    merged.setup.backupAt = randomOf(seed, 11).below(spanOf(merged.steps))
+  return merged
+}
+
+/** Adds merges that are given up after a seal. The short deadlines also race with the switch. */
+function withStalledMerges(script: Script, choices: Random): Script {
+  const setup = { ...script.setup, partitions: 3, stream: false, sealMs: choices.pick([0, 20, 300]) }
+  const { steps, faults } = stretched(script)
+  const kinds = ['merge stalls', 'merge stalls', 'partitions merged', 'partition split'] as const
+  const added = choices.some(3, 6, () => drawFault(choices, setup, choices.pick(kinds), spanOf(steps) / 1.5))
+  return { ...script, setup, steps, faults: [...faults, ...added].sort((a, b) => a.at - b.at) }
 }
 
 /** Gives most puts a vector, and adds a client that searches throughout the run. */
@@ -149,14 +163,20 @@ function withLargeItems(script: Script, choices: Random): Script {
   return { ...script, steps }
 }
 
-const CONSUMING_MS = 3000
+const STRETCHED_MS = 3000
+
+/** Makes a run longer, because a table is split or merged only one step at a time. */
+function stretched({ steps, faults }: Pick<Script, 'steps' | 'faults'>) {
+  const stretch = Math.ceil(STRETCHED_MS / spanOf(steps))
+  return {
+    steps: steps.map(step => ({ ...step, pause: (step.pause + 5) * stretch })),
+    faults: faults.map(fault => ({ ...fault, at: fault.at * stretch })),
+  }
+}
 
 /** Adds stream consumers, and what concerns them: splits and merges, an upgrade, and trouble on the servers. */
 function withConsumers({ seed, setup, ...drawn }: Script, choices: Random): Script {
-  // The run is stretched, because a table is split or merged only one step at a time.
-  const stretch = Math.ceil(CONSUMING_MS / spanOf(drawn.steps))
-  const steps = drawn.steps.map(step => ({ ...step, pause: (step.pause + 5) * stretch }))
-  const faults = drawn.faults.map(fault => ({ ...fault, at: fault.at * stretch }))
+  const { steps, faults } = stretched(drawn)
   const span = spanOf(steps)
   const upgradedAt = choices.chance(0.5) ? choices.between(Math.round(span / 2), 2 * span) : undefined
   const consumers = { pauseMs: choices.pick([20, 100, 500]), records: choices.pick([1, 5, 100]), upgradedAt }

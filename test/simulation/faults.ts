@@ -5,7 +5,7 @@ import type { DiskFate } from './environment/disk.ts'
 import type { LogTrouble } from './environment/logs.ts'
 import { type Fault, type FaultStep, type Params, seconds } from './fault.ts'
 import { STREAM, TABLE } from './requests.ts'
-import { TIMED_FAULTS } from './timed-faults.ts'
+import { stallSealing, TIMED_FAULTS } from './timed-faults.ts'
 import type { World } from './world.ts'
 
 const nodeFor =
@@ -55,7 +55,7 @@ function troubledLog(trouble: LogTrouble): Fault {
 function reshaping(kind: 'split' | 'merge', said: string): Fault {
   return {
     draw: ({ choices }) => ({ amount: choices.below(1000) }),
-    begin: (world, { amount }) => world.reshard(TABLE, table => cutsOf(table, kind, amount!)),
+    begin: (world, { amount }) => world.reshard(TABLE, table => cutsOf(table, kind, amount!, world.options.sealMs)),
     say: () => said,
     atMost: 2,
   }
@@ -66,15 +66,15 @@ export function cutsOf(
   { partitions, globalIndexes }: TableRecord,
   kind: 'split' | 'merge',
   number: number,
+  sealMs?: number,
 ): Cuts | undefined {
   const indexes = globalIndexes.filter(({ status }) => status === 'ACTIVE')
   const { id, partitions: slices } = [{ id: undefined, partitions }, ...indexes][number % (indexes.length + 1)]!
   const places = kind === 'split' ? slices.length : slices.length - 1
   if (places === 0) return undefined
   const [slice, next] = slices.slice(number % places)
-  const cuts = kind === 'split' ? [Math.floor((slice!.from + slice!.to) / 2)] : []
-  if (kind === 'merge' || number % 7 === 0)
-    return { parents: kind === 'split' ? [slice!] : [slice!, next!], cuts, index: id }
+  if (kind === 'merge') return { parents: [slice!, next!], cuts: [], index: id, sealMs }
+  if (number % 7 === 0) return { parents: [slice!], cuts: [Math.floor((slice!.from + slice!.to) / 2)], index: id }
   // Most splits fork. Some have a third child or a second parent, and some run out of time.
   const parents = next && number % 3 === 0 ? [slice!, next] : [slice!]
   const cutsIn = ({ from, to }: PartitionSlice) =>
@@ -208,10 +208,19 @@ export const FAULTS = {
   },
   'partition split': reshaping('split', 'a partition is split'),
   'partitions merged': reshaping('merge', 'two partitions are merged'),
+  'merge stalls': {
+    draw: ({ choices }) => ({ ms: choices.between(500, 4000), amount: choices.below(1000) }),
+    begin(world, { ms, amount }) {
+      world.time.after(ms, stallSealing(world, amount! % 3))
+      void world.reshard(TABLE, table => cutsOf(table, 'merge', amount!, world.options.sealMs))
+    },
+    say: ({ ms }) => `two partitions are merged, and a log stands still during sealing for up to ${seconds(ms)}`,
+    bearable: ({ sealMs }) => sealMs !== undefined,
+  },
   'stream enabled during a merge': {
     draw: ({ choices, server }) => ({ node: server, ms: choices.below(150), amount: choices.below(1000) }),
     begin: (world, { amount }) =>
-      world.reshard(TABLE, table => cutsOf({ ...table, globalIndexes: [] }, 'merge', amount!)),
+      world.reshard(TABLE, table => cutsOf({ ...table, globalIndexes: [] }, 'merge', amount!, world.options.sealMs)),
     end: (world, { node }) =>
       void world.ask(node!, 'UpdateTable', { TableName: TABLE, StreamSpecification: STREAM }).catch(() => {}),
     say: ({ ms }) => `two partitions are merged, and the stream is enabled ${seconds(ms)} later`,

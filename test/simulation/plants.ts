@@ -17,6 +17,7 @@ import { Store } from '../../server/engine/store/store.ts'
 import { OwnRange } from '../../server/engine/store/tables/own-range.ts'
 import { TransactionReader } from '../../server/engine/store/transactions.ts'
 import { StoreWriter } from '../../server/engine/store/writer.ts'
+import { TempRows } from '../../server/services/backup/snapshots/temp-rows.ts'
 import type { FaultKind } from './faults.ts'
 
 export type Plant<Often = FaultKind> = {
@@ -90,6 +91,12 @@ export const PLANTS: Record<string, Plant> = {
       ]
       return () => undos.map(undo => undo())
     },
+  },
+  'restore-without-changes': {
+    does: 'a restore leaves out the items that changed during the backup (INV-B2)',
+    caughtBy: /the restored|of client -2/,
+    firstSeed: 8,
+    plant: () => instead(TempRows.prototype, 'rows', () => async function* () {}),
   },
   'miss-a-clamp': {
     does: "the child of a split returns its siblings' rows in ranges (INV-G3)",

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomOf } from '../../scripts/harness/random.ts'
+import { backUpAndRestore, readRestored } from './backup.ts'
 import { checkAll } from './checks/checks.ts'
 import { checkConsumers } from './checks/consumers.ts'
 import { checkLiveness } from './checks/liveness.ts'
@@ -13,6 +14,7 @@ import { type Coverage, met } from './coverage.ts'
 import { strike } from './disaster.ts'
 import { Driver, RECOVERY_MS, Stuck } from './driver.ts'
 import { seedKeys, watchNonces } from './encryption.ts'
+import { withoutThreadPool } from './environment/thread-pool.ts'
 import { inject } from './faults.ts'
 import { History } from './history.ts'
 import * as requests from './requests.ts'
@@ -56,6 +58,7 @@ export type Prepared = { worlds: World[]; history: Pick<History, 'complaints' | 
 export function supervise(seed: number, options: RunOptions, prepare: (folder: string) => Prepared): RunResult {
   const folder = mkdtempSync(join(process.platform === 'linux' ? '/dev/shm' : tmpdir(), 'tavola-simulation-'))
   const unseedKeys = seedKeys(randomOf(seed, 4))
+  const restoreThreadPool = withoutThreadPool()
   const { worlds, history, whole } = prepare(folder)
   const { trace, time, defects } = worlds[0]!
   trace.keeps = options.keeps ?? false
@@ -73,6 +76,7 @@ export function supervise(seed: number, options: RunOptions, prepare: (folder: s
     rmSync(folder, { recursive: true, force: true })
     stopWatching()
     unseedKeys()
+    restoreThreadPool()
     process.off('unhandledRejection', rejected)
   }
   failures.push(...history.complaints, ...worlds.flatMap(world => world.defects))
@@ -112,8 +116,15 @@ class Run {
     const { setup } = this.#script
     const consumers = setup.consumers && new Consumers(this.#world, setup.consumers)
     const consuming = consumers?.run()
+    const { backupAt } = setup
+    const backup = backupAt === undefined ? undefined : backUpAndRestore(this.#world, this.#history, backupAt)
     this.#work()
-    this.#recover()
+    this.#endFaults()
+    // A job that has failed is repeated after a minute.
+    const taken = backup && this.#driver.settle('the backup is restored', backup, 3 * RECOVERY_MS)
+    if (setup.checksLiveness) checkLiveness(this.#driver)
+    this.#driver.awaitRecovery()
+    if (taken) readRestored(this.#driver, this.#history, taken)
     consumers?.stop()
     if (consuming) this.#driver.settle('the consumers stop', consuming)
     checkAll(this.#world, this.#history, setup, this.#driver)
@@ -157,8 +168,7 @@ class Run {
     if (recovered) this.#driver.settle('the recovery is complete', recovered, 3 * RECOVERY_MS)
   }
 
-  /** Ends all faults and waits for the cluster to recover. */
-  #recover(): void {
+  #endFaults(): void {
     const { nodes } = this.#script.setup
     const world = this.#world
     this.#isOver = true
@@ -174,7 +184,5 @@ class Run {
       for (let i = 0; i < nodes; i++) world.doomLease(`n${i}`)
       world.time.run(() => false, world.time.now + 2 * this.#script.setup.leaseMs)
     }
-    if (this.#script.setup.checksLiveness) checkLiveness(this.#driver)
-    this.#driver.awaitRecovery()
   }
 }

@@ -36,6 +36,10 @@ export type Setup = {
   sharesSchemas?: 'created' | 'resharded'
   /** Transactions continue after the faults, through a split and a merge. */
   checksLiveness?: boolean
+  /** Merges are given up if their sealing takes longer than this. */
+  sealMs?: number
+  /** A backup is taken this long after the clients have begun, and then restored. */
+  backupAt?: number
   encryption?: EncryptionSetup
   consumers?: ConsumerSetup
   vectors?: VectorSetup

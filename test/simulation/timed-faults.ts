@@ -89,6 +89,25 @@ export const TIMED_FAULTS = {
 
 export const TIMED_KINDS = Object.keys(TIMED_FAULTS) as (keyof typeof TIMED_FAULTS)[]
 
+/**
+ * Holds back the appends of one partition of a merge, from its sealing until the returned function is called. `place`
+ * chooses among the parents and the child.
+ */
+export function stallSealing(world: World, place: number): () => void {
+  const held: (() => void)[] = []
+  let stalled: string | undefined
+  const detour: Detour = ({ partition, go }) => {
+    const resharding = stalled ? undefined : tableOf(world)?.resharding
+    if (resharding?.phase === 'sealing') stalled = [...resharding.parents, resharding.children[0]!.id][place]
+    return partition === stalled && held.push(go) > 0
+  }
+  world.logs.detours.add(detour)
+  return () => {
+    world.logs.detours.delete(detour)
+    for (const go of held) go()
+  }
+}
+
 /** Cuts the node off from the metadata and delays its timers, including the lease timer. */
 function isUnaware(world: World, node: string, ms: number): void {
   const process = world.process(node)
@@ -124,7 +143,7 @@ function leaderOf({ metadata }: World, partition: string): LeaderRecord | undefi
   return entry && (JSON.parse(entry.value) as LeaderRecord)
 }
 
-function tableOf({ metadata }: World): TableRecord | undefined {
+export function tableOf({ metadata }: World): TableRecord | undefined {
   return metadata
     .list('tables/')
     .map(({ value }) => JSON.parse(value) as TableRecord)

@@ -11,6 +11,7 @@ import type { Grace } from '../../server/cluster/storage-node/follower-progress.
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
 import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'
+import { MemoryObjectStore } from '../../server/ports/objects/memory.ts'
 import type { Timing } from '../../server/services/global-tables/timing.ts'
 import { type EncryptionSetup, SimKeys } from './encryption.ts'
 import { type DiskFate, NodeDisk } from './environment/disk.ts'
@@ -51,6 +52,7 @@ export type WorldOptions = {
   slowDisks?: boolean
   idleMs?: number
   sharesSchemas?: 'created' | 'resharded'
+  sealMs?: number
   encryption?: EncryptionSetup
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object
@@ -100,6 +102,8 @@ export class World {
   readonly metadata: TrueMetadata
   readonly keys: SimKeys | undefined
   readonly logs = new LogGround()
+  /** The backup store of all servers. */
+  readonly objects = new MemoryObjectStore()
   readonly nodes = new Map<string, StorageRole>()
   readonly servers = new Map<string, ServerRole>()
   /** The RPC methods in progress, by address. */

@@ -5,11 +5,11 @@ import { INDEX, LATE_INDEX, LOCAL_INDEX, TABLE } from '../requests.ts'
 import type { CheckContext } from './checks.ts'
 
 /** All items of the table, or of an index. */
-export function scan({ ask }: CheckContext, IndexName?: string): Item[] {
+export function scan({ ask }: CheckContext, IndexName?: string, TableName = TABLE): Item[] {
   const items: Item[] = []
   for (let ExclusiveStartKey: object | undefined; ; ) {
     const consistent = IndexName === undefined || IndexName === LOCAL_INDEX ? { ConsistentRead: true } : {}
-    const page = ask('Scan', { TableName: TABLE, IndexName, ExclusiveStartKey, Limit: 50, ...consistent })
+    const page = ask('Scan', { TableName, IndexName, ExclusiveStartKey, Limit: 50, ...consistent })
     items.push(...page.Items)
     if (!page.LastEvaluatedKey) return items
     ExclusiveStartKey = page.LastEvaluatedKey

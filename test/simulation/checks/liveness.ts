@@ -33,6 +33,7 @@ export function checkLiveness(driver: Driver): void {
   recover('after the faults', BOUND_MS.recovering)
   for (const kind of ['split', 'merge'] as const) {
     const choice = workload.choices.below(1000)
+    // This merge has no deadline, because giving it up would hide that it cannot finish.
     const choose = (table: TableRecord) => cutsOf({ ...table, globalIndexes: [] }, kind, choice)
     driver.settle(`a ${kind} begins`, world.reshard(TABLE, choose))
     recover(`during a ${kind}`, BOUND_MS.resharding)

@@ -20,7 +20,7 @@ import { peersOf } from '../../../server/main/api/routing.ts'
 import { CONTROLLER_ELECTION } from '../../../server/ports/metadata/keys.ts'
 import * as streamsOperations from '../../../server/services/streams/api/operations.ts'
 import type { Telemetry } from '../../../server/telemetry/telemetry.ts'
-import { awkwardObjects } from '../../helpers/awkward-objects.ts'
+import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { EARLIER_SERVER } from '../consumers.ts'
 import type { Process } from '../environment/process.ts'
 import { askerOf } from '../environment/rpc.ts'
@@ -61,7 +61,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const base = baseOf(process, world)
   const { metadata, clock } = base
   const { partitions, replicas, repairAfterMs, region } = world.options
-  const aroundObjects = awkwardObjects(world.options.seed)
+  const aroundObjects = () => new AwkwardStore(world.options.seed, world.objects)
   const options = { ...OPTIONS, aroundObjects, region: base.realm.region, replicationTiming: region?.timing }
   const client = askerOf(process, world.network, world.asked)
   const nothing = { leader: () => undefined, replica: () => undefined }

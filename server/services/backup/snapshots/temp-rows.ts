@@ -121,7 +121,7 @@ async function* batchesOf(items: AsyncIterable<string>): AsyncGenerator<string[]
 }
 
 /** This function is self-contained, as base/thread.ts requires. */
-function tempMethods() {
+export function tempMethods() {
   const sqlite = process.getBuiltinModule('node:sqlite')
   const databases = new Map<number, DatabaseSync>()
   const prepare = (id: number, sql: string) => databases.get(id)!.prepare(sql)

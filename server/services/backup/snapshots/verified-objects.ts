@@ -15,15 +15,13 @@ export class Damaged extends Error {
   override name = 'Damaged'
 }
 
-const compress = promisify(zstdCompress)
-
 /** `nameOf` may put the hash into the name. */
 export async function putVerified(
   objects: ObjectStore,
   nameOf: string | ((sha256: string) => string),
   bytes: Uint8Array,
 ): Promise<ObjectRef> {
-  const stored = await compress(bytes)
+  const stored = await promisify(zstdCompress)(bytes)
   const sha256 = hash('sha256', stored, 'hex')
   const name = typeof nameOf === 'string' ? nameOf : nameOf(sha256)
   await objects.put(name, stored)
