@@ -95,9 +95,19 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const merged = seed % 23 > 19 ? withStalledMerges(whole, randomOf(seed, 23)) : whole
   if (seed % 11 === 0) return withDisaster(merged, randomOf(seed, 5))
   // With late encryption, the simulated API has no keys. The wait for a restore would postpone the check of liveness.
-  if (seed % 11 === 8 && !setup.encryption?.isLate && !setup.checksLiveness)
-    merged.setup.backupAt = randomOf(seed, 11).below(spanOf(merged.steps))
-  return merged
+  const hasBackup = seed % 11 === 8 && !setup.encryption?.isLate && !setup.checksLiveness
+  return hasBackup ? withBackup(merged, randomOf(seed, 11)) : merged
+}
+
+/** The clocks agree, because a backup is cut by time and can otherwise have a part of a transaction. */
+function withBackup({ seed, setup, steps, faults }: Script, choices: Random): Script {
+  const backupAt = choices.below(spanOf(steps))
+  return {
+    seed,
+    setup: { ...setup, skew: 0, backupAt },
+    steps,
+    faults: faults.filter(({ kind }) => kind !== 'clock jumps'),
+  }
 }
 
 /** Adds merges that are given up after a seal. The short deadlines also race with the switch. */
