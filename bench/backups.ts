@@ -1,11 +1,13 @@
 /**
  * `npm run bench -- backups` times a backup, a restore, a recovery base, an export and an import in a cluster with
  * signatures and encryption, beside 300 requests per second. It needs Linux, and a disk of ten times the largest table.
- * The row `archive` follows the latest restorable time of a table with many busy partitions.
+ * The row `archive` follows the latest restorable time of a table with many busy partitions, and `writers` shows what
+ * the guard of the backup store costs many API servers.
  */
 import { parseArgs } from 'node:util'
 import { timeArchive } from './backups/archives.ts'
 import { timeJobs } from './backups/jobs.ts'
+import { timeWriters } from './backups/writers.ts'
 import { atLeast, choose } from './options.ts'
 import { unpin } from './process.ts'
 
@@ -26,6 +28,10 @@ async function archive(): Promise<void> {
   console.log(await timeArchive(atLeast('--partitions', values.partitions, 1)))
 }
 
+async function writers(): Promise<void> {
+  console.log(await timeWriters())
+}
+
 unpin()
-for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, archive })))) await row()
+for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, archive, writers })))) await row()
 process.exit(0)

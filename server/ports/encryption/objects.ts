@@ -42,6 +42,13 @@ export class EncryptedObjects implements ObjectStore {
     return this.#inTurn(name, async () => this.#store.put(name, await this.#encrypt(name, bytes)))
   }
 
+  putUnmarked(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#inTurn(name, async () => {
+      const stored = await this.#encrypt(name, bytes)
+      await (this.#store.putUnmarked?.(name, stored) ?? this.#store.put(name, stored))
+    })
+  }
+
   /** Errors: ObjectMissing; NotAuthentic; KeyUnavailable. */
   async *get(name: string): AsyncIterable<Uint8Array> {
     yield await this.#decrypt(name, await getWhole(this.#store, name))

@@ -20,6 +20,8 @@ export interface ObjectStore {
   readonly supportsKms?: boolean
   /** Replaces what was there. Names are paths without empty, `.` and `..` parts. Errors: NameRefused. */
   put(name: string, bytes: Uint8Array, kms?: BucketKey): Promise<void>
+  /** Works like `put`, but a `StoreGuard` does not yet notice the object's loss. See services/backup/store/put-batch.ts. */
+  putUnmarked?(name: string, bytes: Uint8Array): Promise<void>
   /** The object's bytes, in pieces. Errors: ObjectMissing, before the first piece. */
   get(name: string): AsyncIterable<Uint8Array>
   /** Objects whose name begins with `prefix`, which may end anywhere in a name. See `listSorted` for an order. */
@@ -142,4 +144,10 @@ export async function listSorted(
 
 export function byName(a: ObjectEntry, b: ObjectEntry): number {
   return compareStrings(a.name, b.name)
+}
+
+export function commonPrefix(a: string, b: string): string {
+  let length = 0
+  while (length < a.length && a[length] === b[length]) length += 1
+  return a.slice(0, length)
 }

@@ -7,10 +7,12 @@ import {
   deleteAll,
   getIfPresent,
   getWhole,
+  ObjectMissing,
   type ObjectStore,
   StoreOutdated,
 } from '../../../server/ports/objects/objects.ts'
 import { GuardedStore } from '../../../server/services/backup/store/guarded-store.ts'
+import { PutBatch } from '../../../server/services/backup/store/put-batch.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 
 const BYTES = Buffer.of(1)
@@ -127,4 +129,55 @@ test('the first code stays valid, although a mark was on its way when the store 
   await t.throwsAsync(restarted.check(), { code })
   await restarted.accept(code)
   await t.notThrowsAsync(restarted.check())
+})
+
+test('a put writes two marks at most beside many writers, and a copy from before it is refused', async t => {
+  const { original, place, start, guarded } = await setUp()
+  await guarded.put('first', BYTES)
+  const older = await copyOf(original)
+  let marks = 0
+  original.refuses = (method, name) => (marks += Number(method === 'put' && name.includes('marks/'))) < 0
+  await Promise.all(Array.from({ length: 11 }, (_, i) => start().put(`${i}`, BYTES)))
+  t.true(marks <= 22, `${marks} marks`)
+  place.at = () => older
+  await t.throwsAsync(guarded.check(), OUTDATED)
+})
+
+test('a mark that was written before a put does not acknowledge it, although it is recorded later', async t => {
+  const { metadata, original, place, start, guarded } = await setUp()
+  await guarded.put('first', BYTES)
+  const commit = metadata.commit.bind(metadata)
+  metadata.commit = async early => {
+    const older = await copyOf(original)
+    metadata.commit = async late => {
+      metadata.commit = commit
+      t.true(await commit(early))
+      return commit(late)
+    }
+    await guarded.put('late', BYTES)
+    place.at = () => older
+    return true
+  }
+  await start().put('early', BYTES)
+  await t.throwsAsync(guarded.check(), OUTDATED)
+})
+
+test('a batch takes one mark, and fails in a copy that was made between its puts', async t => {
+  const { metadata, original, place, guarded } = await setUp()
+  const putBatch = async (folder: string, isExchanged: boolean) => {
+    const batch = new PutBatch(guarded)
+    await batch.put(`${folder}/1`, BYTES)
+    const copy = await copyOf(original)
+    await batch.put(`${folder}/2`, BYTES)
+    if (isExchanged) place.at = () => copy
+    await batch.end(() => guarded.put(`${folder}/index`, BYTES))
+    return copy
+  }
+  const older = await putBatch('a', false)
+  t.is(JSON.parse((await metadata.get(STORE_MARK))!.value).count, 1)
+  place.at = () => older
+  for (const name of ['noticed', 'refused']) await t.throwsAsync(new PutBatch(guarded).put(name, BYTES), OUTDATED)
+  t.is(await getIfPresent(older, 'refused'), undefined)
+  place.at = () => original
+  await t.throwsAsync(putBatch('b', true), { instanceOf: ObjectMissing, message: /b\/2$/ })
 })

@@ -37,7 +37,7 @@ type Published = StepRecord & { attempt: string; guard: VersionGuard }
 /** Each part holds a few batches or objects in memory. */
 export const PARTS_AT_ONCE = 4
 const ROUND_MS = 2000
-const SAVE_MS = 2000
+export const SAVE_MS = 2000
 /** After a lost claim, the caches get this long to show it. */
 const LAG_MS = 50
 

@@ -5,6 +5,7 @@ import type { RowObject } from '../../../engine/detached/frozen.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { DepsWith } from '../deps.ts'
 import { whileUnreachable } from '../sharing/sharing.ts'
+import { PutBatch } from '../store/put-batch.ts'
 import { numbered, type RowIndex, rowObjectsOf, sizeOf } from './manifest.ts'
 import { putJson } from './verified-objects.ts'
 
@@ -28,7 +29,7 @@ export type FrozenState = { index: RowIndex; next?: string; items: number }
 type FrozenDeps = DepsWith<'leaders' | 'objects' | 'logger'>
 
 /** The node reads the next object while these are on their way. */
-const PUTS_AT_ONCE = 3
+export const PUTS_AT_ONCE = 3
 
 /** Errors: WorkLost if no node has its copy any more; Aborted; those of the store. */
 export async function relayFrozenRows(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Promise<FrozenState> {
@@ -50,27 +51,42 @@ async function relay(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Pro
   let { next, items = 0 } = saved ?? ({} as Partial<FrozenState>)
   const refs = saved ? await rowObjectsOf(objects, { rows: saved.index }) : []
   const puts: Promise<void>[] = []
-  do {
-    const { bytes, sha256, hash = to, ...page } = await read(next)
-    next = page.next
-    items += page.items
-    if (page.items > 0) {
-      // A name has its object's hash, so that the late put of a former server cannot replace it with other rows.
-      const name = `${folder}rows-${numbered(refs.length)}-${sha256.slice(0, 16)}.zst`
-      refs.push({ name, size: bytes.length, sha256 })
-      puts.push(objects.put(name, bytes))
-      // The error is thrown when the put is awaited.
-      puts.at(-1)!.catch(() => {})
-    }
-    if (puts.length >= PUTS_AT_ONCE) await puts.shift()
-    if (next !== undefined && !part.isSaveDue()) continue
-    await Promise.all(puts.splice(0))
-    const ref = await putJson(objects, sha256 => `${folder}index-${sha256.slice(0, 16)}.zst`, refs)
+  let batch = new PutBatch(objects)
+  let [saving, isSaving] = [Promise.resolve(), false]
+
+  /** Saves the rows so far, while further ones are put. */
+  async function save(share: number): Promise<void> {
+    const [ended, listed, reached] = [batch, [...refs], { next, items }]
+    batch = new PutBatch(objects)
+    const ref = await ended.end(() => putJson(objects, sha256 => `${folder}index-${sha256.slice(0, 16)}.zst`, listed))
     const earlier = saved?.index.name
-    saved = { index: { ...ref, objects: refs.length, bytes: sizeOf(refs) }, next, items }
-    await part.save(saved, (hash - from) / (to - from))
+    saved = { index: { ...ref, objects: listed.length, bytes: sizeOf(listed) }, ...reached }
+    await part.save(saved, share)
     if (earlier !== undefined && earlier !== ref.name) await objects.delete(earlier)
-  } while (next !== undefined)
+  }
+
+  try {
+    do {
+      const { bytes, sha256, hash = to, ...page } = await read(next)
+      next = page.next
+      items += page.items
+      if (page.items > 0) {
+        // A name has its object's hash, so that the late put of a former server cannot replace it with other rows.
+        const name = `${folder}rows-${numbered(refs.length)}-${sha256.slice(0, 16)}.zst`
+        refs.push({ name, size: bytes.length, sha256 })
+        puts.push(batch.put(name, bytes))
+      }
+      if (puts.length >= PUTS_AT_ONCE) await puts.shift()
+      if (next !== undefined && (isSaving || !part.isSaveDue())) continue
+      await saving
+      isSaving = true
+      saving = save((hash - from) / (to - from)).finally(() => (isSaving = false))
+      // The error is thrown before the next checkpoint.
+      saving.catch(() => {})
+    } while (next !== undefined)
+  } finally {
+    await saving
+  }
   return saved!
 }
 

@@ -1,12 +1,14 @@
 /**
  * Notices a backup store that is empty or an older copy, for example an unmounted volume or a restored bucket.
  *
- * Every put is followed by a mark: a small object with a growing count. The put resolves when the metadata names that
- * mark. A store that has the named mark therefore has every object that a record can refer to.
+ * Every put or `PutBatch` is followed by a mark: a small object with a growing count. It resolves when the metadata names
+ * that mark. A store that has the named mark therefore has every object that a record can refer to.
  *
  * - Each process writes marks under its own name, so a deposed controller cannot lower the count of another.
  * - Marks alternate between two objects. The previous mark is read after the next one was written, so a store that is
  *   exchanged at any point in between is not taken for the right one.
+ * - Any process's mark will do, if it was written after the put. A mark is written only after its predecessor was
+ *   recorded, so that is true of the second next one. A put therefore waits for two marks at most, however many write.
  * - Marks are never deleted, so metadata that went back in time still accepts the store.
  *
  * INV-B5  No put, delete or listing succeeds in a store that lacks an acknowledged object.
@@ -58,6 +60,13 @@ export class GuardedStore implements StoreGuard {
     await this.check()
     await this.unguarded.put(name, bytes)
     await this.#marks.run()
+  }
+
+  /** The check only stops a job early, so it runs beside the put, unless the last one has failed. */
+  async putUnmarked(name: string, bytes: Uint8Array): Promise<void> {
+    if (this.isOutdated) await this.check()
+    for (const result of await Promise.allSettled([this.check(), this.unguarded.put(name, bytes)]))
+      if (result.status === 'rejected') throw result.reason
   }
 
   /** Readers verify what they get by its hash, so only a missing object needs a check. It would count as damage. */
@@ -119,13 +128,16 @@ export class GuardedStore implements StoreGuard {
   }
 
   async #advance(): Promise<void> {
+    let first: StoreMark | undefined
     for (;;) {
       const { mark, version } = await this.#recorded()
       if (!mark) this.#writer = undefined
+      if (mark?.series !== first?.series) first = mark
       try {
-        const next = await this.#writeNext(mark)
+        const isCovered = mark && mark.count >= first!.count + 2
+        const next = isCovered ? undefined : await this.#writeNext(mark)
         if (mark && !(await this.#has(mark))) throw new StoreOutdated(codeOf(mark))
-        if (await this.#record(next, version)) return
+        if (!next || (await this.#record(next, version))) return
       } catch (error) {
         // The mark may lie in the wrong store, or arrive late. It must never be the one that the metadata names.
         this.#writer = undefined
