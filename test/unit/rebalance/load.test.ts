@@ -45,6 +45,7 @@ test('any sizes, volumes and work come to rest without filling a volume, and noi
   for (let seed = 0; seed < 40; seed++) {
     const random = randomOf(73, seed)
     const model = new Model(random.between(2, 3))
+    if (seed % 2) model.expecting.add('t0').add('t1')
     if (random.chance(0.2)) model.desired.home = 'x'
     addNodes(model, random.between(4, 10), () => random.pick([60, 200, 400]) * GB)
     const bytes = () => (random.chance(0.3) ? 1e6 : random.between(1, 10) * GB)
@@ -153,4 +154,22 @@ test('work and the class of a size change only when they leave their bands', t =
   t.deepEqual([workAt(700, 600_000), changes], [0, 3])
   const classes = [100, 200, 50, undefined, 20, 100].map(size => weights.sizeOf('p', size && size * 2 ** 20).isLarge)
   t.deepEqual(classes, [false, true, true, true, false, false])
+})
+
+test('a table that announces load leaves the nodes of its parent, although all nodes are equally full', t => {
+  for (const bytes of [1e6, GB]) {
+    const model = new Model(3)
+    addNodes(model, 6, () => 200 * GB)
+    const children = Array.from({ length: 6 }, (_, i) => `child${i}`)
+    for (const id of children) {
+      model.place(id, 'split', ['n0', 'n1', 'n2'])
+      model.place(`not-${id}`, `not-${id}`, ['n3', 'n4', 'n5'])
+      model.bytes.set(id, bytes).set(`not-${id}`, bytes)
+    }
+    const leading = () => model.settle() !== undefined && new Set(children.map(id => model.leaders.get(id))).size
+    t.is(leading(), 3)
+    model.expecting.add('split')
+    t.is(leading(), 6)
+    t.deepEqual(model.broken, [])
+  }
 })

@@ -40,6 +40,8 @@ export class Model {
   /** The sizes and the requests per second of the partitions. Both are 0 by default. */
   readonly bytes = new Map<string, number>()
   readonly work = new Map<string, number>()
+  /** The tables that announce load. */
+  readonly expecting = new Set<string>()
   readonly #weights = new Weights()
   readonly logZones = new Map<string, string>()
   /** Each partition's healthy replicas before its move, minus later failures. */
@@ -147,6 +149,7 @@ export class Model {
         table: undefined,
         name: id,
         group: record.tableId,
+        expectsLoad: this.expecting.has(record.tableId),
         desired: this.desired,
         end: 0,
       }

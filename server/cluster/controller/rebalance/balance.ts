@@ -1,10 +1,11 @@
 /**
- * Balances replicas over zones and nodes. It has four goals, in this order:
+ * Balances replicas over zones and nodes. It has five goals, in this order:
  *
  * 1. Each partition covers as many zones as possible.
  * 2. The overload is low (overload.ts).
- * 3. The nodes have equally many small partitions: the sum of the squares of their counts is low.
- * 4. The volumes are equally full: the sum of the squares of the bytes, each divided by its volume, is low.
+ * 3. A table or index that announces load is on all nodes, as it would be with one partition for each (`Loads.lack`).
+ * 4. The nodes have equally many small partitions: the sum of the squares of their counts is low.
+ * 5. The volumes are equally full: the sum of the squares of the bytes, each divided by its volume, is low.
  *
  * Balancing comes to rest, because every move strictly improves one goal and worsens no earlier one. Moves in progress
  * count as done, so this holds for concurrent ones too. While sizes and work stay the same, no arrangement can therefore
@@ -42,14 +43,15 @@ type Goal = {
 
 const fillOf = ({ bytes, volumeBytes }: NodeLoad, added = 0) => (bytes + added) / volumeBytes
 
-/** The goals after the first. Only work justifies copying the dead rows that a split has left. */
-const GOALS: Goal[] = [
-  {
-    level: ({ work, ceiling }) => work - ceiling,
-    differ: (from, to) => from.work > from.ceiling && from.work - from.ceiling > to.work - to.ceiling,
-    // Copies of quiet partitions would relieve little, and keep the busy ones waiting.
-    isServed: ({ work }, from, _to, overload) => work * from.replicas >= from.work && isRelief(overload, work),
-  },
+/** Only work justifies copying the dead rows that a split has left. */
+const WORK: Goal = {
+  level: ({ work, ceiling }) => work - ceiling,
+  differ: (from, to) => from.work > from.ceiling && from.work - from.ceiling > to.work - to.ceiling,
+  // Copies of quiet partitions would relieve little, and keep the busy ones waiting.
+  isServed: ({ work }, from, _to, overload) => work * from.replicas >= from.work && isRelief(overload, work),
+}
+
+const LAST_GOALS: Goal[] = [
   {
     level: ({ small }) => small,
     differ: (from, to) => from.small - to.small >= 2,
@@ -93,6 +95,7 @@ export class ReplicaBalance {
   *run(idle: PartitionState[]): Pausing {
     const { nodes } = this.#places
     const zones = new Set(this.#nodes.map(({ zone }) => zone))
+    const expecting: PartitionState[] = []
     for (const partition of idle) {
       if (this.#effort.spend(2)) yield
       const { record, healthy, hasDeadRows, isLarge, isPassing } = partition
@@ -100,13 +103,41 @@ export class ReplicaBalance {
       if (isLarge && isPassing) continue
       if (!replicas.every(node => healthy.has(node) && mayStay(nodes.get(node), partition))) continue
       for (const node of replicas) this.#movable.get(node)?.push(partition)
+      if (partition.expectsLoad && !hasDeadRows && !isPassing) expecting.push(partition)
       if (hasDeadRows || coverage(replicas, partition, nodes) >= coverageOf(zones, partition, replicas.length)) continue
       this.#addZone(partition)
       if (this.#effort.spend(nodes.size / 4)) yield
     }
     // A new zone takes replicas from all nodes, which would undo what is balanced meanwhile.
     if (this.#places.loads.zoneCopies > 0) return
-    for (const goal of GOALS) yield* this.#pursue(goal)
+    yield* this.#pursue(WORK)
+    for (const partitions of Map.groupBy(expecting, ({ group }) => group).values()) yield* this.#spread(partitions)
+    for (const goal of LAST_GOALS) yield* this.#pursue(goal)
+  }
+
+  /** The partitions belong to one table or index. The children of a split would otherwise stay on their parent's nodes. */
+  *#spread(partitions: PartitionState[]): Pausing {
+    const { loads } = this.#places
+    const targets = this.#nodes.filter(
+      node => mayStay(node, partitions[0]!) && loads.lack(node.name, partitions[0]!) > 0,
+    )
+    for (const partition of partitions) {
+      const moves = partition.record.replicas.flatMap(leaving => {
+        const isUseful = (to: NodeState) =>
+          loads.lackChange(partition, leaving, to.name) < 0 &&
+          isOpen(to, this.#places) &&
+          this.#canMove(partition, to) &&
+          this.#overloadChange(partition, leaving, to.name) <= 0 &&
+          this.#zonesGained(partition, leaving, to.name) >= 0
+        return targets.filter(isUseful).map(({ name }) => ({ leaving, joining: name }))
+      })
+      const best = least(moves, ({ leaving, joining }) => [
+        loads.lackChange(partition, leaving, joining),
+        loads.level(joining, partition),
+      ])
+      if (best) this.#move(partition, { ...best, why: 'spread' })
+      if (this.#effort.spend(1 + targets.length)) yield
+    }
   }
 
   #addZone(partition: PartitionState): void {
@@ -136,19 +167,14 @@ export class ReplicaBalance {
   }
 
   *#moveOne(goal: Goal, sources: NodeState[], to: NodeState): Pausing<boolean> {
-    const places = this.#places
-    const { loads } = places
+    const { loads } = this.#places
     for (const from of sources) {
       const [fromLoad, toLoad] = [loads.of(from.name), loads.of(to.name)]
-      const overloadOf = (partition: PartitionState) =>
-        loads.overloadChange(from.name, partition, -1) + loads.overloadChange(to.name, partition, 1)
+      const overloadOf = (partition: PartitionState) => this.#overloadChange(partition, from.name, to.name)
       const isUseful = (partition: PartitionState) =>
         goal.isServed(partition, fromLoad, toLoad, overloadOf(partition)) &&
-        canSend(partition, places) &&
-        !this.#moved.has(partition) &&
-        !partition.record.replicas.includes(to.name) &&
-        mayStay(to, partition) &&
-        isFit(to, partition, places, 'optional')
+        (goal === WORK || loads.lackChange(partition, from.name, to.name) <= 0) &&
+        this.#canMove(partition, to)
       const movable = yield* this.#movableTo(from, to)
       const best = least(movable.filter(isUseful), partition => {
         const { record, leader } = partition
@@ -160,6 +186,21 @@ export class ReplicaBalance {
       if (best) return true
     }
     return false
+  }
+
+  #canMove(partition: PartitionState, to: NodeState): boolean {
+    return (
+      canSend(partition, this.#places) &&
+      !this.#moved.has(partition) &&
+      !partition.record.replicas.includes(to.name) &&
+      mayStay(to, partition) &&
+      isFit(to, partition, this.#places, 'optional')
+    )
+  }
+
+  #overloadChange(partition: PartitionState, from: string, to: string): number {
+    const { loads } = this.#places
+    return loads.overloadChange(from, partition, -1) + loads.overloadChange(to, partition, 1)
   }
 
   *#movableTo(from: NodeState, to: NodeState): Pausing<PartitionState[]> {

@@ -1,6 +1,7 @@
 /** Combines metadata records and replica reports into the input of the planner and of the status. */
 
 import { Effort, type Pausing } from '../../../base/pausing.ts'
+import { partitionsFor } from '../../../data/capacity/demand.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { ClusterState } from '../../state/cluster-state.ts'
@@ -49,6 +50,8 @@ export type PartitionState = {
   name: string
   /** The ID of the table or index whose requests the partition serves now. */
   group?: string
+  /** The throughput of that table or index announces more load than one partition takes. */
+  expectsLoad?: boolean
   desired: PlacementRecord
   /** The leader's node, if the leader is ready. */
   leader: string | undefined
@@ -122,7 +125,7 @@ export function* clusterViewOf(
 
 function partitionState(
   { record, version, leader }: Pick<PartitionState, 'record' | 'version' | 'leader'>,
-  { table, name, group, desired, isPassing }: Named,
+  { table, name, group, expectsLoad, desired, isPassing }: Named,
   nodes: ReadonlyMap<string, NodeState>,
   reports: Reports,
   weights: Weights,
@@ -156,6 +159,7 @@ function partitionState(
     table,
     name,
     group,
+    expectsLoad,
     desired,
     leader,
     logZone,
@@ -217,7 +221,7 @@ export function namedNodes({ partitions }: ClusterState): Set<string> {
   return names
 }
 
-type Named = Pick<PartitionState, 'table' | 'name' | 'group' | 'desired' | 'isPassing'>
+type Named = Pick<PartitionState, 'table' | 'name' | 'group' | 'expectsLoad' | 'desired' | 'isPassing'>
 
 /** Maps each partition to its table and name. `next` marks the children of a split, and `past` retired parents. */
 function* namesOf(view: ClusterState, usual: PlacementRecord, effort: Effort): Pausing<Map<string, Named>> {
@@ -225,18 +229,24 @@ function* namesOf(view: ClusterState, usual: PlacementRecord, effort: Effort): P
   for (const table of view.tables) {
     const tableName = qualifiedName(table)
     const desired = placementOf(view.placements.get(tableName), usual)
-    function* add(slices: PartitionSlice[], prefix: string, group?: string): Pausing {
+    function* add(
+      slices: PartitionSlice[],
+      prefix: string,
+      served?: TableRecord | TableRecord['globalIndexes'][number],
+    ): Pausing {
+      const group = served?.id
+      const expectsLoad = served && partitionsFor(served) > 1
       for (const [i, { id }] of slices.entries()) {
         const isPassing = group === undefined || table.resharding?.parents.includes(id)
-        names.set(id, { table, name: `${tableName}${prefix}${i + 1}`, group, desired, isPassing })
+        names.set(id, { table, name: `${tableName}${prefix}${i + 1}`, group, expectsLoad, desired, isPassing })
         if (effort.spend()) yield
       }
     }
-    yield* add(table.partitions, '/', table.id)
+    yield* add(table.partitions, '/', table)
     yield* add(table.retired ?? [], '/past-')
     yield* add(childrenOf(table, undefined), '/next-')
     for (const index of table.globalIndexes) {
-      yield* add(index.partitions, `.${index.name}/`, index.id)
+      yield* add(index.partitions, `.${index.name}/`, index)
       yield* add(childrenOf(table, index.id), `.${index.name}/next-`)
     }
   }

@@ -40,6 +40,8 @@ export class Loads {
   readonly #volumeBytes: number
   /** The replica counts by table and node. */
   readonly #ofTable = new Map<string, Map<string, number>>()
+  /** The same by table or index, for those that expect load. */
+  readonly #expecting = new Map<string, Map<string, number>>()
 
   /** Call `count` for each partition, and then `setCeilings`. */
   constructor(nodes: NodeStates) {
@@ -62,6 +64,17 @@ export class Loads {
     return this.#ofTable.get(table)?.get(node) ?? 0
   }
 
+  /** Returns how many replicas of the partition's table or index the node lacks for its part of an announced load. */
+  lack(node: string, { group, expectsLoad, desired }: PartitionState): number {
+    return expectsLoad ? desired.replicas - (this.#expecting.get(group!)?.get(node) ?? 0) : 0
+  }
+
+  /** Returns how a move changes the sum of the squares of what the nodes lack. */
+  lackChange(partition: PartitionState, from: string, to: string): number {
+    if (!partition.expectsLoad) return 0
+    return Math.max(0, 2 * this.lack(from, partition) + 1) - Math.max(0, 2 * this.lack(to, partition) - 1)
+  }
+
   /** Returns how loaded the node is in the measure by which partitions of this size are balanced. */
   level(node: string, { isLarge }: PartitionState): number {
     const { small, bytes, volumeBytes } = this.of(node)
@@ -74,9 +87,11 @@ export class Loads {
   }
 
   /** Adds a partition, or removes it with -1. */
-  count({ record, isLarge, weight, work, uncopied }: PartitionState, by: 1 | -1): void {
+  count({ record, group, expectsLoad, isLarge, weight, work, uncopied }: PartitionState, by: 1 | -1): void {
     let ofTable = this.#ofTable.get(record.tableId)
     if (!ofTable) this.#ofTable.set(record.tableId, (ofTable = new Map()))
+    if (expectsLoad && !this.#expecting.has(group!)) this.#expecting.set(group!, new Map())
+    const expecting = this.#expecting.get(group!)
     for (const node of futureOf(record)) {
       const load = this.of(node)
       load.replicas += by
@@ -84,6 +99,7 @@ export class Loads {
       load.bytes += by * weight
       load.work += by * work
       ofTable.set(node, (ofTable.get(node) ?? 0) + by)
+      expecting?.set(node, (expecting.get(node) ?? 0) + by)
     }
     const { joining, leaving, source, why } = record.move ?? {}
     if (joining === undefined) {
