@@ -7,7 +7,7 @@
 import { parseArgs } from 'node:util'
 import { timeArchive } from './backups/archives.ts'
 import { timeJobs } from './backups/jobs.ts'
-import { timeWriters } from './backups/writers.ts'
+import { timeRotation, timeWriters } from './backups/writers.ts'
 import { atLeast, choose } from './options.ts'
 import { unpin } from './process.ts'
 
@@ -30,6 +30,7 @@ async function archive(): Promise<void> {
 
 async function writers(): Promise<void> {
   console.log(await timeWriters())
+  console.log(await timeRotation())
 }
 
 unpin()

@@ -1,10 +1,14 @@
-/** Lets API servers relay row objects to a modelled store, which has fixed delays and no limit of its own. */
+/** Lets API servers relay row objects to, and the controller rotate a key in, a modelled store, which has fixed delays and no limit of its own. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { systemClock as clock } from '../../server/base/clock.ts'
 import { silent as logger } from '../../server/base/logger.ts'
 import { systemRandom as random } from '../../server/base/random.ts'
 import { NEVER_ABORTED as signal } from '../../server/base/signal.ts'
 import { PARTS_AT_ONCE, SAVE_MS } from '../../server/cluster/jobs/shared/part-worker.ts'
+import { DataKey } from '../../server/ports/encryption/data-key.ts'
+import { EncryptedObjects } from '../../server/ports/encryption/objects.ts'
+import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
+import { TableKeys } from '../../server/ports/encryption/table-keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
 import { MemoryObjectStore } from '../../server/ports/objects/memory.ts'
 import type { ObjectStore } from '../../server/ports/objects/objects.ts'
@@ -16,6 +20,7 @@ import { median } from '../statistics.ts'
 const DELAY_MS = { put: 120, mark: 40, read: 20 }
 /** A part has 1 GiB of rows. */
 const OBJECTS = 256
+const ROTATED_OBJECTS = 2000
 const BYTES = Buffer.of(1)
 const GOAL = 0.8
 
@@ -79,4 +84,16 @@ function relayPart(objects: ObjectStore): Promise<unknown> {
   const save = async () => void (savedAt = performance.now())
   const part = { attempt: 'one', number: 0, plan, state: undefined, signal, isSaveDue, save }
   return relayFrozenRows(part, { objects, leaders, clock, logger } as never)
+}
+
+export async function timeRotation(): Promise<string> {
+  const [store, metadata, key] = [new DelayedStore(), new LocalMetadata(':memory:', random), new DataKey()]
+  const providers = [new FileKeyProvider(async () => [{ name: 'default', key }])]
+  const keys = new TableKeys({ metadata, clock, logger }, { providers, bytesPerSecond: 1, checkMs: 1 })
+  const objects = new EncryptedObjects(new GuardedStore(store, { metadata, random }), keys)
+  await Promise.all(Array.from({ length: ROTATED_OBJECTS }, (_, at) => objects.put(`archives/table/${at}`, BYTES)))
+  await keys.rotate('table', undefined, { isComplete: false })
+  const start = performance.now()
+  await Array.fromAsync(objects.reencrypt('table', (await keys.read('table'))!.record.keys.keyId, signal))
+  return `A rotation rewrites ${((1000 * ROTATED_OBJECTS) / (performance.now() - start)).toFixed(0)} objects per second.`
 }

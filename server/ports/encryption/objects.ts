@@ -2,9 +2,9 @@
  * Encrypts the objects of backups and archives. Callers see the plaintext, so their checksums stay valid when an object
  * is encrypted again in place. A stored object is a line of JSON with the wrapped keys, followed by the ciphertext.
  */
-import { forEachAtOnce } from '../../base/concurrency.ts'
 import type { Signal } from '../../base/signal.ts'
 import { getWhole, type ObjectEntry, ObjectMissing, type ObjectStore } from '../objects/objects.ts'
+import { listAfter } from '../objects/ordered-listing.ts'
 import { keyIdOf } from './data-key.ts'
 import { KeyRefused, NotAuthentic } from './errors.ts'
 import type { Keyring } from './keyring.ts'
@@ -12,13 +12,12 @@ import type { WrappedKeys } from './records.ts'
 import type { TableKeys } from './table-keys.ts'
 
 const MAGIC = '{"tavolaEncrypted":1,'
-const FOLDERS = ['backups', 'archives']
+/** They are in the order of their names. */
+const FOLDERS = ['archives', 'backups']
 /** An archive has many small objects. One at a time, the store's latency would decide how long a rotation takes. */
-const BATCH_OBJECTS = 16
-/** A batch is held in memory, so it ends with the object that reaches this size. */
-const BATCH_BYTES = 4 * 1024 * 1024
-
-export type Batch = { names: string[]; bytes: number }
+const OBJECTS_AT_ONCE = 128
+/** They are held in memory, so no further one begins once they have this size. */
+const BYTES_AT_ONCE = 16 * 1024 * 1024
 
 export class EncryptedObjects implements ObjectStore {
   readonly #store: ObjectStore
@@ -63,17 +62,32 @@ export class EncryptedObjects implements ObjectStore {
     return this.#inTurn(name, () => this.#store.delete(name))
   }
 
-  /** Rewrites a table's objects that do not use the key `keyId`, and yields each batch that it has read. */
-  async *reencrypt(tableId: string, keyId: number, signal: Signal): AsyncIterable<Batch> {
+  /**
+   * Rewrites a table's objects that do not use the key `keyId`. It yields each object when that and all earlier ones are
+   * done, so a later call can continue `after` its name. Errors: Aborted; KeyUnavailable; those of the store.
+   */
+  async *reencrypt(tableId: string, keyId: number, signal: Signal, after?: string): AsyncIterable<ObjectEntry> {
     // Puts that began before the rotation must be in the list.
     await Promise.allSettled(this.#changes.values())
-    for (const folder of FOLDERS)
-      for await (const batch of batchesOf(this.#store.list(`${folder}/${tableId}/`))) {
-        await forEachAtOnce(batch.names, BATCH_OBJECTS, name =>
-          this.#inTurn(name, () => this.#rewrite(name, keyId, signal)),
-        )
-        yield batch
-      }
+    const running: Promise<ObjectEntry>[] = []
+    let bytes = 0
+    try {
+      for (const folder of FOLDERS)
+        for await (const entry of listAfter(this.#store, `${folder}/${tableId}/`, after)) {
+          running.push(this.#inTurn(entry.name, () => this.#rewrite(entry.name, keyId, signal)).then(() => entry))
+          // The error is thrown when it is the oldest.
+          running.at(-1)!.catch(() => {})
+          bytes += entry.size
+          while (running.length >= OBJECTS_AT_ONCE || bytes >= BYTES_AT_ONCE) {
+            const done = await running.shift()!
+            bytes -= done.size
+            yield done
+          }
+        }
+      yield* running
+    } finally {
+      await Promise.allSettled(running)
+    }
   }
 
   async #rewrite(name: string, keyId: number, signal: Signal): Promise<void> {
@@ -81,7 +95,8 @@ export class EncryptedObjects implements ObjectStore {
       const stored = await getWhole(this.#store, name)
       if (parse(stored)?.keys.keyId === keyId) return
       const rewritten = await this.#encrypt(name, await this.#decrypt(name, stored))
-      if (!signal.aborted) await this.#store.put(name, rewritten)
+      signal.throwIfAborted()
+      await this.#store.put(name, rewritten)
     } catch (error) {
       // A damaged object is left as it is, and is reported when a restore needs it.
       if (!(error instanceof ObjectMissing || error instanceof NotAuthentic)) throw error
@@ -105,18 +120,6 @@ export class EncryptedObjects implements ObjectStore {
     this.#changes.set(name, done)
     await done.finally(() => this.#changes.get(name) === done && this.#changes.delete(name))
   }
-}
-
-async function* batchesOf(entries: AsyncIterable<ObjectEntry>): AsyncIterable<Batch> {
-  let batch: Batch = { names: [], bytes: 0 }
-  for await (const { name, size } of entries) {
-    batch.names.push(name)
-    batch.bytes += size
-    if (batch.names.length < BATCH_OBJECTS && batch.bytes < BATCH_BYTES) continue
-    yield batch
-    batch = { names: [], bytes: 0 }
-  }
-  if (batch.names.length > 0) yield batch
 }
 
 /** Object names begin with one of FOLDERS and the table's id (services/backup/records.ts). */

@@ -206,7 +206,7 @@ export class KeyManager implements BackgroundTask {
       (await this.#jobProgress(tableId, round)) ??
       this.#backups?.progress(tableId, keyId)
     if (!this.#backups) return undefined
-    if (progress === undefined) await this.#update(tableId, record, { isComplete: true })
+    if (progress === undefined) await this.#update(tableId, record, { isComplete: true, rewritten: undefined })
     return progress
   }
 

@@ -26,6 +26,9 @@ export type TableReports = (ReplicaReport | undefined)[][]
 type RewriteJob = { keyId: number; objects: number; isDone: boolean; failure?: string }
 
 const RETRY_MS = 30_000
+const SAVE_MS = 30_000
+/** A timer for each small object would limit their rate. */
+const LEAST_PAUSE_MS = 10
 
 /** Asks all nodes, and returns a function that selects one table's reports. */
 export async function readReports(deps: ProgressDeps): Promise<(tableId: string) => TableReports> {
@@ -56,7 +59,7 @@ export function replicaProgress(partitions: TableReports, keyId: number): string
   return `${Math.floor((100 * share) / replicas)}% of its items, ${finished} of ${replicas} replicas finished`
 }
 
-/** Encrypts the objects of one table at a time. A new controller starts over, and skips what is already done. */
+/** Encrypts the objects of one table at a time. The position is in the key record, where a retry or a new controller finds it. */
 export class BackupEncryption {
   readonly #deps: ProgressDeps
   readonly #signal: Signal
@@ -70,7 +73,7 @@ export class BackupEncryption {
 
   /** Starts the work if necessary and describes its progress. Returns undefined when it is done. */
   progress(tableId: string, keyId: number): string | undefined {
-    const { objects, encryption, clock, logger } = this.#deps
+    const { objects, clock, logger } = this.#deps
     if (!objects) return undefined
     const known = this.#jobs.get(tableId)
     if (known?.keyId === keyId)
@@ -78,21 +81,45 @@ export class BackupEncryption {
     const job: RewriteJob = { keyId, objects: 0, isDone: false }
     // Another controller or a newer key takes over.
     const signal = abortedWhen(() => this.#signal.aborted || this.#jobs.get(tableId) !== job)
-    const run = async () => {
-      const pacer = new Pacer(clock, encryption.settings.bytesPerSecond)
-      for await (const { names, bytes } of objects.reencrypt(tableId, keyId, signal)) {
-        signal.throwIfAborted()
-        job.objects += names.length
-        await sleep(clock, pacer.charge(bytes))
-      }
-      job.isDone = true
-    }
     this.#jobs.set(tableId, job)
-    this.#queue = this.#queue.then(run).catch(error => {
-      if (!signal.aborted) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
-      job.failure = `its backups cannot be rewritten: ${error.message}`
-      clock.after(RETRY_MS, () => this.#jobs.get(tableId) === job && this.#jobs.delete(tableId))
-    })
+    this.#queue = this.#queue
+      .then(() => this.#run(tableId, job, signal))
+      .catch(error => {
+        if (!signal.aborted) logger.warn({ err: error, tableId }, "encrypting a table's backups failed; retrying")
+        job.failure = `its backups cannot be rewritten: ${error.message}`
+        clock.after(RETRY_MS, () => this.#jobs.get(tableId) === job && this.#jobs.delete(tableId))
+      })
     return this.progress(tableId, keyId)
+  }
+
+  async #run(tableId: string, job: RewriteJob, signal: Signal): Promise<void> {
+    const { objects, encryption, clock } = this.#deps
+    const unfinished = async () => {
+      const stored = await encryption.read(tableId)
+      return stored?.record.keys.keyId === job.keyId && !stored.record.isComplete ? stored : undefined
+    }
+    let rewritten = (await unfinished())?.record.rewritten
+    let savedAt = clock.monotonic()
+    // After a conflict, the next call saves the position.
+    const save = async () => {
+      const stored = await unfinished()
+      if (stored && stored.record.rewritten?.last !== rewritten?.last)
+        await encryption.write(tableId, stored, { ...stored.record, rewritten })
+      savedAt = clock.monotonic()
+    }
+    job.objects = rewritten?.objects ?? 0
+    const pacer = new Pacer(clock, encryption.settings.bytesPerSecond)
+    try {
+      for await (const { name, size } of objects!.reencrypt(tableId, job.keyId, signal, rewritten?.last)) {
+        signal.throwIfAborted()
+        rewritten = { last: name, objects: ++job.objects }
+        if (clock.monotonic() - savedAt >= SAVE_MS) await save()
+        if (pacer.charge(size) >= LEAST_PAUSE_MS) await sleep(clock, pacer.waitMs)
+      }
+    } catch (error) {
+      if (!signal.aborted) await save()
+      throw error
+    }
+    job.isDone = true
   }
 }
