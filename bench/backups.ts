@@ -5,10 +5,12 @@
  * the guard of the backup store costs many API servers.
  */
 import { parseArgs } from 'node:util'
+import { LAST_RELEASE } from '../scripts/harness/builds.ts'
 import { timeArchive } from './backups/archives.ts'
+import { compareCost } from './backups/cost.ts'
 import { timeJobs } from './backups/jobs.ts'
 import { timeRotation, timeWriters } from './backups/writers.ts'
-import { atLeast, choose } from './options.ts'
+import { atLeast, checkoutOf, choose } from './options.ts'
 import { unpin } from './process.ts'
 
 const { values } = parseArgs({
@@ -16,12 +18,21 @@ const { values } = parseArgs({
     /** The sizes of the table. The first is restored into one partition. The second shows whether memory grows. */
     megabytes: { type: 'string', default: '450,2000' },
     partitions: { type: 'string', default: '500' },
+    /** The row `cost` compares the first size with this folder or commit. */
+    baseline: { type: 'string', default: LAST_RELEASE.commit },
+    rounds: { type: 'string', default: '3' },
     rows: { type: 'string' },
   },
 })
 
 async function jobs(): Promise<void> {
   for (const size of values.megabytes.split(',')) console.log(await timeJobs(atLeast('--megabytes', size, 10)))
+}
+
+async function cost(): Promise<void> {
+  const megabytes = atLeast('--megabytes', values.megabytes.split(',')[0]!, 10)
+  const rounds = atLeast('--rounds', values.rounds, 1)
+  console.log(await compareCost({ baseline: await checkoutOf(values.baseline), megabytes, rounds }))
 }
 
 async function archive(): Promise<void> {
@@ -34,5 +45,5 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, archive, writers })))) await row()
+for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, archive, writers })))) await row()
 process.exit(0)

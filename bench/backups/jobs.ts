@@ -22,19 +22,25 @@ const COPY = 'copy'
 /** The goals in MB per second. During every job, the p99 should be at most twice that without it. */
 const GOALS: Record<string, number> = { backup: 25, restore: 15, import: 10 }
 
+export function datasetOf(megabytes: number): Dataset {
+  return { items: megabytes * 1000, bytes: 1000, perKey: QUERY_ITEMS, order: 'collections' }
+}
+
+/** Creates the table with its items, and returns its ARN. */
+export async function fillTable(site: Site, dataset: Dataset): Promise<string> {
+  await ask(site.port, 'CreateTable', createTable({ name: TABLE, ...dataset }))
+  await areActive(site.port, [TABLE])
+  await preload(site, dataset)
+  const described = () => answerOf(site, 'DescribeTable', { TableName: TABLE })
+  await waitForSuccess('the table has its items', async () => (await described()).ItemCount === dataset.items, PATIENCE)
+  return (await described()).TableArn
+}
+
 export function timeJobs(megabytes: number): Promise<string> {
-  const dataset: Dataset = { items: megabytes * 1000, bytes: 1000, perKey: QUERY_ITEMS, order: 'collections' }
+  const dataset = datasetOf(megabytes)
   return withSite({ storageNodes: 3, servers: 2 }, async site => {
     const { port, cluster } = site
-    await ask(port, 'CreateTable', createTable({ name: TABLE, ...dataset }))
-    await areActive(port, [TABLE])
-    await preload(site, dataset)
-    const described = () => answerOf(site, 'DescribeTable', { TableName: TABLE })
-    await waitForSuccess(
-      'the table has its items',
-      async () => (await described()).ItemCount === dataset.items,
-      PATIENCE,
-    )
+    const arn = await fillTable(site, dataset)
     const limit = megabytes / (await secondsOfCopy(site))
     const traffic = new Traffic(port, () => mixed(dataset))
     const running = traffic.atRate(RATE)
@@ -56,7 +62,7 @@ export function timeJobs(megabytes: number): Promise<string> {
     await idle()
     let before = await idle()
     const lines: string[][] = []
-    for (const { name, run, after } of jobsOf(site, dataset, (await described()).TableArn)) {
+    for (const { name, run, after } of jobsOf(site, dataset, arn)) {
       const busy = await during(run)
       await after?.()
       const later = await idle()
@@ -87,9 +93,9 @@ export function timeJobs(megabytes: number): Promise<string> {
   })
 }
 
-type Job = { name: string; run(): Promise<unknown>; after?(): Promise<void> }
+export type Job = { name: string; run(): Promise<unknown>; after?(): Promise<void> }
 
-function jobsOf(site: Site, dataset: Dataset, TableArn: string): Job[] {
+export function jobsOf(site: Site, dataset: Dataset, TableArn: string): Job[] {
   const until = (operation: string, input: object, isDone: (text: string) => boolean) =>
     waitFor(`${operation} shows the end`, async () => String(await ask(site.port, operation, input)), isDone, PATIENCE)
   const having = (part: string) => (text: string) => text.includes(part)
@@ -161,7 +167,7 @@ async function secondsOfCopy(site: Site): Promise<number> {
 }
 
 /** Unlike the sum over its threads, this includes the threads that have ended. Linux counts 100 ticks per second. */
-function cpuSecondsOf(pid: number): number {
+export function cpuSecondsOf(pid: number): number {
   const [user, system] = readProc(`${pid}/stat`).split(') ')[1]!.split(' ').slice(11, 13)
   return (Number(user) + Number(system)) / 100
 }

@@ -26,7 +26,13 @@ export type Site = {
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 
 export async function withSite<T>(
-  setup: { storageNodes: number; servers: number; partitions?: number; environment?: Record<string, string> },
+  setup: {
+    storageNodes: number
+    servers: number
+    partitions?: number
+    main?: string
+    environment?: Record<string, string>
+  },
   work: (site: Site) => Promise<T>,
 ): Promise<T> {
   const [port, folder] = [await freePorts(100), await makeFolder()]

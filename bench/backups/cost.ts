@@ -1,0 +1,64 @@
+/** Compares what a backup and a restore cost in two idle clusters, of this checkout and another, which take turns. */
+import { join } from 'node:path'
+import { CORES, processTree, residentMb } from '../process.ts'
+import { table } from '../report.ts'
+import { type Site, withSite } from '../splits/site.ts'
+import { median, medianRatio } from '../statistics.ts'
+import { cpuSecondsOf, datasetOf, fillTable, type Job, jobsOf } from './jobs.ts'
+
+export type CostOptions = { baseline: string; megabytes: number; rounds: number }
+
+/** `storage` and `servers` are CPU seconds, and `peak` is the memory of the largest process in MiB. */
+type Turn = { job: string; site: Site; seconds: number; storage: number; servers: number; peak: number }
+
+const JOBS = ['backup', 'restore']
+const SETUP = { storageNodes: 3, servers: 2 }
+
+export function compareCost(options: CostOptions): Promise<string> {
+  const main = join(options.baseline, 'bin', 'tavola.js')
+  return withSite({ ...SETUP, main }, other => withSite(SETUP, own => compare(own, other, options)))
+}
+
+async function compare(own: Site, other: Site, { megabytes, rounds }: CostOptions): Promise<string> {
+  const dataset = datasetOf(megabytes)
+  const sites = [other, own]
+  const arns = await Promise.all(sites.map(site => fillTable(site, dataset)))
+  const contestants = sites.map((site, at) => ({ site, jobs: jobsOf(site, dataset, arns[at]!) }))
+  const turns: Turn[] = []
+  for (let round = 0; round < rounds; round++)
+    for (const { site, jobs } of round % 2 ? contestants.toReversed() : contestants)
+      for (const job of jobs) if (JOBS.includes(job.name)) turns.push(await turnOf(site, job))
+
+  const cpuOf = ({ storage, servers }: Turn) => storage + servers
+  const perItem = (seconds: number) => ((1e6 * seconds) / dataset.items).toFixed(0)
+  const lines = JOBS.flatMap(job => {
+    const turnsOf = (site: Site) => turns.filter(turn => turn.job === job && turn.site === site)
+    return sites.map(site => {
+      const middle = (figure: (turn: Turn) => number) => median(turnsOf(site).map(figure))
+      const cpu = turnsOf(site).map(cpuOf)
+      return [
+        ...[job, site === own ? 'this' : 'baseline', cpu.map(perItem).join(', ')],
+        medianRatio(cpu, turnsOf(other).map(cpuOf)).toFixed(2),
+        ...[perItem(middle(turn => turn.storage)), perItem(middle(turn => turn.servers))],
+        middle(turn => megabytes / turn.seconds).toFixed(1),
+        middle(turn => cpuOf(turn) / turn.seconds).toFixed(2),
+        Math.max(...turnsOf(site).map(turn => turn.peak)).toFixed(0),
+      ]
+    })
+  })
+  const head = ['job', 'version', 'CPU µs per item, by round', 'ratio', 'storage µs', 'servers µs', 'MB/s']
+  return table([...head, `cores of ${CORES}`, 'largest process, MiB'], lines)
+}
+
+export async function turnOf(site: Site, { name, run, after }: Job): Promise<Turn> {
+  const roles = [site.cluster.storage, site.cluster.servers].map(role => role.map(({ pid }) => pid!))
+  const used = () => roles.map(pids => pids.flatMap(processTree).reduce((sum, pid) => sum + cpuSecondsOf(pid), 0))
+  let peak = 0
+  const sample = setInterval(() => (peak = Math.max(peak, ...roles.flat().map(pid => residentMb(pid)!))), 1000)
+  const [before, start] = [used(), performance.now()]
+  await run().finally(() => clearInterval(sample))
+  const seconds = (performance.now() - start) / 1000
+  const [storage, servers] = used().map((total, role) => total - before[role]!) as [number, number]
+  await after?.()
+  return { job: name, site, seconds, storage, servers, peak }
+}
