@@ -1,6 +1,6 @@
 /**
- * Sends and receives a partition's files as one stream. It has MAGIC, then each file with a line of JSON before it, and
- * then the SHA-256 of all that. A node of version 0.3 or earlier sends its SQLite file and the SHA-256 instead.
+ * Sends and receives a partition's files as one stream. It has a magic line, each file with a line of JSON before it, and
+ * then a checksum of all that. A node of version 0.3 or earlier sends its SQLite file and the SHA-256 instead.
  *
  * An interrupted copy continues, even after a restart of either node. The receiver keeps its complete files, and offers
  * their names and hashes with the next request. The sender makes a new copy of its store, and sends only the line for each
@@ -13,11 +13,11 @@ import { dirname, join } from 'node:path'
 import type { FileSystem } from '../../base/filesystem.ts'
 import type { CopyRequest, HeldFile } from '../../engine/replica/node-client.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
+import { asBuffer } from '../../ports/encryption/data-key.ts'
+import { CopyChecksum, DIGEST_BYTES, MAGIC_BYTES, MAGICS } from './copy-checksum.ts'
 import type { PartitionStores } from './partition-stores.ts'
 
-const MAGIC = Buffer.from('Tavola files 6\n')
 const CHUNK_BYTES = 1024 * 1024
-const DIGEST_BYTES = 32
 const HEAD_BYTES = 256
 /** A name stays within the folder of the copy. */
 const NAME = /^(\w+\/)?\w[\w.-]*$/
@@ -34,14 +34,14 @@ export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Arr
 export async function* sendSnapshot(
   replica: Replica,
   stores: PartitionStores,
-  { held = [] }: CopyRequest = {},
+  request: CopyRequest = {},
   pace: Pace = chunks => chunks,
 ): AsyncIterable<Uint8Array> {
   const path = stores.outgoing(replica.partition)
   try {
     await replica.copyTo(path)
-    const hash = createHash('sha256')
-    for await (const chunk of packed(path, stores.fileSystem, held, pace)) {
+    const hash = new CopyChecksum()
+    for await (const chunk of packed(path, stores.fileSystem, request, pace)) {
       hash.update(chunk)
       yield chunk
     }
@@ -55,13 +55,13 @@ export async function* sendSnapshot(
 async function* packed(
   folder: string,
   fileSystem: FileSystem,
-  held: HeldFile[],
+  { held = [], knowsGmac }: CopyRequest,
   pace: Pace,
 ): AsyncIterable<Uint8Array> {
   const lineOf = (head: FileHead) => Buffer.from(`${JSON.stringify(head).padEnd(HEAD_BYTES - 1)}\n`)
   const contentOf = (name: string) => pace(fileSystem.read(join(folder, name), CHUNK_BYTES))
   const missing: FileHead[] = []
-  yield MAGIC
+  yield knowsGmac ? MAGICS.gmac : MAGICS.sha256
   for (const name of await fileSystem.filesIn(folder)) {
     const bytes = (await fileSystem.size(join(folder, name)))!
     const offer = held.find(file => file.name === name && file.bytes === bytes)
@@ -120,7 +120,8 @@ export async function receiveSnapshot(
   const input = new ByteReader(checked(partition, watched(), stores))
   stores.received.set(partition, 0)
   try {
-    const isSqlite = !(await input.peek(MAGIC.length)).equals(MAGIC)
+    const head = await input.peek(MAGIC_BYTES)
+    const isSqlite = !Object.values(MAGICS).some(magic => magic.equals(head))
     const copy = isSqlite ? incoming : stores.partial(partition)
     if (isSqlite) await stores.fileSystem.write(copy, input.take(Number.POSITIVE_INFINITY))
     else await unpack(input, partition, stores)
@@ -148,7 +149,7 @@ async function unpack(input: ByteReader, partition: string, stores: PartitionSto
   }
   let hasAdded = false
   try {
-    await Array.fromAsync(input.take(MAGIC.length))
+    await Array.fromAsync(input.take(MAGIC_BYTES))
     while ((await input.peek(1)).length > 0) {
       const { name, bytes, isHeld } = headOf(Buffer.concat(await Array.fromAsync(input.take(HEAD_BYTES))))
       const path = join(folder, name)
@@ -192,7 +193,7 @@ class ByteReader {
     while (this.#held.length < length) {
       const { done, value } = await this.#chunks.next()
       if (done) break
-      this.#held = Buffer.concat([this.#held, value])
+      this.#held = this.#held.length === 0 ? asBuffer(value) : Buffer.concat([this.#held, value])
     }
     return this.#held.subarray(0, length)
   }
@@ -217,13 +218,18 @@ async function* checked(
   chunks: AsyncIterable<Uint8Array>,
   stores: PartitionStores,
 ): AsyncIterable<Uint8Array> {
-  const hash = createHash('sha256')
+  const hash = new CopyChecksum()
   // The last bytes are held back, because they may be the checksum.
-  let held = Buffer.alloc(0)
+  let held: Uint8Array = Buffer.alloc(0)
   for await (const chunk of chunks) {
     await stores.checkRoom()
     stores.received.set(partition, stores.sizes(partition).received + chunk.length)
-    const all = Buffer.concat([held, chunk])
+    const isLarge = chunk.length >= DIGEST_BYTES
+    if (isLarge) {
+      hash.update(held)
+      yield held
+    }
+    const all = isLarge ? chunk : Buffer.concat([held, chunk])
     const bytes = all.subarray(0, Math.max(0, all.length - DIGEST_BYTES))
     held = all.subarray(bytes.length)
     hash.update(bytes)

@@ -7,12 +7,12 @@ import type { ReplicaProgress, TransferState } from './replica-progress.ts'
 export type HeldFile = { name: string; bytes: number; sha256: string }
 
 /** A copy `isUrgent` if it restores redundancy. Versions up to 0.4 ignore the request, and send all files. */
-export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean }
+export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean; knowsGmac?: boolean }
 
 export interface NodeClient {
   /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */
   standings(node: string, partitions: string[]): Promise<Map<string, ReplicaProgress>>
-  /** Streams a consistent copy of the node's store, followed by its SHA-256. */
+  /** Streams a consistent copy of the node's store, followed by its checksum. */
   snapshot(node: string, partition: string, request?: CopyRequest): AsyncIterable<Uint8Array>
   /** Returns the hash of an entry that the node has applied, if it still knows it. */
   chain(node: string, partition: string, position: Position): Promise<string | undefined>
