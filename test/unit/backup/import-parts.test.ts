@@ -33,7 +33,8 @@ async function planned() {
   const record = { request: { bucket: 'b', format: 'DYNAMODB_JSON', compression: 'NONE' } } as ImportRecord
   const reading = { request: record.request, table: tableRecord(), bucket, run: runHere, signal: NEVER_ABORTED }
   const files = await filesOf(reading)
-  const source = await importSource(record, files, reading)
+  const { divide, ...planned } = await importSource(record, files, reading)
+  const source = { ...planned, ...divide([]) }
   const plan = { table: reading.table, replicas: { source: ['n'] }, input: source.input }
   const sent: string[] = []
   const stores: Partial<DetachedStores> = {

@@ -49,7 +49,7 @@ export async function importSource(
   const weights = groups.map(({ bytes }) => bytes)
   const { importArn, request } = record
   const input = { importArn, request, groups: groups.map(({ sampled: _, ...group }) => group) }
-  return { step: IMPORTED_ROWS, input, weights, sizes: sample.scaledTo(weights) }
+  return { step: IMPORTED_ROWS, sizes: sample.scaledTo(weights), divide: () => ({ input, weights }) }
 }
 
 /** Whenever there are too many groups, neighbours are joined. Each names its largest file for the sample. */

@@ -104,7 +104,7 @@ async function runSteps<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: 
 
 async function firstStep<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: LoadDeps): Promise<Step<LoadPlan>> {
   const { signal } = request
-  const { step: name, input, weights, sizes } = await request.source()
+  const { step: name, sizes, divide } = await request.source()
   async function reserve() {
     const spaces = await spacesFor(request.table, deps)
     if (!spaces) throw new WorkLost('a storage node of the pool keeps no files')
@@ -114,6 +114,7 @@ async function firstStep<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps:
     return lacksSpace ? undefined : layout
   }
   const layout = await poll(deps.clock, { pauseMs: SPACE_CHECK_MS, signal }, () => inPlanningTurn(reserve))
+  const { input, weights } = divide(layout!.table.partitions)
   const plan = { ...layout!, input }
   await forEachAtOnce(partitionIds(plan.table), CALLS_AT_ONCE, partition =>
     callBuilder({ attempt: job.attempt, plan, signal }, deps, partition, (stores, store) => stores.begin(store)),

@@ -13,7 +13,11 @@ import type { Sharing } from '../sharing/sharing.ts'
 import type { Sizes } from './sizes.ts'
 
 /** Where the items come from. `step` selects the work of its parts, which get `input` with the plan. */
-export type Source<Input> = { step: string; input: Input; weights: number[]; sizes: Sizes }
+export type Source<Input> = {
+  step: string
+  sizes: Sizes
+  divide(partitions: PartitionSlice[]): { input: Input; weights: number[] }
+}
 
 export type LoadPlan<Input = unknown> = {
   /** The table with the partitions that it will have. */

@@ -100,7 +100,7 @@ export function callBuilder<T>(
 }
 
 /** The slices are in the order of their hashes, and cover all of them. */
-function ownerOf(slices: PartitionSlice[], hash: number): string {
+export function ownerOf(slices: PartitionSlice[], hash: number): string {
   let [low, high] = [0, slices.length - 1]
   while (low < high) {
     const middle = (low + high) >> 1

@@ -14,12 +14,10 @@ import { readManifest, rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/ma
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
 import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
+import { type Piece, piecesOf } from './pieces.ts'
 import { type RestoredBatch, restoredRows } from './restored-rows.ts'
 
 export const RESTORED_ROWS = 'restored-rows'
-
-/** A range of the row objects of one part of the snapshot. */
-type Piece = { part: number; from: number; to: number }
 
 /** `base` is the time of the snapshot. An archive may get a nearer one while the restore runs. */
 type RestoreInput = { base: number; pieces: Piece[] }
@@ -29,8 +27,6 @@ export type RestoreState = { next: number; items: number; digest: string }
 
 export type MomentDeps = DepsWith<'objects' | 'storeAt' | 'encryption'>
 
-/** A larger part of a backup is divided, so that several nodes build at once. This is 1 GiB of rows. */
-const PIECE_OBJECTS = 256
 const SAMPLED_PARTS = 3
 
 /** Errors: Damaged; KeyUnavailable; those of the store. */
@@ -54,19 +50,6 @@ export async function restoreSource(
   signal: Signal,
 ): Promise<Source<RestoreInput>> {
   const { parts, time } = moment.manifest
-  const pieces = parts.flatMap((part, number) => {
-    const { objects, bytes } = rowTotalsOf(part)
-    // Each piece reads all entries of its part, and those of an archive can be as large as the rows.
-    const most = moment.later ? 1 : Math.floor(bytes / (1 + sizeOf(part.log)))
-    const count = Math.max(1, Math.min(most, Math.ceil(objects / PIECE_OBJECTS)))
-    const bound = (at: number) => Math.floor((objects * at) / count)
-    return Array.from({ length: count }, (_, at) => ({
-      part: number,
-      from: bound(at),
-      to: bound(at + 1),
-      bytes: bytes / count,
-    }))
-  })
   const sample = new Sample(table, onThread)
   for (const part of parts.filter(part => rowTotalsOf(part).objects > 0).slice(0, SAMPLED_PARTS)) {
     const rows = (await rowObjectsOf(moment.objects, part)).slice(0, 1)
@@ -75,9 +58,17 @@ export async function restoreSource(
     await onThread(restoredRows, { moment: copy, range: {} }, { ...host, take: ({ bytes }) => sample.add(bytes) })
     sample.sourceBytes += sizeOf(rows)
   }
-  const weights = pieces.map(({ bytes }) => Math.ceil(bytes))
-  const input = { base: time, pieces: pieces.map(({ bytes: _, ...piece }) => piece) }
-  return { step: RESTORED_ROWS, input, weights, sizes: sample.scaledTo(weights) }
+  return {
+    step: RESTORED_ROWS,
+    sizes: sample.scaledTo(parts.map(part => rowTotalsOf(part).bytes)),
+    divide(partitions) {
+      const pieces = piecesOf(moment, partitions)
+      return {
+        input: { base: time, pieces: pieces.map(({ piece }) => piece) },
+        weights: pieces.map(({ bytes }) => bytes),
+      }
+    },
+  }
 }
 
 /** The part of a shared restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
