@@ -50,7 +50,7 @@ async function compare(own: Site, other: Site, { megabytes, rounds }: CostOption
   return table([...head, `cores of ${CORES}`, 'largest process, MiB'], lines)
 }
 
-export async function turnOf(site: Site, { name, run, after }: Job): Promise<Turn> {
+async function turnOf(site: Site, { name, run, after }: Job): Promise<Turn> {
   const roles = [site.cluster.storage, site.cluster.servers].map(role => role.map(({ pid }) => pid!))
   const used = () => roles.map(pids => pids.flatMap(processTree).reduce((sum, pid) => sum + cpuSecondsOf(pid), 0))
   let peak = 0

@@ -1,7 +1,10 @@
 /** A worker thread that runs one of the server's own modules. It starts with the first call, and ends when it is idle. */
 
+import { availableParallelism } from 'node:os'
 import { parentPort, Worker, workerData } from 'node:worker_threads'
 import { Channel, type ChannelOptions, type Functions, type Request } from './channel.ts'
+import { transferListOf } from './handed-over.ts'
+import { memoryLimit } from './memory-limit.ts'
 import { ASK_MS, type JobShare } from './scheduler/job-share.ts'
 import { threadPace, WHOLE_CORE } from './scheduler/thread-pace.ts'
 import { lowerThreadPriority } from './thread-priority.ts'
@@ -12,6 +15,16 @@ const IDLE_MS = 10_000
 const LIMITS = { maxYoungGenerationSizeMb: 12 }
 /** When cores are short, a request thread gets about three times the share of this one. */
 const NICENESS = 5
+
+/** An API server runs four parts of jobs at once. */
+const MAX_THREADS = 4
+/** Each thread has a heap and buffers of its own, and most of the memory belongs to requests and caches. */
+const MEMORY_PER_THREAD = 1024 ** 3
+
+/** Returns the number of threads that a process may use for jobs. One core stays free for requests and the disk. */
+export function jobThreadCount(cores = availableParallelism(), memory = memoryLimit()): number {
+  return Math.max(1, Math.min(MAX_THREADS, cores - 1, Math.floor(memory / MEMORY_PER_THREAD)))
+}
 
 type Options<Local> = ChannelOptions & {
   /** The functions that the thread may call. */
@@ -81,7 +94,10 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
   #start() {
     const { offered = {}, isInUse, onFailure } = this.#options
     const worker = new Worker(this.#module, { execArgv: [], resourceLimits: LIMITS, workerData: this.#share })
-    const endpoint = { send: (message: Request) => worker.postMessage(message), on: worker.on.bind(worker) }
+    const endpoint = {
+      send: (message: Request) => worker.postMessage(message, transferListOf(message)),
+      on: worker.on.bind(worker),
+    }
     const channel = new Channel<Remote, Local>(endpoint, this.#options)
     channel.offer(offered)
     const endIfIdle = () => this.#running?.worker === worker && channel.backlog === 0 && !isInUse?.() && this.close()
@@ -98,5 +114,8 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
 export function serveParent<Remote extends Functions, Local extends Functions>(options: ChannelOptions) {
   lowerThreadPriority(NICENESS)
   const port = parentPort!.on('message', threadPace(workerData))
-  return new Channel<Remote, Local>({ send: message => port.postMessage(message), on: port.on.bind(port) }, options)
+  return new Channel<Remote, Local>(
+    { send: message => port.postMessage(message, transferListOf(message)), on: port.on.bind(port) },
+    options,
+  )
 }

@@ -1,10 +1,10 @@
 /**
- * Keeps the detached stores of a node, and passes the work on them to a thread. The main process answers for all of them.
+ * Keeps the detached stores of a node, and passes the work on them to threads. The main process answers for all of them.
  * Only `freeze` runs in the process that has the replica.
  */
 import type { BackgroundTask } from '../../base/background-task.ts'
 import type { Logger } from '../../base/logger.ts'
-import { ModuleThread } from '../../base/module-thread.ts'
+import { jobThreadCount, ModuleThread } from '../../base/module-thread.ts'
 import { Periodic } from '../../base/periodic.ts'
 import type { Random } from '../../base/random.ts'
 import type { JobShare } from '../../base/scheduler/job-share.ts'
@@ -20,6 +20,7 @@ import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Detached, DetachedStores, InSession } from '../state/detached-stores.ts'
 import { Freezer, type FreezerDeps } from './freezer.ts'
 import type { DetachedKind } from './partition-stores.ts'
+import { StoreThreads } from './store-threads.ts'
 
 export type DetachedHostDeps = FreezerDeps & {
   /** The program of the thread, which offers `StoreMethods`. */
@@ -44,7 +45,7 @@ const SEARCH_MS = 5 * 60_000
 export class DetachedHost implements DetachedStores, BackgroundTask {
   readonly #deps: DetachedHostDeps
   readonly #freezer: Freezer
-  readonly #thread: ModuleThread<StoreMethods>
+  readonly #threads: StoreThreads
   readonly #opened = new Map<string, Opened>()
   readonly #jobs = new WatchedMap(SHARED_JOBS, () => true)
   readonly #sweeping: Periodic
@@ -56,13 +57,17 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   constructor(deps: DetachedHostDeps) {
     this.#deps = deps
     this.#freezer = new Freezer(deps)
-    this.#thread = new ModuleThread(deps.program, {
-      errorClasses: [WorkLost],
-      share: deps.share,
-      patienceMs: PATIENCE_MS,
-      isInUse: () => this.#opened.size > 0,
-      onFailure: () => this.#sessions.clear(),
-    })
+    this.#threads = new StoreThreads(
+      jobThreadCount(),
+      isInUse =>
+        new ModuleThread<StoreMethods>(deps.program, {
+          errorClasses: [WorkLost],
+          share: deps.share,
+          patienceMs: PATIENCE_MS,
+          isInUse,
+          onFailure: () => this.#sessions.clear(),
+        }),
+    )
     const failed = (err: Error) => deps.logger.warn({ err }, 'cannot remove the files of a finished job; retrying')
     this.#sweeping = new Periodic(deps.clock, SWEEP_MS, () => this.#sweep(), failed)
   }
@@ -82,7 +87,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     this.#jobs.stop()
     this.#sweeping.stop()
     for (const path of this.#opened.keys()) await this.#close(path, false)
-    await this.#thread.close()
+    await this.#threads.close()
   }
 
   measure: DetachedStores['measure'] = async () => {
@@ -97,24 +102,24 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   })
 
   readObject: DetachedStores['readObject'] = async ({ start, scanned, after, ...store }) =>
-    this.#thread.call('readObject', await this.#existing(store, 'frozen'), { start, scanned, after })
+    this.#threads.call('readObject', await this.#existing(store, 'frozen'), { start, scanned, after })
 
   discard: DetachedStores['discard'] = store => this.#remove(this.#pathOf(store, 'frozen')).then(() => ({}))
 
   begin: DetachedStores['begin'] = async store => {
-    await this.#thread.call('begin', await this.#refOf(store, 'building'))
+    await this.#threads.call('begin', await this.#refOf(store, 'building'))
     return {}
   }
 
   load: DetachedStores['load'] = async ({ bytes, mayRepeat, ...store }) => {
     await this.#deps.stores.checkRoom()
-    return this.#build(store, ref => this.#thread.call('load', ref, { bytes, mayRepeat }))
+    return this.#build(store, ref => this.#threads.call('load', ref, { bytes, mayRepeat }))
   }
 
   readBack: DetachedStores['readBack'] = ({ after, table, ...store }) =>
-    this.#build(store, ref => this.#thread.call('readBack', ref, { after, table }))
+    this.#build(store, ref => this.#threads.call('readBack', ref, { after, table }))
 
-  sync: DetachedStores['sync'] = store => this.#build(store, ref => this.#thread.call('sync', ref))
+  sync: DetachedStores['sync'] = store => this.#build(store, ref => this.#threads.call('sync', ref))
 
   /** A repeated call must not open the store while the first one renames it. */
   complete: DetachedStores['complete'] = ({ totals, ...store }) => {
@@ -128,7 +133,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     const { stores } = this.#deps
     const [building, built] = [this.#pathOf(store, 'building'), this.#pathOf(store, 'built')]
     if (await stores.fileSystem.exists(built)) return stores.syncFolder().then(() => ({}))
-    await this.#build(store, ref => this.#thread.call('complete', ref, totals))
+    await this.#build(store, ref => this.#threads.call('complete', ref, totals))
     await this.#close(building, true)
     this.#sessions.delete(building)
     await stores.install(building, built)
@@ -173,7 +178,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
 
   async #close(path: string, saves: boolean): Promise<void> {
     if (!this.#opened.delete(path)) return
-    await this.#endingSession(path, this.#thread.call('close', path, saves))
+    await this.#endingSession(path, this.#threads.call('close', path, saves))
   }
 
   async #remove(path: string): Promise<void> {

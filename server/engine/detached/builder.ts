@@ -16,7 +16,7 @@ import { itemCell } from '../store/encryption.ts'
 import type { Totals } from '../store/foreign-rows.ts'
 import type { Store } from '../store/store.ts'
 import { WorkLost } from './errors.ts'
-import { type Cursor, type ReadItem, readPage } from './pages.ts'
+import { type Cursor, withPage } from './pages.ts'
 import { BatchWriter, itemDigest, rowsIn } from './row-batch.ts'
 
 /** With `mayRepeat`, a key may arrive again with another image, which replaces the earlier one. */
@@ -49,14 +49,14 @@ export async function begin(store: Store, partition: string): Promise<void> {
 export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Promise<void> {
   if (stageOf(store) !== 'loading') throw new WorkLost('rows have arrived after their store was read back')
   const { writer, encryption, tables } = store
-  const items = tables.items()
-  writer.transaction(() => {
-    for (const { key, json, size } of rowsIn(bytes)) {
-      const stored = encryption.encrypt(json, itemCell(undefined, key, size))
-      items.put(key, stored, size, mayRepeat ? items.sizeOf(key) : undefined)
-    }
-  })
-  await store.commit()
+  const items = rowsIn(bytes).map(({ key, json, size }) => ({
+    key,
+    size,
+    stored: encryption.encrypt(json, itemCell(undefined, key, size)),
+  }))
+  const changes = writer.transaction(() => tables.items().changesFor(items, mayRepeat === true))
+  // Nobody reads the store meanwhile, and it is closed after a failure, so the rows need no layer.
+  await store.afterCommit(database => database.write(changes))
 }
 
 /** Reads a page back, and writes the rows of its local indexes. Errors: WorkLost; those of the disk. */
@@ -66,24 +66,31 @@ export async function readBack(store: Store, { after, table }: ReadRequest): Pro
     await store.checkpoint()
   }
   const batches = table ? globalIndexes(table).map(() => new BatchWriter()) : []
-  const { items, ...cursor } = await readPage(store, after, PAGE_BYTES / (1 + batches.length))
-  const totals = [{ items: items.length, bytes: items.reduce((sum, { size }) => sum + size, 0) }]
-  const digest = table ? items.reduce((sum, { json }) => sum + itemDigest(json), 0n) : 0n
-  if (table?.indexes.length) {
-    totals.push(...store.writer.transaction(() => deriveIndexes(store, table, items, batches)))
-    await store.commit()
+  const own = { items: 0, bytes: 0 }
+  const totals = [own]
+  const derive = table?.indexes.length ? indexWriter(store, table, batches, totals) : undefined
+  let digest = 0n
+  const take = (json: Buffer, size: number) => {
+    own.bytes += size
+    if (table) digest += itemDigest(json)
+    derive?.(json.toString(), size)
   }
+  const { items, ...cursor } = await withPage(store, after, PAGE_BYTES / (1 + batches.length), read =>
+    derive ? store.writer.transaction(() => read(take)) : read(take),
+  )
+  own.items = items
+  await store.commit()
   const taken = batches.map(batch => batch.take())
   return { ...cursor, totals, digest: String(digest), bytes: Buffer.concat(taken), lengths: taken.map(b => b.length) }
 }
 
-/** Returns the totals of the local indexes. */
-function deriveIndexes({ writer }: Store, table: TableSchema, items: ReadItem[], batches: BatchWriter[]): Totals {
+/** Returns a function that writes the index rows of an item. The totals of the local indexes are appended to `all`. */
+function indexWriter({ writer }: Store, table: TableSchema, batches: BatchWriter[], all: Totals) {
   const locals = table.indexes.filter(({ kind }) => kind === 'LOCAL')
   const globals = globalIndexes(table)
   const totals = locals.map(() => ({ items: 0, bytes: 0 }))
-  for (const { json: text, size } of items) {
-    const json = text.toString()
+  all.push(...totals)
+  return (json: string, size: number): void => {
     const stored = { json, size, item: parseJson<Item>(json) }
     for (const [number, index] of locals.entries()) {
       const row = indexRow(table, index, stored)
@@ -97,7 +104,6 @@ function deriveIndexes({ writer }: Store, table: TableSchema, items: ReadItem[],
       if (row) batches[number]!.add(row.key, row.image)
     }
   }
-  return totals
 }
 
 /** `totals` are the sums of all pages. Errors: WorkLost; those of the disk. */

@@ -3,6 +3,7 @@
  * length of its key, the length of its JSON and its size (4 bytes each), and then the key and the JSON.
  */
 import { hash } from 'node:crypto'
+import { handOver } from '../../base/handed-over.ts'
 import type { Image } from '../store/rows.ts'
 
 export type BatchRow = { key: Buffer; json: Buffer; size: number }
@@ -36,11 +37,11 @@ export class BatchWriter {
     return this.#buffer.subarray(start, this.#end)
   }
 
-  /** Returns the rows so far, and begins the next batch. */
+  /** Returns the rows so far, and begins the next batch. A message to another thread takes them away. */
   take(): Uint8Array {
     const batch = new Uint8Array(this.#buffer.subarray(0, this.#end))
     this.#end = this.rows = 0
-    return batch
+    return handOver(batch)
   }
 }
 

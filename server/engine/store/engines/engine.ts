@@ -93,6 +93,8 @@ export interface Database {
   /** `get` and `range` wait for the disk on the calling thread. A range must end before the next `write` begins. */
   get(key: Key): Buffer | undefined
   range(span: Span, priority?: Priority): Iterable<Row>
+  /** Works like `range`, for a thread without requests that reads many rows once. */
+  scan?(span: Span): Iterable<Row>
   /** Works like `get`, but returns a promise instead of waiting. */
   fetch(key: Key): Later<Buffer | undefined>
   /** Reads rows elsewhere. Returns undefined if `range` is unlikely to wait. */

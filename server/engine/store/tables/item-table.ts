@@ -10,7 +10,7 @@
  * Each zero byte of an item's key is followed by the byte 1, so no other item lies between the pieces.
  */
 import { asBuffer, MARK } from '../../../ports/encryption/data-key.ts'
-import type { Extent, Key, Row, Span } from '../engines/engine.ts'
+import type { Change, Extent, Key, Row, Span } from '../engines/engine.ts'
 import { damageError } from '../failure.ts'
 import type { Keyspace } from '../keyspace/keyspace.ts'
 import { ITEM_PREFIX, LOCAL_INDEX_PREFIX, type Stored } from './definitions.ts'
@@ -46,6 +46,8 @@ export class StoredItem {
 
 /** `to` is exclusive. An absent bound is the end of the table. */
 export type ItemBounds = { from?: Uint8Array; to?: Uint8Array; reverse?: boolean }
+
+type Target = Pick<Keyspace, 'set'>
 
 const HEADER_BYTES = 5
 const PIECE_BYTES = 2040
@@ -95,7 +97,27 @@ export class ItemTable {
 
   /** `before` is the size of the replaced row, if there is one. */
   put(key: Uint8Array, stored: Stored, size: number, before: number | undefined): void {
-    const at = this.keyOf(key)
+    this.#put(this.#keyspace, this.keyOf(key), stored, size, before)
+  }
+
+  /**
+   * Returns the changes that put the items, for a write that bypasses the layers. It may change a setting, which must be
+   * committed first. Without `mayRepeat`, an item replaces no other.
+   */
+  changesFor(items: Iterable<{ key: Uint8Array; stored: Stored; size: number }>, mayRepeat: boolean): Change[] {
+    const changes: Change[] = []
+    const target: Target = { set: (at, value) => void changes.push([at, value]) }
+    const sizes = new Map<Key, number>()
+    for (const { key, stored, size } of items) {
+      const at = this.keyOf(key)
+      const mayLeavePieces = mayRepeat && this.#density > 0
+      this.#put(target, at, stored, size, mayLeavePieces ? (sizes.get(at) ?? this.sizeOf(key)) : undefined)
+      if (mayRepeat) sizes.set(at, size)
+    }
+    return changes
+  }
+
+  #put(target: Target, at: Key, stored: Stored, size: number, before: number | undefined): void {
     const isText = typeof stored === 'string'
     const length = isText ? Buffer.byteLength(stored) : stored.length
     const pieces = length > MAX_PIECES * PIECE_BYTES ? 1 : Math.ceil(length / PIECE_BYTES)
@@ -104,29 +126,29 @@ export class ItemTable {
     whole.writeUInt32BE(size, 1)
     if (isText) whole.write(stored, HEADER_BYTES)
     else whole.set(stored, HEADER_BYTES)
-    this.#deletePieces(at, pieces, before)
+    this.#deletePieces(target, at, pieces, before)
     if (pieces > 1 && pieces / size > this.#density) this.#settings.set(DENSITY, pieces / size)
-    this.#keyspace.set(at, pieces === 1 ? whole : whole.subarray(0, HEADER_BYTES + PIECE_BYTES))
+    target.set(at, pieces === 1 ? whole : whole.subarray(0, HEADER_BYTES + PIECE_BYTES))
     for (let n = 1; n < pieces; n++) {
       const start = HEADER_BYTES + n * PIECE_BYTES
-      this.#keyspace.set(pieceKey(at, n), Buffer.concat([Buffer.of(0), whole.subarray(start, start + PIECE_BYTES)]))
+      target.set(pieceKey(at, n), Buffer.concat([Buffer.of(0), whole.subarray(start, start + PIECE_BYTES)]))
     }
   }
 
   delete(key: Uint8Array, before: number | undefined): void {
     const at = this.keyOf(key)
     this.#keyspace.set(at, null)
-    this.#deletePieces(at, 1, before)
+    this.#deletePieces(this.#keyspace, at, 1, before)
   }
 
   get #density(): number {
     return this.#settings.get<number>(DENSITY) ?? 0
   }
 
-  #deletePieces(at: Key, first: number, before = 0): void {
+  #deletePieces(target: Target, at: Key, first: number, before = 0): void {
     // The small addend makes up for rounding.
     const most = Math.min(MAX_PIECES, Math.floor(before * this.#density + 1e-6))
-    for (let n = first; n < most; n++) this.#keyspace.set(pieceKey(at, n), null)
+    for (let n = first; n < most; n++) target.set(pieceKey(at, n), null)
   }
 
   spanOf({ from, to, reverse }: ItemBounds): Span {

@@ -1,6 +1,5 @@
 /** The threads on which an API server parses and formats the items of large jobs. All I/O stays on its main thread. */
-import { availableParallelism } from 'node:os'
-import { ModuleThread } from '../../../base/module-thread.ts'
+import { jobThreadCount, ModuleThread } from '../../../base/module-thread.ts'
 import type { JobShare } from '../../../base/scheduler/job-share.ts'
 import { JOB_ERRORS } from './errors.ts'
 
@@ -19,8 +18,6 @@ export type HostCalls = { host(id: number, name: string, args: unknown[]): Promi
 export const runHere: RunWork = (work, input, host) => work(input, host)
 
 const PROGRAM = new URL('./thread-main.ts', import.meta.url)
-/** Half of the cores stay free for requests. */
-const THREADS = Math.max(1, Math.min(4, availableParallelism() >> 1))
 
 export class JobThreads {
   readonly #hosts = new Map<number, Host>()
@@ -30,7 +27,7 @@ export class JobThreads {
   constructor(share?: JobShare) {
     const offered: HostCalls = { host: (id, name, args) => this.#hosts.get(id)![name]!(...(args as never[])) }
     this.#threads = Array.from(
-      { length: THREADS },
+      { length: jobThreadCount() },
       () => new ModuleThread(PROGRAM, { errorClasses: JOB_ERRORS, offered, share }),
     )
   }

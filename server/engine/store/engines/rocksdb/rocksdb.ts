@@ -20,6 +20,7 @@ import type {
   Span,
 } from '../engine.ts'
 import type { LayerBudget } from '../layer-budget.ts'
+import { rangeOf } from './binding.ts'
 import { changesOf, MARKS, nextMark } from './commit-marks.ts'
 import { Compactions } from './compactions.ts'
 import { copyDatabase } from './copy.ts'
@@ -153,6 +154,15 @@ class RocksPartition implements Database, BufferOwner, Writable {
     if (!handle) return
     try {
       yield* this.#ranges.read(handle, span, priority)
+    } catch (error) {
+      throw this.#readError(error)
+    }
+  }
+
+  *scan(span: Span): Generator<Row> {
+    const handle = this.#files.readable()
+    try {
+      if (handle) yield* rangeOf(handle.rocks, span, { fillCache: false, readaheadSize: 256 * KIB })
     } catch (error) {
       throw this.#readError(error)
     }
