@@ -7,6 +7,7 @@ import { stripTypeScriptTypes } from 'node:module'
 import { dirname, join, posix } from 'node:path'
 import type { ConsoleBundle, ConsoleFiles } from '../server/gateway/http/console-bundle.ts'
 import { findSources } from '../server/gateway/http/console-sources.ts'
+import { billOfMaterials, type Library } from './bill-of-materials.ts'
 import { vendorPackages } from './vendor-packages.ts'
 
 const ROOT = dirname(import.meta.dirname)
@@ -17,6 +18,7 @@ const TOOLS = /^(node|sucrase|@types\/.*)$/
 const RELATIVE_TS_PATH = /'(\.\.?\/[\w./-]+)\.ts'/g
 /** This matches a relative import, and a page's link to a library. */
 const REFERENCE = /(?:\b(?:from|import)\s*\(?["'](?=\.)|\bhref="(?=vendor\/))([^"']+)/g
+const MANIFEST = /^vendor\/(@[^/]+\/)?[^/]+\/package\.json$/
 const LICENSE = /^vendor\/((?:@[^/]+\/)?[^/]+)\/licen[cs]e[^/]*$/i
 
 rmSync(LIB, { recursive: true, force: true })
@@ -27,7 +29,13 @@ for (const file of SOURCES.flatMap(sourceFiles)) {
 const sources = await findSources()
 write('console.json', JSON.stringify(await bundleOf(sources)))
 write('console-licenses.txt', await licensesOf(sources))
-vendorPackages(serverLibraries(sources), ROOT, LIB)
+const vendored = vendorPackages(serverLibraries(sources), ROOT, LIB).map(manifestIn)
+const bill = billOfMaterials(manifestIn(ROOT), [...vendored, ...(await consoleLibraries(sources))])
+write('sbom.spdx.json', JSON.stringify(bill, null, 2))
+
+function manifestIn(folder: string): Library & { devDependencies: object } {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+}
 
 function write(file: string, text: string): void {
   mkdirSync(dirname(join(LIB, file)), { recursive: true })
@@ -43,8 +51,13 @@ function sourceFiles(folder: string): string[] {
 }
 
 function serverLibraries({ files }: ConsoleFiles): string[] {
-  const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const { devDependencies } = manifestIn(ROOT)
   return Object.keys(devDependencies).filter(name => !TOOLS.test(name) && !files.has(`vendor/${name}/package.json`))
+}
+
+function consoleLibraries({ files }: ConsoleFiles): Promise<Library[]> {
+  const manifests = [...files].filter(([name]) => MANIFEST.test(name))
+  return Promise.all(manifests.map(async ([, read]) => JSON.parse(await read())))
 }
 
 /** Takes the console's own files, those of the import map, and all that they refer to. */

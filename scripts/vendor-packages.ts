@@ -17,14 +17,15 @@ const UNUSED = /\.([cm]?ts|map|node)$|(^|\/)\.|^(node_modules|tests?|docs?|examp
 const FOR_BUNDLERS =
   /node_modules\/(@(aws-sdk|smithy)\/[^/]+\/dist-(es|types)|@opentelemetry\/[^/]+\/build\/es(m|next))$/
 
-/** Copies the named packages and all that they require from `root` to the same paths below `target`. */
-export function vendorPackages(names: string[], root: string, target: string): void {
+/** Copies the named packages and all that they require from `root` to the same paths below `target`. Returns their folders. */
+export function vendorPackages(names: string[], root: string, target: string): string[] {
   const folders = new Set(names.map(name => folderOf(name, root)))
   for (const folder of folders) {
     const filter = (path: string) => !UNUSED.test(slashed(relative(folder, path))) && !FOR_BUNDLERS.test(slashed(path))
     cpSync(folder, join(target, relative(root, folder)), { recursive: true, filter })
     for (const name of requiredBy(folder)) folders.add(folderOf(name, folder))
   }
+  return [...folders]
 }
 
 function requiredBy(folder: string): string[] {

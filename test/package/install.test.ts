@@ -119,6 +119,25 @@ async function loadsEveryLibrary(t: ExecutionContext, project: string, current: 
   await current.run(lib, 'node', '--input-type=module', '--eval', script)
 }
 
+/** The SPDX list has exactly the libraries of the server and of the console. */
+async function listsEveryLibrary(t: ExecutionContext, project: string) {
+  const lib = join(project, 'node_modules/tavola/lib')
+  const read = async (...path: string[]) => JSON.parse(await readFile(join(...path), 'utf8'))
+  const files = await readdir(lib, { recursive: true })
+  const ofServer = files.filter(file => /node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/.test(file))
+  const { texts } = await read(lib, 'console.json')
+  const ofConsole = Object.keys(texts).flatMap(name => /^vendor\/((@[^/]+\/)?[^/]+)/.exec(name)?.[1] ?? [])
+  const manifests = await Promise.all([
+    ...['../package.json', ...ofServer].map(file => read(lib, file)),
+    ...ofConsole.map(name => read(CHECKOUT, 'node_modules', name, 'package.json')),
+  ])
+  const { packages }: { packages: { name: string; versionInfo: string }[] } = await read(lib, 'sbom.spdx.json')
+  t.deepEqual(
+    packages.map(({ name, versionInfo }) => `${name}@${versionInfo}`).sort(),
+    [...new Set(manifests.map(({ name, version }) => `${name}@${version}`))].sort(),
+  )
+}
+
 /** Jobs of this size run in threads, which load compiled modules by their paths. */
 async function restoresALargeBackup(t: ExecutionContext, project: string) {
   const { endpoint, stop } = await start(t, project)
@@ -201,6 +220,7 @@ test('with a current Node, the archive brings no other', async t => {
   t.false(existsSync(join(project, 'node_modules/tavola/lib/node_modules/@harperfast/rocksdb-js/build')))
   await keepsAnItemAcrossARestart(t, project, current.env)
   await loadsEveryLibrary(t, project, current)
+  await listsEveryLibrary(t, project)
 })
 
 test('the first example of every page for users is run', t => {
