@@ -65,7 +65,10 @@ backups:
   s3Endpoint: ''
   s3Region: ''
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Not needed with workload identity.
+  # New keys in it need no restart.
   existingSecret: ''
+  # A Secret with the `ca.crt` of the server's private CA. Servers read it when they start.
+  caSecret: ''
 
 # TLS for clients of the API.
 https:

@@ -95,8 +95,8 @@ function service(pool: Pool): Manifest {
       publishNotReadyAddresses: true,
       selector: selectorOf(pool),
       ports: [
-        { name: 'rpc', port: RPC_PORT, targetPort: 'rpc', protocol: 'TCP' },
-        { name: 'status', port: STATUS_PORT, targetPort: 'status', protocol: 'TCP' },
+        { name: 'rpc', port: RPC_PORT, targetPort: 'rpc', protocol: 'TCP', appProtocol: 'tcp' },
+        { name: 'status', port: STATUS_PORT, targetPort: 'status', protocol: 'TCP', appProtocol: 'http' },
       ],
     },
   } as Manifest

@@ -27,6 +27,7 @@ export type Manifest = {
   // biome-ignore lint/suspicious/noExplicitAny: of any kind; tests look where they know what is there.
   spec?: any
   data?: Record<string, string>
+  rules?: { resources: string[]; verbs: string[] }[]
   roleRef?: { kind: string }
 }
 

@@ -11,6 +11,7 @@ import { alertRules, alertsPage, RULES } from '../../scripts/docs/alerts.ts'
 import { PROBLEM_REASONS } from '../../server/cluster/state/problems/reasons.ts'
 import { ADDED_TAG, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
 import { REMOVER } from '../../server/ports/log/jetstream/sets/membership.ts'
+import { textOf } from '../helpers/manual.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { POOL_DEFAULTS, STORAGE } from '../unit/operator/tables.ts'
 import { CHART, helm, type Manifest, manifestsOf, OWN_SECRETS, only, render } from './chart.ts'
@@ -301,6 +302,51 @@ test('an operator with watchNamespaces has rights only there', async t => {
     ['RoleBinding', 'shop'],
   ])
   t.is(variables(only(all, 'Deployment', 'operator')).TAVOLA_WATCH_NAMESPACES, 'shop,data')
+})
+
+test("SECURITY.md lists exactly the operator's rights", async t => {
+  const rightsOf = (rules: Manifest['rules']) =>
+    rules!.flatMap(({ resources, verbs }) =>
+      resources.flatMap(name => verbs.map(verb => `${verb} ${name.replace(/.*\//, '*/')}`)),
+    )
+  const rows = [...textOf('SECURITY.md').matchAll(/^\| (`.*) \| ([a-z, ]+) \| .* \|$/gm)]
+  const listed = rows.map(([, names, verbs]) => ({
+    resources: names!.match(/(?<=`)[\w*/]+(?=`)/g)!,
+    verbs: verbs!.split(', '),
+  }))
+  const { rules } = only(await render(), 'ClusterRole', 'operator')
+  t.deepEqual(rightsOf(listed).sort(), [...new Set(rightsOf(rules))].sort())
+})
+
+test('every port of a Service declares its protocol', async t => {
+  const protocols = (all: Manifest[]) =>
+    all
+      .filter(({ kind }) => kind === 'Service')
+      .flatMap(({ spec }) => spec.ports)
+      .map(({ port, appProtocol }) => `${port} ${appProtocol}`)
+      .sort()
+      .join()
+  t.is(
+    protocols(await render('operator.enabled=false')),
+    '2379 tcp,2380 tcp,2381 http,4222 tcp,6222 tcp,8000 http,8222 http,9090 http,9101 tcp',
+  )
+  const secure = await render(...OWN_SECRETS, 'console.enabled=true')
+  t.is(
+    protocols([...secure, ...operatorObjects(secure)]),
+    '2379 tcp,2381 http,2382 tcp,4222 tcp,6223 tcp,8001 https,8222 http,8443 https,9090 http,9101 tcp',
+  )
+})
+
+test('the servers mount the CA and the keys of the backup store, unless extraEnv has a key', async t => {
+  const values = 'backups.existingSecret=keys,backups.caSecret=company'
+  const server = only(await render(values), 'Deployment', 'server')
+  t.like(variables(server), { TAVOLA_S3_CA: '/s3-ca/ca.crt', TAVOLA_S3_KEYS: '/s3-keys' })
+  t.like(podSpec(server).volumes.slice(1), [
+    { name: 's3-ca', secret: { secretName: 'company' } },
+    { name: 's3-keys', secret: { secretName: 'keys' } },
+  ])
+  const overridden = await render(values, 'extraEnv[0].name=AWS_ACCESS_KEY_ID,extraEnv[0].value=own')
+  t.false('TAVOLA_S3_KEYS' in variables(only(overridden, 'Deployment', 'server')))
 })
 
 test('a second operator for the same namespaces is refused', async t => {

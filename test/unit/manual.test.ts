@@ -32,8 +32,8 @@ const OTHER_FLAGS = {
   cosign: ['--certificate-identity', '--certificate-oidc-issuer'],
   docker: ['--platform'],
   etcd: [
-    ...['--auto-compaction-mode', '--election-timeout', '--endpoints', '--experimental-initial-corrupt-check'],
-    ...['--feature-gates', '--heartbeat-interval', '--initial-cluster-state', '--max-request-bytes'],
+    ...['--auto-compaction-mode', '--election-timeout', '--experimental-initial-corrupt-check'],
+    ...['--feature-gates', '--heartbeat-interval', '--max-request-bytes'],
     ...['--max-txn-ops', '--quota-backend-bytes'],
   ],
   helm: [

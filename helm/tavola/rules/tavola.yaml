@@ -531,7 +531,8 @@ groups:
           problem: EtcdMemberDown
           summary: A member of etcd is down or cut off.
           action: Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart another
-            member until it is back, because writes stop without a majority.
+            member until it is back, because writes stop without a majority. If its volume is lost, run `kubectl tavola
+            replace-etcd POD`.
       - alert: TavolaEtcdAlmostFull
         expr: max by (store) (tavola_etcd_size_bytes / tavola_etcd_quota_bytes) > 0.8
         for: 5m

@@ -3,12 +3,15 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { systemClock } from '../../base/clock.ts'
 import { systemRandom } from '../../base/random.ts'
+import { recent } from '../../base/recent.ts'
 import { EncryptedObjects } from '../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { FolderBuckets, FolderObjectStore } from '../../ports/objects/folder.ts'
 import { MemoryBuckets, MemoryObjectStore } from '../../ports/objects/memory.ts'
 import { type Buckets, NO_STORE, type ObjectStore, type StoreGuard } from '../../ports/objects/objects.ts'
+import { keysIn, readCa } from '../../ports/objects/s3/access-files.ts'
 import { S3Buckets, S3Connection, S3ObjectStore } from '../../ports/objects/s3/s3.ts'
 
 export type ObjectOptions = {
@@ -25,6 +28,10 @@ export type ObjectOptions = {
   s3Endpoint?: string
   /** The S3 region defaults to `region`. */
   s3Region?: string
+  /** The file of a private CA. */
+  s3Ca?: string
+  /** The folder with the files of the keys. */
+  s3Keys?: string
   /** Lets tests put another behaviour in front of the backup store and each bucket. Request processes do not get it. */
   aroundObjects?: (store: ObjectStore) => ObjectStore
 }
@@ -42,16 +49,20 @@ export type OpenedObjects = {
 }
 
 const PROBE_ATTEMPTS = 2
+/** The files of the keys are read at most this often. */
+const KEYS_MS = 1000
 
-/** No connection is made before its first use. `guarded` wraps a store that outlasts the process. */
+/** No connection is made before its first use. `guarded` wraps a store that outlasts the process. Errors: FatalError. */
 export function openObjects(
   options: ObjectOptions,
   keys?: TableKeys,
   guarded?: (store: ObjectStore) => StoreGuard,
 ): OpenedObjects {
-  const { backupStore, s3Endpoint: endpoint, s3Region: region = options.region } = options
-  const connection = new S3Connection({ endpoint, region })
-  const probeConnection = new S3Connection({ endpoint, region, attempts: PROBE_ATTEMPTS })
+  const { backupStore, s3Endpoint: endpoint, s3Region: region = options.region, s3Ca, s3Keys } = options
+  const readKeys = s3Keys ? keysIn(s3Keys) : undefined
+  const s3 = { endpoint, region, ca: s3Ca && readCa(s3Ca), keys: readKeys && recent(systemClock, KEYS_MS, readKeys) }
+  const connection = new S3Connection(s3)
+  const probeConnection = new S3Connection({ ...s3, attempts: PROBE_ATTEMPTS })
   const close = async () => {
     await Promise.all([connection.close(), probeConnection.close()])
   }

@@ -31,9 +31,9 @@ spec:
   selector:
     {{- include "tavola.selector" (list . "etcd") | nindent 4 }}
   ports:
-    - { name: client, port: 2379, targetPort: client, protocol: TCP }
-    - { name: peer, port: {{ $peerPort }}, targetPort: peer, protocol: TCP }
-    - { name: metrics, port: 2381, targetPort: metrics, protocol: TCP }
+    - { name: client, port: 2379, targetPort: client, protocol: TCP, appProtocol: tcp }
+    - { name: peer, port: {{ $peerPort }}, targetPort: peer, protocol: TCP, appProtocol: tcp }
+    - { name: metrics, port: 2381, targetPort: metrics, protocol: TCP, appProtocol: http }
 ---
 {{ include "tavola.budget" (list . "etcd" $name) }}
 ---
@@ -84,7 +84,6 @@ spec:
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --initial-cluster={{ join "," $peers }}
             - --initial-cluster-token={{ .Release.Namespace }}-{{ $name }}
-            - --initial-cluster-state=new
             # An election must finish within Tavola's lease of two seconds, which grows with the round trip too.
             {{- $roundTrip := include "tavola.roundTripMs" . | int }}
             - --heartbeat-interval={{ max 100 $roundTrip }}
@@ -104,6 +103,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # This ConfigMap exists only during `kubectl tavola replace-etcd`. Without it, the state is `new`.
+            - name: ETCD_INITIAL_CLUSTER_STATE
+              valueFrom: { configMapKeyRef: { name: {{ $name }}-join, key: state, optional: true } }
             {{- include "tavola.goLimits" .Values.etcd.resources | trim | nindent 12 }}
           ports:
             - { name: client, containerPort: 2379, protocol: TCP }

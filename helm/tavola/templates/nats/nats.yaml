@@ -16,9 +16,9 @@ spec:
   selector:
     {{- include "tavola.selector" (list . "nats") | nindent 4 }}
   ports:
-    - { name: client, port: 4222, targetPort: client, protocol: TCP }
-    - { name: route, port: {{ include "tavola.natsRoutePort" . }}, targetPort: route, protocol: TCP }
-    - { name: monitor, port: 8222, targetPort: monitor, protocol: TCP }
+    - { name: client, port: 4222, targetPort: client, protocol: TCP, appProtocol: tcp }
+    - { name: route, port: {{ include "tavola.natsRoutePort" . }}, targetPort: route, protocol: TCP, appProtocol: tcp }
+    - { name: monitor, port: 8222, targetPort: monitor, protocol: TCP, appProtocol: http }
 {{- range $index := until $sets }}
 {{- with $ }}
 {{- $set := add1 $index }}

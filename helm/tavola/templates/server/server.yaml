@@ -2,6 +2,8 @@
 {{- $settings := include "tavola.settings" . | fromJson }}
 {{- $operatorScales := and ((.Values.scaling).servers).maxPods (not .Values.scaling.dryRun) }}
 {{- $hasPlainPort := not (empty (include "tavola.hasPlainPort" .)) }}
+{{- /* A load balancer may probe an `https` port with a request, for which it has no client certificate. */}}
+{{- $https := empty (.Values.https).clientSecret | ternary "https" "tcp" }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,13 +25,13 @@ spec:
     {{- include "tavola.selector" (list . "server") | nindent 4 }}
   ports:
     {{- if ne $settings.https "required" }}
-    - { name: api, port: {{ .Values.server.service.port }}, targetPort: api, protocol: TCP }
+    - { name: api, port: {{ .Values.server.service.port }}, targetPort: api, protocol: TCP, appProtocol: http }
     {{- end }}
     {{- if $settings.secrets.https }}
-    - { name: https, port: {{ include "tavola.httpsPort" . }}, targetPort: https, protocol: TCP }
+    - { name: https, port: {{ include "tavola.httpsPort" . }}, targetPort: https, protocol: TCP, appProtocol: {{ $https }} }
     {{- end }}
     {{- if (.Values.console).enabled }}
-    - { name: console, port: {{ .Values.console.port | default 8001 }}, targetPort: console, protocol: TCP }
+    - { name: console, port: {{ .Values.console.port | default 8001 }}, targetPort: console, protocol: TCP, appProtocol: {{ if $settings.secrets.https }}{{ $https }}{{ else }}http{{ end }} }
     {{- end }}
 ---
 apiVersion: v1

@@ -12,8 +12,8 @@ spec:
   selector:
     {{- include "tavola.selector" (list . "storage") | nindent 4 }}
   ports:
-    - { name: rpc, port: 9101, targetPort: rpc, protocol: TCP }
-    - { name: status, port: 9090, targetPort: status, protocol: TCP }
+    - { name: rpc, port: 9101, targetPort: rpc, protocol: TCP, appProtocol: tcp }
+    - { name: status, port: 9090, targetPort: status, protocol: TCP, appProtocol: http }
 ---
 {{ include "tavola.budget" (list . "storage" $name) }}
 ---

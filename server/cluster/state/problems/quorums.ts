@@ -32,7 +32,8 @@ export const QUORUM_REASONS = {
     summary: 'A member of etcd is down or cut off.',
     action:
       'Run `tavola status` for its name, then check its pod, machine, volume and network. Do not restart ' +
-      'another member until it is back, because writes stop without a majority.',
+      'another member until it is back, because writes stop without a majority. If its volume is lost, run ' +
+      '`kubectl tavola replace-etcd POD`.',
   },
   EtcdAlmostFull: {
     concerns: 'cluster',

@@ -89,6 +89,11 @@ export const s3Options = () =>
   group('Backups:', [
     option('--s3-endpoint <url>', 'URL of an S3-compatible server to use instead of AWS', httpUrl),
     option('--s3-region <region>', 'region of the S3 buckets, if it differs from --region'),
+    option('--s3-ca <file>', 'PEM file with the private CA of the S3 server'),
+    option(
+      '--s3-keys <folder>',
+      'folder whose files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN replace those variables for S3; changes need no restart',
+    ),
   ])
 
 /** The options of the embedded server and of API servers. `backupStore` describes the default of that option. */

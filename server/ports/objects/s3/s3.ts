@@ -1,4 +1,4 @@
-/** Stores objects in S3 or a compatible server. The SDK is loaded on first use and finds its own credentials. */
+/** Stores objects in S3 or a compatible server. The SDK is loaded on first use. */
 import { hash } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { Readable } from 'node:stream'
@@ -13,6 +13,7 @@ import {
   ObjectMissing,
   type ObjectStore,
 } from '../objects.ts'
+import type { S3Keys } from './access-files.ts'
 
 export type S3Options = {
   /** The endpoint is undefined for AWS. */
@@ -20,6 +21,10 @@ export type S3Options = {
   region: string
   /** The number of times that a request is sent before it fails. */
   attempts?: number
+  /** These certificates in PEM are trusted besides the usual ones. */
+  ca?: string
+  /** This is called for every request. Without it, the SDK finds its own credentials. */
+  keys?: () => Promise<S3Keys>
 }
 
 /** Without timeouts, a stalled server would block a job forever. */
@@ -51,15 +56,17 @@ export class S3Connection {
   }
 
   load(): Promise<Loaded> {
-    this.#loaded ??= import('@aws-sdk/client-s3').then(sdk => {
-      const { endpoint, region, attempts = ATTEMPTS } = this.#options
+    this.#loaded ??= import('@aws-sdk/client-s3').then(async sdk => {
+      const { endpoint, region, ca, keys, attempts = ATTEMPTS } = this.#options
       // Compatible servers often lack virtual-hosted buckets and the newer checksums.
       const client = new sdk.S3Client({
         region,
         ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
         requestChecksumCalculation: 'WHEN_REQUIRED',
         responseChecksumValidation: 'WHEN_REQUIRED',
-        requestHandler: TIMEOUTS,
+        requestHandler: { ...TIMEOUTS, ...(ca && { httpsAgent: await agentTrusting(ca) }) },
+        // The SDK keeps credentials until they expire.
+        ...(keys && { credentials: async () => ({ ...(await keys()), expiration: new Date(0) }) }),
         maxAttempts: attempts,
         // AWS_ENDPOINT_URL usually points at Tavola itself.
         ignoreConfiguredEndpointUrls: true,
@@ -74,6 +81,13 @@ export class S3Connection {
     this.#closed.abort()
     if (this.#loaded) (await this.#loaded).client.destroy()
   }
+}
+
+/** The other settings are those of the SDK's own agent. */
+async function agentTrusting(ca: string) {
+  const [{ Agent }, tls] = await Promise.all([import('node:https'), import('node:tls')])
+  const secureContext = tls.createSecureContext({ ca: [...tls.getCACertificates(), ca] })
+  return new Agent({ secureContext, keepAlive: true, maxSockets: 50 })
 }
 
 export class S3ObjectStore implements ObjectStore {
