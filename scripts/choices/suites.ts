@@ -118,6 +118,10 @@ export const LONG_SUITES: Choices = {
     onKubelets('', 'test/long/kubelet/nats-restart.test.ts'),
     'A real kubelet restarts a NATS server whose JetStream has stopped.',
   ],
+  application: [
+    onKubelets('s3', 'test/long/kubelet/application.test.ts'),
+    'The example application on a real kubelet, and a backup store with a private CA and new keys.',
+  ],
   limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
   examples: [
     fetching('clients', 'sh scripts/packages && node test/package/examples.ts'),

@@ -57,7 +57,7 @@ await_text() {
 const ORDERS = `tavola; printf 'id,total\\na,7\\n' | tavola load - --table orders --key id:S`
 
 const SCENARIOS: Record<string, Scenario> = {
-  'README.md': { before: 'tavola', prints: /"S": "Vitamin C".*"BackupName": "first".*S: 'Vitamin C'/s },
+  'README.md': { before: 'tavola', prints: /^Tavola serves the DynamoDB API on .*\nVitamin C\n$/s },
   'docs/operate/backup.md': {
     before: ORDERS,
     after: 'await_text total scan orders-copy; await_text total scan orders-latest',
@@ -98,7 +98,7 @@ const testedIn = (page: string) => examplesOf(page).filter(({ mark }) => mark ==
 /** A YAML example begins with a comment that names its file. */
 function scriptOf({ language, code }: Example): string {
   if (language === 'sh') return code
-  const command = language === 'js' ? '"$NODE" --input-type=module' : `cat > ${/^# (\S+)\n/.exec(code)![1]}`
+  const command = `cat > ${/^# (\S+)\n/.exec(code)![1]}`
   return `${command} <<'END_OF_EXAMPLE'\n${code}END_OF_EXAMPLE`
 }
 
@@ -110,7 +110,6 @@ for (const [page, { before = '', after = '', prints }] of Object.entries(SCENARI
   test.serial(`the examples of ${page} work`, async t => {
     const folder = await tempFolder(t)
     await symlink(join(CHECKOUT, 'docs'), join(folder, 'docs'))
-    await symlink(join(CHECKOUT, 'test/node_modules'), join(folder, 'node_modules'))
     const port = await freePorts(2)
     const script = [FUNCTIONS, before, ...testedIn(page).map(scriptOf), after]
       .join('\n')

@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { KUBE_ROUTER, KUBECTL, PROGRAMS } from '../../scripts/kubelet/binaries.ts'
-import { buildImage, buildReleasedImage, buildStandIns } from './images.ts'
+import { buildExampleImage, buildImage, buildReleasedImage, buildStandIns } from './images.ts'
 import { folderOf, startSandbox } from './sandbox.ts'
 
 export type ClusterOptions = {
@@ -14,6 +14,8 @@ export type ClusterOptions = {
   image: string
   /** A second image, which is built from a released commit. */
   released?: { commit: string; image: string }
+  /** The name of the example application's image, if it is needed. */
+  exampleImage?: string
   enforcesNetworkPolicies?: boolean
 }
 
@@ -31,7 +33,7 @@ export const RESERVED_NODE = 'node4'
 const fullName = (image: string) => (image.includes('/') ? image : `docker.io/library/${image}`)
 
 export async function startCluster(options: ClusterOptions, logs: string): Promise<Cluster> {
-  const { nodes, image, released, enforcesNetworkPolicies } = options
+  const { nodes, image, released, exampleImage, enforcesNetworkPolicies } = options
   const standIns = await buildStandIns(logs)
   const files: Record<string, string> = { 'stand-ins': standIns, etcd: binariesHere().etcd }
   files['image-1.tar'] = await buildImage(standIns, logs)
@@ -40,6 +42,10 @@ export async function startCluster(options: ClusterOptions, logs: string): Promi
   for (const folder of [...PROGRAMS, KUBECTL].map(folderOf))
     for (const name of readdirSync(folder)) if (!name.endsWith('.txt')) files[name] = join(folder, name)
   const images = (released ? [image, released.image] : [image]).map(fullName)
+  if (exampleImage) {
+    images.push(exampleImage)
+    files[`image-${images.length}.tar`] = await buildExampleImage(standIns, logs)
+  }
   const { work, inNetwork, stop } = await startSandbox(['cluster.sh', `${nodes}`, ...images], files, logs)
   const setPower = (node: string, power: 'on' | 'off') => {
     const path = join(work, `${node}.off`)

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync, realpathSync } from 'node:fs'
 import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parse } from 'yaml'
 import { cacheOf, fetched, run } from '../../scripts/cache.ts'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
@@ -38,15 +38,23 @@ export async function buildReleasedImage(commit: string, standIns: string, logs:
   }
 }
 
+/** Returns the archive of the example application's image. */
+export function buildExampleImage(standIns: string, logs: string): Promise<string> {
+  const folder = 'docs/examples/orders'
+  const contents = ['Dockerfile', 'package.json', 'app.js'].map(name => textOf(join(folder, name)))
+  return build('example', join(CHECKOUT, folder), contents, standIns, logs, ['package.json'])
+}
+
 async function build(
   name: string,
   checkout: string,
   inputs: string[],
   standIns: string,
   logs: string,
+  manifests = MANIFESTS,
 ): Promise<string> {
-  const manifests = MANIFESTS.map(path => readFileSync(join(checkout, path), 'utf8'))
-  const packages = await cached(`${name}-packages`, manifests, home => fillNpmCache(checkout, home))
+  const texts = manifests.map(path => readFileSync(join(checkout, path), 'utf8'))
+  const packages = await cached(`${name}-packages`, texts, home => fillNpmCache(checkout, manifests, home))
   const files = { checkout, packages, 'node.tar': join(standIns, 'node.tar') }
   return join(await cachedResult(`${name}-image`, ['build.sh'], files, [standIns, ...inputs], logs), 'tavola.tar')
 }
@@ -70,12 +78,13 @@ export function buildStandIns(logs: string): Promise<string> {
 }
 
 /** The build has no network, so this downloads what the Dockerfile installs. */
-async function fillNpmCache(checkout: string, home: string): Promise<void> {
+async function fillNpmCache(checkout: string, manifests: string[], home: string): Promise<void> {
   const project = join(home, 'project')
-  for (const path of MANIFESTS) await cp(join(checkout, path), join(project, path))
+  for (const path of manifests) await cp(join(checkout, path), join(project, path))
   const registry = outputOf('npm', 'config', 'get', 'registry')
   const flags = ['--ignore-scripts', '--no-audit', `--registry=${registry}`, `--cache=${home}/cache`]
-  for (const cwd of [project, join(project, 'operator')]) await run('npm', ['install', ...flags], { cwd })
+  for (const cwd of new Set(manifests.map(path => join(project, dirname(path)))))
+    await run('npm', ['install', ...flags], { cwd })
   await rm(project, { recursive: true })
   await writeFile(join(home, 'npmrc'), `offline=true\nregistry=${registry}\n`)
 }

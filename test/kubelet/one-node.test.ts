@@ -1,6 +1,7 @@
-/** Follows docs/operate/one-node.md on a real kubelet. Run it with `npm run suite -- kubelet`. */
+/** Follows the README for one node on a real kubelet. Run it with `npm run suite -- kubelet`. */
 import test from 'ava'
-import { commandsOf, imageOf, stepOf, Terminal } from './terminal.ts'
+import { followReadme } from './readme.ts'
+import { commandsOf, imageOf, stepOf, Terminal, withoutBuild } from './terminal.ts'
 
 const PAGE = 'docs/operate/one-node.md'
 
@@ -13,20 +14,18 @@ test.before(async () => {
 
 test.after.always(() => terminal?.close())
 
-test.serial('the chart is installed, and the Table becomes ready', async t => {
-  notes = await terminal.run(commandsOf(PAGE, 'helm install'))
-  t.regex(notes, /orders condition met/)
+test.serial("the README's commands lead to a first item", async t => {
+  const install = withoutBuild(commandsOf('README.md', 'values-one-node'))
+  t.is(install, commandsOf(PAGE, 'helm install'))
+  notes = await terminal.run(install)
+  await followReadme(t, terminal, 1)
 })
 
-test.serial("the steps of Helm's notes lead to a first item", async t => {
+test.serial("the steps of Helm's notes succeed", async t => {
   await terminal.run(stepOf(notes, 1))
   t.regex(await terminal.run(stepOf(notes, 2)), /Phase: +Succeeded/)
-  const forward = terminal.start(`exec ${stepOf(notes, 3)}`)
-  t.teardown(async () => void (await forward.kill()))
-  await forward.prints(/Forwarding from/)
-  const put = commandsOf(PAGE, 'put-item')
-  const get = put.replace('put-item', 'get-item --consistent-read').replace('--item', '--key')
-  t.regex(await terminal.run([stepOf(notes, 4), stepOf(notes, 5), put, get].join('\n')), /orders.*first/s)
+  const list = () => terminal.run(`${stepOf(notes, 4)}\n${stepOf(notes, 5)}`)
+  t.regex(await terminal.forwarding(stepOf(notes, 3), list), /"TableNames"/)
 })
 
 test.serial('no container has restarted', async t => {

@@ -31,7 +31,7 @@ export class Terminal {
     const folder = await mkdtemp(join(tmpdir(), 'tavola-kubelet-'))
     const logs = join(folder, 'logs')
     await mkdir(logs)
-    await symlink(join(CHECKOUT, 'helm'), join(folder, 'helm'))
+    for (const name of ['helm', 'docs']) await symlink(join(CHECKOUT, name), join(folder, name))
     console.error(`The logs are in ${logs}.`)
     const given = process.env.TAVOLA_TEST_KUBECONFIG
     if (!given) return new Terminal(folder, await startCluster(options, logs))
@@ -69,6 +69,17 @@ export class Terminal {
     return stdout()
   }
 
+  /** Does some work while a `kubectl port-forward` runs. */
+  async forwarding<T>(command: string, work: () => Promise<T>): Promise<T> {
+    const forward = this.start(`exec ${command}`)
+    try {
+      await forward.prints(/Forwarding from/)
+      return await work()
+    } finally {
+      await forward.kill()
+    }
+  }
+
   /** Kills all processes of a node without warning, or starts it again. */
   setPower(node: string, power: 'on' | 'off'): Promise<void> {
     return this.#cluster.setPower(node, power)
@@ -98,6 +109,11 @@ export function commandsOf(page: string, text: string): string {
   const example = examplesOf(page).find(({ language, code }) => language === 'sh' && code.includes(text))
   if (!example) throw new Error(`${page} has no example with ${text}`)
   return example.code
+}
+
+/** The nodes already have the images. */
+export function withoutBuild(commands: string): string {
+  return commands.replace(/^docker .*\n/m, '')
 }
 
 /** Returns the name that a page gives to the image. */

@@ -3,7 +3,8 @@ import test from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { Application } from '../../kubelet/application.ts'
 import { Installation, SLOWLY } from '../../kubelet/installation.ts'
-import { commandsOf, imageOf, stepOf, Terminal } from '../../kubelet/terminal.ts'
+import { followReadme } from '../../kubelet/readme.ts'
+import { commandsOf, imageOf, stepOf, Terminal, withoutBuild } from '../../kubelet/terminal.ts'
 
 const IMAGE = imageOf('README.md')
 const FIRST_ITEM = `
@@ -59,9 +60,10 @@ test.before(async () => {
 
 test.after.always(() => terminal?.close())
 
-test.serial("the README's command installs the chart, and the first steps of the notes succeed", async t => {
-  const notes = await terminal.run(commandsOf('README.md', 'helm install').replace(/^docker .*\n/m, ''))
+test.serial("the README's commands lead to a first item, and the first steps of the notes succeed", async t => {
+  const notes = await terminal.run(withoutBuild(commandsOf('README.md', 'helm install')))
   t.notRegex(notes, /WARNING/)
+  await followReadme(t, terminal, 3)
   await terminal.run(stepOf(notes, 1))
   t.regex(await terminal.run(stepOf(notes, 2)), /Phase: +Succeeded/)
 })
@@ -107,6 +109,31 @@ test.serial("draining the node of the table's leader fails no request and loses 
   t.deepEqual(outcome.failures, [])
   t.deepEqual(outcome.lost, [])
   t.deepEqual(await terminal.restarts(), [])
+})
+
+test.serial('one command brings back an etcd member that has lost its volume, and no request fails', async t => {
+  const replace = () => terminal.run(commandsOf('docs/operate/kubernetes.md', 'replace-etcd'))
+  const field = (object: string, path: string) => tavola.kubectl(`get ${object} --output 'jsonpath={${path}}'`)
+  const claim = await field('pvc/data-tavola-etcd-1', '.metadata.uid')
+  await t.throwsAsync(replace, { message: /tavola-etcd-1 is up/ })
+  t.is(await field('pvc/data-tavola-etcd-1', '.metadata.uid'), claim)
+
+  const outcome = await application.underWorkload(async () => {
+    await tavola.kubectl('delete pvc/data-tavola-etcd-1 pod/tavola-etcd-1')
+    await tavola.kubectl('wait pod/tavola-etcd-1 --for=create --timeout=5m')
+    const restarts = () => field('pod/tavola-etcd-1', '..restartCount')
+    await waitFor('the empty member fails', restarts, count => Number(count) > 0, SLOWLY)
+    t.regex(await replace(), /is a member of etcd again/)
+    await tavola.untilHealthy()
+    // The workload goes on without another member only if the new one votes in the same cluster.
+    await tavola.kubectl('delete pod/tavola-etcd-0')
+    await tavola.untilHealthy()
+  })
+  t.deepEqual(outcome.failures, [])
+  t.deepEqual(outcome.lost, [])
+  t.regex(await kubectl('tavola status'), /^Healthy.*etcd 1/s)
+  t.is(await field('statefulset/tavola-etcd', '.metadata.generation'), '1')
+  t.notRegex(await tavola.kubectl('get configmaps'), /etcd-join/)
 })
 
 for (const [store, loss] of [

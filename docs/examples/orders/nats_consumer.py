@@ -1,4 +1,4 @@
-# pip install nats-py; python changes.py nats://127.0.0.1:4222 orders
+# pip install nats-py; python nats_consumer.py nats://127.0.0.1:4222 orders
 import asyncio
 import json
 import sys

@@ -1,4 +1,4 @@
-// npm install @nats-io/transport-node @nats-io/jetstream; node changes.ts nats://127.0.0.1:4222 orders
+// npm install @nats-io/transport-node @nats-io/jetstream; node nats-consumer.ts nats://127.0.0.1:4222 orders
 import { AckPolicy, DeliverPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 
