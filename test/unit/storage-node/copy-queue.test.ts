@@ -1,6 +1,5 @@
 /** Queueing and cancelling file copies. */
 import test from 'ava'
-import { sleep } from '../../../server/base/clock.ts'
 import { systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
