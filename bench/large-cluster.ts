@@ -1,5 +1,5 @@
 /**
- * Simulates clusters of 30 and 100 nodes with the real controller and modelled nodes, and prints the tables of
+ * Simulates clusters of 30 and 100 nodes with the real controller and modelled nodes, and prints the figures for
  * docs/reference/large-clusters.md, which describes the model.
  *
  *   --nodes 30,100   the clusters to simulate
