@@ -2,7 +2,7 @@
  * Measures what a backup, a restore, the cleanup after a split and an index build do to the latency of requests that keep
  * the cores 40% busy, and what they keep of their speed beside a flood.
  *
- *   --megabytes 80         the size of the table that is backed up, restored and split
+ *   --megabytes 60         the size of the table that is backed up, restored and split
  *   --beside steady,flood  some of idle, steady and flood
  *   --rounds 3             each round reverses the order
  *   --checkout dc4cf60c    a commit or checkout that runs in place of this one
@@ -29,7 +29,7 @@ type Figure = 'idle' | 'steady' | 'flood' | 'p99' | 'p99 without' | 'failed'
 
 const { values } = parseArgs({
   options: {
-    megabytes: { type: 'string', default: '80' },
+    megabytes: { type: 'string', default: '60' },
     beside: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     checkout: { type: 'string' },

@@ -27,10 +27,13 @@ export type Installation = {
   stop(): Promise<void>
 }
 
+/** This demand gives a table a partition on each node. */
+export const SPREAD = { WarmThroughput: { WriteUnitsPerSecond: 12_000 } }
+
 const PORTS = 60
 const PATIENCE_MS = 180_000
 
-/** `more` has the numbers of items of further tables. */
+/** `more` has the numbers of items of further tables. These have one partition, and the others three. */
 export async function startInstallation(
   checkout: string | undefined,
   more: Record<string, number> = {},
@@ -47,12 +50,15 @@ export async function startInstallation(
     // A flood would otherwise change the number of partitions.
     TAVOLA_SPLIT_RATE: '0',
   }
+  const hasMore = Object.keys(more).length > 0
   const main = checkout && resolve(checkout, 'bin/tavola.js')
-  const options = { port, folder, partitions: 3, servers: 2, main, environment, patienceMs: PATIENCE_MS }
+  const options = { port, folder, partitions: hasMore ? 1 : 3, servers: 2, main, environment, patienceMs: PATIENCE_MS }
   const cluster = await TavolaCluster.prepare(options, console.error)
   await cluster.start()
   const filled = { ...ITEMS, ...more }
-  await forEachAtOnce([...Object.keys(filled), INDEXED_TABLE, ...WRITTEN_TABLES], 4, name => create(port, name))
+  await forEachAtOnce([...Object.keys(filled), INDEXED_TABLE, ...WRITTEN_TABLES], 4, name =>
+    create(port, name, hasMore && !(name in more)),
+  )
   for (const [name, items] of Object.entries(filled)) await fill(port, name, items)
   const metadata = clusterMetadata(cluster.etcd.urls)
   return {
@@ -78,7 +84,7 @@ async function askAsOwner(port: number, table: string, operation: string, body: 
   return JSON.parse(String(await ask(port, operation, body, table === QUIET_TABLE ? NEIGHBOUR_KEY : undefined)))
 }
 
-async function create(port: number, TableName: string): Promise<void> {
+async function create(port: number, TableName: string, isSpread: boolean): Promise<void> {
   const indexed = TableName === INDEXED_TABLE ? ['owner', 'state'] : []
   const keyedBy = (AttributeName: string) => ({ KeySchema: [{ AttributeName, KeyType: 'HASH' }] })
   const Projection = { ProjectionType: 'ALL' }
@@ -87,6 +93,7 @@ async function create(port: number, TableName: string): Promise<void> {
     BillingMode: 'PAY_PER_REQUEST',
     AttributeDefinitions: ['pk', ...indexed].map(AttributeName => ({ AttributeName, AttributeType: 'S' })),
     ...keyedBy('pk'),
+    ...(isSpread && SPREAD),
     ...(indexed.length > 0 && {
       GlobalSecondaryIndexes: indexed.map(IndexName => ({ IndexName, ...keyedBy(IndexName), Projection })),
       StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },

@@ -5,7 +5,7 @@ import { waitForSuccess } from '../../scripts/harness/wait.ts'
 import { ask } from '../client.ts'
 import { remove } from '../table-status.ts'
 import { SCANNED_TABLE } from './floods.ts'
-import type { Installation } from './installation.ts'
+import { type Installation, SPREAD } from './installation.ts'
 
 export const SOURCE_TABLE = 'source'
 const COPY = 'copy'
@@ -35,7 +35,7 @@ export async function runJobs(
 
   const parents = await installation.partitionsOf(COPY)
   const before = await bytesOf(installation, parents)
-  await ask(port, 'UpdateTable', { TableName: COPY, WarmThroughput: { WriteUnitsPerSecond: 12_000 } })
+  await ask(port, 'UpdateTable', { TableName: COPY, ...SPREAD })
   const isSplit = async () => (await installation.partitionsOf(COPY)).every(id => !parents.includes(id))
   await waitForSuccess('the table has split', isSplit, PATIENCE)
   const children = await installation.partitionsOf(COPY)
