@@ -19,7 +19,7 @@ import { type Lengths, type Running, type Turn, turn } from './replicated/turn.t
 type Contestant = { name: string; start(): Promise<Running>; partitions?: number; only?: string[] }
 
 /** Further setups show what partitions and features cost a write. */
-const SETUP_LOADS = ['put', 'insert', 'idle', 'log']
+const SETUP_LOADS = ['put', 'insert', 'batch-write', 'transaction', 'indexed', 'idle', 'log']
 
 const { values } = parseArgs({
   options: {
@@ -84,6 +84,7 @@ async function visit(contestant: Contestant): Promise<void> {
   const running = await contestant.start()
   try {
     for (const load of own) {
+      if (load === own.find(({ target }) => target === 'tickets')) await running.fillTickets()
       const measured = await measure(contestant, running, load)
       if (!measured) continue
       results.find(result => result.load === load.name && result.contestant === name)!.turns.push(measured)
@@ -108,7 +109,6 @@ async function measure({ partitions }: Contestant, running: Running, load: Load)
     const bare = await jetStreamAlone(running, partitions, dataset.bytes)
     return turn(bare, traffic, lengths).finally(bare.close)
   }
-  if (target === 'tickets') await running.fillTickets()
   return turn(running, traffic, lengths)
 }
 

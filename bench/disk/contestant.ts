@@ -13,8 +13,8 @@ export type Request =
   | TicketRequest
   | OwnRequest
 
-/** The peers have no equivalent of these. A batch has 25 items, and a page of a Scan 200. */
-export type OwnRequest = 'filtered Query' | 'Scan' | 'BatchGetItem' | 'BatchWriteItem'
+/** The peers have no equivalent of these. A batch has 25 items, a transaction two, and a page of a Scan 200. */
+export type OwnRequest = 'filtered Query' | 'Scan' | 'BatchGetItem' | 'BatchWriteItem' | 'transaction'
 
 /** The requests of the application in `tickets.ts`. */
 export type TicketRequest = 'read ticket' | 'list tickets' | 'open ticket' | 'assign ticket' | 'assign two tickets'

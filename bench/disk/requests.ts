@@ -2,6 +2,7 @@
  * The requests of a dataset's traffic. Each is made when it is due. A pool of prepared requests would not do, because the
  * second request for a key finds it cached.
  */
+import { randomUUID } from 'node:crypto'
 import { encodeRequest } from '../client.ts'
 import { Generator } from '../generator/generator.ts'
 import { BATCH } from '../workload.ts'
@@ -55,6 +56,12 @@ function batchGetBody(dataset: Dataset): string {
 function batchWriteBody(dataset: Dataset): string {
   const item = () => itemText(dataset, ...newPlace(dataset), below(NEW_KEYS))
   return `{"RequestItems":{"${TABLE}":[${Array.from({ length: BATCH }, () => `{"PutRequest":{"Item":${item()}}}`)}]}}`
+}
+
+/** Every SDK sends a token. The items are new, so that transactions do not conflict. */
+function transactionBody(dataset: Dataset): string {
+  const action = () => `{"Put":${put(itemText(dataset, ...newPlace(dataset), below(NEW_KEYS)))}}`
+  return `{"ClientRequestToken":"${randomUUID()}","TransactItems":[${action()},${action()}]}`
 }
 
 /** The page begins at a random item. The last items of the table make a shorter one. */
@@ -113,6 +120,7 @@ const SHAPES: Record<Request, Shape> = {
   Scan: { operation: 'Scan', items: 0, body: scanBody },
   BatchGetItem: { operation: 'BatchGetItem', items: BATCH, body: batchGetBody },
   BatchWriteItem: { operation: 'BatchWriteItem', items: 0, body: batchWriteBody },
+  transaction: { operation: 'TransactWriteItems', items: 0, body: transactionBody },
   PutItem: {
     operation: 'PutItem',
     items: 0,

@@ -42,10 +42,13 @@ export function loadsOf(connections: number, rate: number): Load[] {
     { name: 'idle', traffic: { mix: {}, connections: 0 } },
     { name: 'mixed', traffic: mixed },
     { name: 'batch-write', traffic: batches('BatchWriteItem'), isOwn: true },
+    { name: 'transaction', traffic: only('transaction'), isOwn: true },
+    { name: 'lone-transaction', traffic: { ...only('transaction'), connections: 1 }, isOwn: true },
     { name: 'backup', traffic: mixed, job: 'backup' },
     { name: 'split', traffic: mixed, job: 'split' },
     { name: 'index', traffic: { ...mixed, rate: CLUSTER.index.requestsPerSecond }, job: 'index' },
     { name: 'application', traffic: { mix: application, connections }, target: 'tickets' },
+    { name: 'indexed', traffic: only('open ticket'), target: 'tickets' },
     { name: 'log', traffic: only('PutItem'), target: 'log' },
   ]
 }

@@ -21,10 +21,12 @@ export function ratesTable(results: Result[]): string {
     const ratio = own && own !== result ? figure(medianRatio(ratesOf(own), rates)) : ''
     const row = [result.load, result.contestant, figure(median(rates)), rates.map(figure).join(' '), ratio]
     const notes = [...errorsOf(result), ...jobNotes(result), ...itemNotes(result)].join(', ')
-    return [...row, ...cpuColumns(result), figure(collectingPercent(result)), notes]
+    const cpuRatio =
+      ratio && 'storage' in result.turns[0]!.cpu ? figure(medianRatio(ownCpuOf(own!), ownCpuOf(result))) : ''
+    return [...row, ...cpuColumns(result), cpuRatio, figure(collectingPercent(result)), notes]
   })
   const head = ['load', 'contestant', 'requests/s', 'rounds', `${OWN} / this`, 'server CPU µs', 'CPU µs by role']
-  return table([...head, 'GC %', 'errors and notes'], lines)
+  return table([...head, `own CPU: ${OWN} / this`, 'GC %', 'errors and notes'], lines)
 }
 
 export function latencyTable(results: Result[]): string {
@@ -109,6 +111,11 @@ export function rateOf({ speeds }: Turn): number {
 
 function ratesOf({ turns }: Result): number[] {
   return turns.map(rateOf)
+}
+
+/** Returns the CPU time of storage nodes and API servers in each round. */
+function ownCpuOf({ turns }: Result): number[] {
+  return turns.map(({ cpu }) => cpu.storage! + cpu.server!)
 }
 
 function cpuColumns({ turns }: Result): [servers: string, byRole: string] {
