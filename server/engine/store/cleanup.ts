@@ -8,6 +8,7 @@ import type { Store } from './store.ts'
 import { DEFINITIONS, type TableName } from './tables/definitions.ts'
 
 const CLEARABLE = (Object.keys(DEFINITIONS) as TableName[]).filter(name => DEFINITIONS[name].isClearable)
+const ALL_ROWS: Span = { from: '\0', to: '\xff' }
 
 export type CleanupDeps = Pick<Store, 'tables' | 'loader' | 'foreign' | 'writer' | 'commit' | 'afterCommit'>
 
@@ -39,12 +40,14 @@ export class Cleanup {
     return CLEARABLE.find(name => tables.settings.get(`generations:${name}`) && tables.get(name).cleared)
   }
 
-  /** Deletes up to `rows` rows, or compacts a span that is done. Errors: those of the disk. */
+  /** Deletes up to `rows` rows, or compacts what is done. Errors: those of the disk. */
   async step(rows: number): Promise<void> {
     const { tables, foreign } = this.#store
     const span = this.#foreignSpan
     if (span) {
       const next = await this.#advance(span, rows)
+      // The spans share their files, so a compaction of each would rewrite the own rows several times.
+      if (next === undefined && foreign.spans.length === 1) await this.#compact(ALL_ROWS)
       return this.#save(() => foreign.advance(span, next))
     }
     const name = this.#clearedTable
@@ -53,6 +56,7 @@ export class Cleanup {
     const cleared = (this.#cleared ??= { spans: spans.map(span => ({ ...span, next: span.from })), swept })
     const first = cleared.spans[0]!
     const next = await this.#advance(first, rows)
+    if (next === undefined && first.next !== first.from) await this.#compact(first)
     if (next === undefined) cleared.spans.shift()
     else first.next = next
     if (cleared.spans.length > 0) return
@@ -68,9 +72,11 @@ export class Cleanup {
     const store = this.#store
     if (next === span.from && (await this.#isEmpty(span))) return undefined
     const rest: Discarded = { ...span, from: next }
-    if (next < span.to) return store.afterCommit(database => database.discard(rest, rows))
-    await store.afterCommit(database => database.compactSpan(span))
-    return undefined
+    return next < span.to ? store.afterCommit(database => database.discard(rest, rows)) : undefined
+  }
+
+  #compact({ from, to }: Span): Promise<void> {
+    return this.#store.afterCommit(database => database.compactSpan({ from, to }))
   }
 
   async #isEmpty({ from, to }: Span): Promise<boolean> {
