@@ -64,7 +64,7 @@ export class Ranges {
       const { slowest } = cost
       // Finding a gap takes as long as passing it. A wide one is left to the next range, which runs on a thread.
       const mayRepeat = slowest && !hasFailed && (slowest.ms < VERY_SLOW_MS || this.slowSpans.isHot(span))
-      const gap = mayRepeat ? gapOf(rangeOf, rocks, slowest) : undefined
+      const gap = mayRepeat && this.slowSpans.mayHaveDeletes(span) ? gapOf(rangeOf, rocks, slowest) : undefined
       if (gap) this.gaps.add(gap)
       this.#slowReads.observe(cost.ms, this.#observe(span, isComplete, cost, gap))
     }
@@ -80,11 +80,11 @@ export class Ranges {
     const isSlow = bytes >= SLOW_FROM_BYTES && (slowSpans.isHot(extent) || (isLong && slowSpans.hasManyDeletes))
     if (!isCold && !isSlow) return undefined
     const begunAt = performance.now()
-    const watch = this.gaps.watch()
-    const request = { extent, parts: this.gaps.partsOf(extent), options: RANGE_OPTIONS[priority] }
+    const watch = slowSpans.mayHaveDeletes(extent) ? this.gaps.watch() : undefined
+    const request = { extent, parts: this.gaps.partsOf(extent), options: RANGE_OPTIONS[priority], findsGap: !!watch }
     return handle
       .keepFor(this.#threads.ranges[priority].read(handle.id, handle.opening, request))
-      .finally(() => this.gaps.unwatch(watch))
+      .finally(() => watch && this.gaps.unwatch(watch))
       .then(({ rows, isComplete, cost, waitedMs, gap }) => {
         if (priority === 'requests') this.#threads.waits.ranges.note(begunAt + cost.ms, performance.now())
         if (gap) this.gaps.add(gap, watch)

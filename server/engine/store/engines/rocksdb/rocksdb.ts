@@ -21,6 +21,7 @@ import type {
 } from '../engine.ts'
 import type { LayerBudget } from '../layer-budget.ts'
 import { rangeOf } from './binding.ts'
+import { CachedFiles } from './cached-files.ts'
 import { changesOf, MARKS, nextMark } from './commit-marks.ts'
 import { Compactions } from './compactions.ts'
 import { copyDatabase } from './copy.ts'
@@ -97,6 +98,7 @@ class RocksPartition implements Database, BufferOwner, Writable {
   /** The commits that the last successful sync has covered. */
   #syncedCommits = 0
   #unmeasuredBytes = 0
+  readonly #cachedFiles = new CachedFiles()
   #pauseMs = 0
   #releasing: Promise<void> | undefined
 
@@ -176,6 +178,16 @@ class RocksPartition implements Database, BufferOwner, Writable {
 
   fetch(key: Key): Later<Buffer | undefined> {
     const { handle } = this.#files
+    if (handle && this.#cachedFiles.areCached) {
+      const start = performance.now()
+      try {
+        return handle.rocks.getSync(key)
+      } catch (error) {
+        return Promise.reject(error)
+      } finally {
+        this.#cachedFiles.read(performance.now() - start)
+      }
+    }
     const value = handle?.rocks.get(key)
     if (!(value instanceof Promise)) return value
     const threads = this.#threads
@@ -183,6 +195,7 @@ class RocksPartition implements Database, BufferOwner, Writable {
     const begunAt = performance.now()
     const end = () => {
       threads.fetches -= 1
+      this.#cachedFiles.fetched()
       threads.waits.fetches.note(begunAt, performance.now())
     }
     return handle!.keepFor(value.finally(end))

@@ -44,6 +44,13 @@ export class SlowSpans {
     return this.#spans.some(slow => slow.heat >= HEAT.hot && overlap(slow, span))
   }
 
+  /** Whether anything suggests deleted keys in `span`: deletes since the opening, or an earlier slow range. */
+  mayHaveDeletes(span: Span): boolean {
+    const prefix = span.from.slice(0, PREFIX_LENGTH)
+    const isNarrow = prefix.length === PREFIX_LENGTH && span.to.startsWith(prefix)
+    return !isNarrow || this.#deletesByPrefix.has(prefix) || this.#spans.some(slow => overlap(slow, span))
+  }
+
   /** Notes a range that has covered `span`. */
   observe(span: Span, wastedMs: number): void {
     if (wastedMs >= SLOW_MS) {

@@ -5,7 +5,7 @@ import type { blobFiles } from './blob-files.ts'
 import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 
 /** `parts` are those of the extent that may have rows. */
-export type RangeRequest = { extent: Extent; parts: Span[]; options: RangeOptions }
+export type RangeRequest = { extent: Extent; parts: Span[]; options: RangeOptions; findsGap?: boolean }
 
 /** Each row is the length of its key, that of its value, the key and the value. One buffer is the cheapest to send. */
 export type PackedRows = { rows: Uint8Array; isComplete: boolean; cost: Cost; waitedMs: number; gap?: Gap }
@@ -102,7 +102,7 @@ export function threadMethods(
     },
 
     /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless the process read a device. */
-    read(id: number, opening: Opening, { extent, parts, options }: RangeRequest): PackedRows {
+    read(id: number, opening: Opening, { extent, parts, options, findsGap }: RangeRequest): PackedRows {
       const database = handleOf(id, opening)
       const cost: Cost = { ms: 0, wastedMs: 0 }
       const blocks = process.resourceUsage().fsRead
@@ -110,7 +110,7 @@ export function threadMethods(
       const waitedMs = process.resourceUsage().fsRead > blocks ? cost.ms : 0
       const { slowest } = cost
       const hasGaps = slowest?.part.from !== extent.from || slowest.part.to !== extent.to
-      const mayBeGap = slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
+      const mayBeGap = findsGap && slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
       const gap = mayBeGap ? findGap(range, database, slowest) : undefined
       return { rows: pack(taken), isComplete, cost, waitedMs, gap }
     },
