@@ -11,6 +11,10 @@ import type { StoreSync } from '../state/process-problems.ts'
 const INTERVAL_MS = 1000
 /** Changes are committed this often, which bounds what the log tail loses when the process ends. */
 const FLUSH_MS = 250
+/** A commit costs as much as several writes, so a round commits about this many stores, and the others wait for theirs. */
+const STORES_PER_ROUND = 6
+/** Each store has a turn at least every four seconds. */
+const MAX_ROUNDS = 16
 /** Above this log size, every partition that holds the log back is checkpointed. This bounds the replay at start. */
 const MAX_LOG_BYTES = 64 * 1024 * 1024
 /** A changed partition is checkpointed at least this often. */
@@ -38,6 +42,8 @@ export class CheckpointScheduler extends Periodic {
   readonly #logger: Logger
   readonly #disk: DiskState | undefined
   #fullRoundAt = 0
+  #rounds = 0
+  readonly #flushedIn = new WeakMap<Replica, number>()
   #running: Promise<void> = Promise.resolve()
 
   constructor(replicas: () => Replica[], logs: LogStore, clock: Clock, logger: Logger, disk?: DiskState) {
@@ -59,24 +65,38 @@ export class CheckpointScheduler extends Periodic {
     const isFullRound = now - this.#fullRoundAt >= INTERVAL_MS
     if (isFullRound) this.#fullRoundAt = now
     let long: boolean | undefined
-    for (const replica of this.#replicas()) {
+    const replicas = this.#replicas()
+    const turns = this.#nextTurns(replicas)
+    for (const replica of replicas) {
       if (!this.isStarted) return
       // The replica may have been closed during this round.
-      if (replica.closed || replica.damage || !(isFullRound || replica.hasUncommitted)) continue
+      if (replica.closed || replica.damage || !(isFullRound || turns.has(replica))) continue
       if (replica.isAtRest) continue
       // The size is a sum over all partitions, so it is computed only if it matters.
       long ??= this.#logs.size() > MAX_LOG_BYTES
-      await this.#maintain(replica, isFullRound, long)
+      await this.#maintain(replica, isFullRound, long, turns.has(replica) || !replica.hasUncommitted)
       this.waitsFor = undefined
       // Requests are served between the replicas.
       await new Promise<void>(resolve => this.#clock.soon(resolve))
     }
   }
 
-  async #maintain(replica: Replica, isFullRound: boolean, long: boolean): Promise<void> {
+  /** Returns the changed replicas that have gone without a turn for the longest time. */
+  #nextTurns(replicas: Replica[]): Set<Replica> {
+    const roundOf = (replica: Replica) => this.#flushedIn.get(replica) ?? 0
+    const changed = replicas.filter(replica => !replica.closed && !replica.damage && replica.hasUncommitted)
+    const count = Math.max(STORES_PER_ROUND, Math.ceil(changed.length / MAX_ROUNDS))
+    const turns = changed.sort((a, b) => roundOf(a) - roundOf(b)).slice(0, count)
+    this.#rounds += 1
+    for (const replica of turns) this.#flushedIn.set(replica, this.#rounds)
+    return new Set(turns)
+  }
+
+  async #maintain(replica: Replica, isFullRound: boolean, long: boolean, mayFlush: boolean): Promise<void> {
     try {
       if (isFullRound && isDue(replica, long, this.#disk?.isTight() ?? false)) return await this.#checkpoint(replica)
       if (isFullRound) replica.trim()
+      if (!mayFlush) return
       this.waitsFor = { kind: 'sync' }
       await replica.checkpoints.flush()
     } catch (error) {
