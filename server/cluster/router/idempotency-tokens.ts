@@ -1,7 +1,7 @@
 /**
  * Maps each client token to its request and to the deciding partition of its transaction, so that a reused token is
  * recognized whichever partitions the next request touches. The map is a hidden table, written with conditional puts
- * before a transaction starts. Exactly-once application (INV-T4) does not depend on it: the deciding partition's log
+ * before a transaction commits. Exactly-once application (INV-T4) does not depend on it: the deciding partition's log
  * guarantees that.
  */
 
@@ -41,6 +41,8 @@ const READY_MS = 5000
 const READY_CHECK_MS = 5
 /** A stall of this process can use up the time, while the creation needs many turns of the event loop. */
 const READY_CHECKS = 50
+/** A sweep of several pages ends after this many hashes, so a claim is read about three times in its life. */
+const SWEEP_HASHES = 2 ** 32 / 10
 const SWEEP_ROWS = 500
 const SWEEP_PAUSE_MS = 20
 
@@ -75,6 +77,8 @@ export class IdempotencyTokens extends Periodic {
   readonly #deps: TokenDeps
   readonly #recordKey: string
   readonly #placement: Placement
+  /** The key after which the next sweep continues. */
+  #sweptTo: Buffer | undefined
   #opened: Promise<TokenTable> | undefined
 
   constructor(deps: TokenDeps, realm: Realm, placement: Placement) {
@@ -196,15 +200,16 @@ export class IdempotencyTokens extends Periodic {
     if (!this.#opened && !(await this.#find())) return
     const { table, items } = await this.#open()
     const { clock } = this.#deps
-    for (let after: Buffer | undefined; this.isStarted; ) {
-      const range = { ...hashRange(0, 2 ** 32), after, limit: SWEEP_ROWS, maxBytes: 1e6 }
+    const hash = () => this.#sweptTo?.readUInt32BE() ?? 0
+    for (const end = hash() + SWEEP_HASHES; this.isStarted && hash() < end; ) {
+      const range = { ...hashRange(0, 2 ** 32), after: this.#sweptTo, limit: SWEEP_ROWS, maxBytes: 1e6 }
       const page = await items.range(table, undefined, range, true)
       const found = page.rows.map(({ json }) => parseJson<Item>(json))
       const now = clock.now()
       const over = found.filter(({ expires }) => Number(expires!.N) <= now)
-      await Promise.all(over.map(item => this.#remove(table, items, item, now)))
+      await Promise.all(items.together(() => over.map(item => this.#remove(table, items, item, now))))
+      this.#sweptTo = page.cut ? rowKey(KEY, found.at(-1)!) : undefined
       if (!page.cut) return
-      after = rowKey(KEY, found.at(-1)!)
       await sleep(clock, SWEEP_PAUSE_MS)
     }
   }

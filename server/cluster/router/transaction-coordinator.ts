@@ -27,7 +27,7 @@ import type { Peers } from '../../engine/replica/transactions/peers.ts'
 import type { Image } from '../../engine/store/rows.ts'
 import type { TransactAction, Transactions, TransactToken } from '../state/database.ts'
 import type { TransactionLeader } from '../state/leaders.ts'
-import { type IdempotencyTokens, tokenInAccount } from './idempotency-tokens.ts'
+import { type EarlierClaim, type IdempotencyTokens, tokenInAccount } from './idempotency-tokens.ts'
 import { type LeaderClient, Moved } from './leader-client.ts'
 import { inOrder, type Part, partsOf, refusalOf } from './transaction-parts.ts'
 import { transactionalRead } from './transactional-read.ts'
@@ -36,6 +36,8 @@ import { transactionalRead } from './transactional-read.ts'
 const RESOLVE_MS = 2000
 /** A request waits this long for the partition that decided an earlier attempt with the same token. */
 const RECALL_MS = 5000
+/** Prepared items stay locked at most this long for the claim of a token. */
+const CLAIM_MS = 200
 const RETRY_MS = 50
 
 const IN_PROGRESS = 'The transaction with the given request token is already in progress.'
@@ -100,17 +102,44 @@ export class TransactionCoordinator implements Transactions {
 
   async #write(actions: TransactAction[], token?: Token): Promise<Result> {
     const parts = partsOf(actions, ({ command }) => command.key)
-    const known = token && (await this.#claim(token, parts[0]!))
+    const claiming = token && this.#deps.tokens.claim(token, parts[0]!.partition)
+    if (claiming && parts.length > 1 && !actions.some(({ refusal }) => refusal)) {
+      const distributed = this.#begin(parts, token)
+      const prepared = await this.#prepareBeside(claiming, distributed)
+      if (prepared) return this.#conclude(distributed, prepared)
+    }
+    const earlier = await claiming
+    const known = earlier && (await this.#stateOf(token!, earlier, parts[0]!))
     if (known) return answerKnown(known)
     for (const { refusal } of actions) if (refusal) throw refusal
-    return parts.length === 1 ? this.#writeOnePartition(parts[0]!, token) : this.#writeDistributed(parts, token)
+    if (parts.length === 1) return this.#writeOnePartition(parts[0]!, token)
+    const distributed = this.#begin(parts, token)
+    return this.#conclude(distributed, await this.#prepare(distributed))
   }
 
-  /** Claims a token. Returns its state if it was used before, or undefined if the transaction should run. */
-  async #claim(token: Token, part: WritePart): Promise<TokenState | undefined> {
+  /**
+   * Nearly every token is new, so the first phase does not wait for its claim. That phase changes no item. Unless the
+   * claim succeeds in time, the attempt is aborted and the result is undefined.
+   */
+  async #prepareBeside(claiming: Promise<unknown>, distributed: Distributed): Promise<Prepared | undefined> {
+    // The caller gets the error of the claim when it waits for that.
+    const isNew = claiming.then(
+      earlier => !earlier,
+      () => false,
+    )
+    const prepared = await this.#prepare(distributed).catch(async error => {
+      // A known token is answered without the partitions of this attempt.
+      if (await isNew) throw error
+      return undefined
+    })
+    if (!prepared || (await withTimeout(this.#deps.clock, CLAIM_MS, isNew).catch(() => false))) return prepared
+    await this.#abort(distributed, prepared.votes)
+    return undefined
+  }
+
+  /** Returns the state of a token that was claimed before, or undefined if the transaction should run. */
+  async #stateOf(token: Token, earlier: EarlierClaim, part: WritePart): Promise<TokenState | undefined> {
     const { tokens } = this.#deps
-    const earlier = await tokens.claim(token, part.partition)
-    if (!earlier) return undefined
     if (earlier.kind === 'other') return { kind: 'mismatch' }
     const isHome = earlier.home === part.partition
     const known = await (isHome ? this.#call(part, leader => leader.token(token)) : this.#recall(earlier.home, token))
@@ -142,10 +171,12 @@ export class TransactionCoordinator implements Transactions {
     return { outcomes: answer.outcomes!, replayed: false }
   }
 
-  async #writeDistributed(parts: WritePart[], token: Token | undefined): Promise<Result> {
-    const distributed = { transaction: this.#deps.random.uuid(), began: this.#deps.clock.now(), parts, token }
-    const prepared = await this.#prepare(distributed)
-    const { checked, votes } = prepared
+  #begin(parts: WritePart[], token: Token | undefined): Distributed {
+    return { transaction: this.#deps.random.uuid(), began: this.#deps.clock.now(), parts, token }
+  }
+
+  async #conclude(distributed: Distributed, { checked, votes }: Prepared): Promise<Result> {
+    const { parts } = distributed
     if (checked.kind !== 'checked') return this.#abort(distributed, votes).then(() => answerKnown(checked))
     const verdicts = [checked.verdicts, ...votes.map(vote => vote.verdicts)]
     const refusal = refusalOf(inOrder(parts, verdicts))
