@@ -119,7 +119,8 @@ export class FairQueue {
   /** The lateness of the timer is the time for which any event waits in this process. */
   #tick(due: number): void {
     const now = this.#deps.clock.monotonic()
-    const ms = Math.max(now - due, this.#waitedMs)
+    // A request waits here twice: when it arrives, and when its answer does.
+    const ms = now - due + Math.max(now - due, this.#waitedMs)
     const table = this.#tables.next(now)
     this.#isTicking = false
     this.#waitedMs = 0
