@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { IdempotencyTokens, tokenInAccount } from '../../../server/cluster/router/idempotency-tokens.ts'
@@ -96,6 +97,18 @@ test('only expired claims are removed', async t => {
   time.advance(2 * MINUTE)
   await sweep()
   t.is(items(), 5)
+})
+
+test('a sweep of many claims continues where the last one has ended', async t => {
+  const { directory, time, items, sweep } = await begin(t)
+  directory.start()
+  t.teardown(() => directory.stop())
+  await Promise.all(Array.from({ length: 5 }, (_, i) => directory.claim(token(`old ${i}`), 'home')))
+  time.advance(12 * MINUTE)
+  await Promise.all(Array.from({ length: 1100 }, (_, i) => directory.claim(token(`new ${i}`), 'home')))
+  await sweep()
+  t.true(items() > 1100)
+  await until(() => sweep().then(() => items() === 1100))
 })
 
 test('a retry must repeat the options, unless an earlier version stored the claim without them', async t => {

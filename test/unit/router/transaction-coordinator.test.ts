@@ -67,3 +67,36 @@ for (const refused of ['check', 'commit'])
     await coordinator.write(records.map(table => ({ table, command: { key: Buffer.from('a key') } })) as never)
     t.deepEqual(results, ['aborted', { committed: 7 }])
   })
+
+/** Runs a transaction whose claim ends with `claimed` after the given step, and returns its steps and its result. */
+async function withClaimAfter(last: string, claimed: () => unknown) {
+  const records = [table({ id: 'home', name: 'Home' }), table({ id: 'other', name: 'Other' })]
+  const verdicts = [{ outcome: { units: { table: 1, indexes: {} } } }]
+  const [steps, reached] = [[] as string[], Promise.withResolvers<void>()]
+  const step = async (name: string, answer?: object) => {
+    steps.push(name)
+    if (name === last) reached.resolve()
+    return answer
+  }
+  const transactions = {
+    check: async () => ({ kind: 'checked', verdicts }),
+    prepare: () => step('prepare', { verdicts, ticket: 1 }),
+    commit: () => step('commit', { kind: 'committed', time: 7 }),
+    abandon: async () => {},
+    resolve: (_: unknown, result: unknown) => step(result === 'aborted' ? 'abort' : 'resolve'),
+  }
+  const tables = { find: (name: string) => records.find(record => record.name === name) }
+  const routes = new LeaderClient(tables, { find: () => ({ transactions }) } as never, clock)
+  const tokens = { claim: () => reached.promise.then(claimed) }
+  const coordinator = new TransactionCoordinator({ routes, tokens, clock, random: systemRandom } as never)
+  const actions = records.map(table => ({ table, command: { key: Buffer.from('a key') } }))
+  await coordinator.write(actions as never, { token: 't', request: 'r' }).catch(({ code }) => steps.push(code))
+  return steps.join(' ')
+}
+
+test('a transaction prepares during its claim, but neither commits nor keeps its locks without it', async t => {
+  t.is(await withClaimAfter('prepare', () => undefined), 'prepare commit resolve')
+  t.is(await withClaimAfter('prepare', () => ({ kind: 'other' })), 'prepare abort IdempotentParameterMismatchException')
+  t.is(await withClaimAfter('prepare', () => Promise.reject({ code: 'failed' })), 'prepare abort failed')
+  t.is(await withClaimAfter('abort', () => undefined), 'prepare abort prepare commit resolve')
+})

@@ -59,3 +59,18 @@ test('a long log that followers hold does not cause repeated checkpoints', async
   await scheduler.stop()
   await replica.close('done')
 })
+
+test('many changed stores take turns, and each is committed within four seconds', async t => {
+  const clock = Object.assign(new ManualClock(), { soon: queueMicrotask })
+  const commits = Array<number>(160).fill(0)
+  const replicas = commits.map((_, at) => ({
+    hasUncommitted: true,
+    trim() {},
+    checkpoints: { age: 0, flush: async () => commits[at]!++ },
+  }))
+  const scheduler = new CheckpointScheduler(() => replicas as never, new MemoryLogStore(), clock, silent)
+  scheduler.start()
+  await clock.advance(8000)
+  await scheduler.stop()
+  t.deepEqual(new Set(commits), new Set([2]))
+})
