@@ -88,6 +88,7 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
     this.#pacing = share && oldest && setTimeout(() => this.#pace(), ASK_MS).unref()
     if (!share || !oldest) return
     const cores = performance.now() - oldest.since < patienceMs ? share.ask().share : 1
+    if (cores < 1) share.wantMore()
     Atomics.store(this.#share, 0, cores * WHOLE_CORE)
   }
 

@@ -69,7 +69,7 @@ export class Dispatcher {
     const decision = this.#policy.decide(load, candidates)
     const nextMs = decision.kind === 'wait' ? Math.min(ASK_MS, decision.ms) : HEAD_START_MS
     this.#cancelTimer = clock.after(nextMs, () => this.#decideSoon())
-    if (decision.kind === 'wait') return
+    if (decision.kind === 'wait') return void this.#share.wantMore()
     // The partitions of a job take turns, so those ahead of an urgent one are hurried with it.
     const { name, queue } = decision.candidate
     this.#latest = queue.shift()!

@@ -18,6 +18,7 @@ export class JobShare {
   readonly #diskWaitMs: () => number
   #share = SHARE.most
   #askedAt = Number.NEGATIVE_INFINITY
+  #wantedAt = Number.NEGATIVE_INFINITY
   #isMeasuring = false
 
   constructor(clock: Clock, hasRequests: () => boolean, diskWaitMs = () => 0) {
@@ -38,12 +39,20 @@ export class JobShare {
     return { now, share: this.#share, hasRequests }
   }
 
+  /** Notes that a job would use a larger share. */
+  wantMore(): void {
+    this.#wantedAt = this.#clock.monotonic()
+  }
+
   /** The lateness of a timer is the time for which any event waits in this process. */
   #measure(since: number): void {
     this.#clock.after(TICK_MS, () => {
       const now = this.#clock.monotonic()
       const waitMs = Math.max(this.#diskWaitMs(), now - since - TICK_MS - ROUNDING_MS)
-      this.#share = nextShare(this.#share, waitMs, this.#hasRequests())
+      const hasRequests = this.#hasRequests()
+      const share = nextShare(this.#share, waitMs, hasRequests)
+      // The wait says nothing about a share that is not used, and the next job would begin with all of it.
+      if (share < this.#share || !hasRequests || now - this.#wantedAt <= ASK_MS) this.#share = share
       this.#isMeasuring = now - this.#askedAt < LINGER_MS
       if (this.#isMeasuring) this.#measure(now)
     })

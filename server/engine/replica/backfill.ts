@@ -20,7 +20,7 @@ import type { AppendPipeline } from './pipeline.ts'
 import { shareBefore } from './statistics.ts'
 
 /** A row is logged twice, and handled by all replicas of two partitions. */
-export const BACKFILL_COST = 8
+export const BACKFILL_COST = 16
 
 export type BackfillDeps = {
   partition: string

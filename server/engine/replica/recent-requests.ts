@@ -1,7 +1,7 @@
 /** Tells background work whether the replicas of this process are serving requests. */
 import type { Clock } from '../../base/clock.ts'
 
-const RECENT_MS = 250
+const RECENT_MS = 1000
 
 export class RecentRequests {
   /** The number of requests since the process began. */

@@ -19,7 +19,7 @@ const WINDOW = { least: 16, first: 256, shared: 2048, alone: 8192 }
  */
 const MAX_SCAN_WORK = 1024
 /** The wait that an account may cause in a process that also serves others, and in one that does not. */
-const TARGET_MS = { shared: 11, alone: 80 }
+const TARGET_MS = { shared: 13, alone: 80 }
 /** An append passes several processes, so it may wait this many times as long. */
 const LOG_HOPS = 3
 
