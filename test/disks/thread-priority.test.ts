@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { ModuleThread } from '../../server/base/module-thread.ts'
 import type { StoreMethods } from '../../server/engine/detached/open-stores.ts'
+import { preferRequestThread } from '../../server/main/cli/collector.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
 test('flushes and compactions keep their priority when a job is the first to write', async t => {
@@ -21,4 +22,14 @@ test('flushes and compactions keep their priority when a job is the first to wri
   await thread.call('close', store.path, false)
   await thread.close()
   t.deepEqual(priorities, new Set([getPriority()]))
+})
+
+test.serial("V8's helper threads yield to the request thread", t => {
+  const before = getPriority()
+  preferRequestThread()
+  const helpers = readdirSync('/proc/self/task').filter(id =>
+    readFileSync(`/proc/self/task/${id}/comm`, 'utf8').includes('V8Worker'),
+  )
+  t.deepEqual(new Set(helpers.map(id => getPriority(Number(id)))), new Set([Math.min(19, before + 12)]))
+  t.is(getPriority(), before)
 })

@@ -3,7 +3,11 @@
  * generation, which can lie only a few megabytes above a small heap, and frees them in a minor collection only at 128 MB
  * (nodejs/node#61967). A process that passes 10 MB per second on then stops for a full collection every second or two.
  */
+import { availableParallelism } from 'node:os'
 import { setFlagsFromString } from 'node:v8'
+import { lowerPriorityOf } from '../../base/thread-priority.ts'
+
+const HELPER_NICENESS = 12
 
 /** V8 reads these flags whenever it decides on a collection, so they work after its start, and for all threads. */
 export function tuneCollector(): void {
@@ -16,4 +20,16 @@ export function tuneCollector(): void {
   setFlagsFromString('--expose-gc')
   // A minor collection starts when new buffers have four times this size.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')
+}
+
+/**
+ * On a busy machine, all threads of a pod divide its share of the CPU. While V8's four helper threads mark or compile,
+ * the request thread would get a fifth of it. The helpers still get all of it whenever that thread waits for them.
+ */
+export function preferRequestThread(): void {
+  lowerPriorityOf('V8Worker', HELPER_NICENESS)
+  if (availableParallelism() > 2 || !process.versions.v8.startsWith('13.')) return
+  // With so few cores, helpers do not shorten a pause, and one that waits for a core lengthens it.
+  for (const phase of ['scavenge', 'compaction', 'pointer-update', 'weak-ref-clearing'])
+    setFlagsFromString(`--no-parallel-${phase}`)
 }
