@@ -23,7 +23,7 @@ export const SHARE = { least: 0.2, most: 4 }
 const TARGET_MS = { withRequests: 0.25, withoutRequests: 20 }
 const CONTROL = { gain: 0.02, step: 0.001, maxPressure: 30 }
 /** A compaction cannot be interrupted, and its job must not rest for minutes after it. */
-const MAX_DEBT_MS = 2000
+const MAX_DEBT_MS = 1000
 const WEIGHTS: Record<Priority, number> = { high: 4, normal: 2, low: 1 }
 
 export function nextShare(share: number, waitMs: number, hasRequests: boolean): number {

@@ -36,7 +36,8 @@ function rowsJob({ bytesPerSecond }: ReencryptionDeps): Job<Replica> {
   return {
     ...COMMON,
     name: 'reencryption',
-    cost: 'time',
+    // Its pages do not shrink beside requests.
+    cost: 4,
     lane: 'reencryption',
     rate: bytesPerSecond,
     isDue,
