@@ -7,8 +7,8 @@ const TICK_MS = 10
 const ROUNDING_MS = 1
 /** Work that waits asks for the share at least this often. */
 export const ASK_MS = 50
-/** The measuring ends when nobody has asked for this long. */
-const LINGER_MS = 4 * ASK_MS
+/** The measuring ends when nobody has asked for this many ticks. */
+const LINGER_TICKS = 20
 /** An older measurement says nothing about the present load. */
 const VALID_MS = 2000
 
@@ -19,7 +19,7 @@ export class JobShare {
   #share = SHARE.most
   #askedAt = Number.NEGATIVE_INFINITY
   #wantedAt = Number.NEGATIVE_INFINITY
-  #isMeasuring = false
+  #ticksLeft = 0
 
   constructor(clock: Clock, hasRequests: () => boolean, diskWaitMs = () => 0) {
     this.#diskWaitMs = diskWaitMs
@@ -30,12 +30,12 @@ export class JobShare {
   /** Jobs begin slowly beside requests. Where work takes no time, as in a simulation, they are never limited. */
   ask(): Load {
     const [now, hasRequests] = [this.#clock.monotonic(), this.#hasRequests()]
-    if (!this.#isMeasuring && this.#clock.busyMs) {
+    if (this.#ticksLeft === 0 && this.#clock.busyMs) {
       if (now - this.#askedAt > VALID_MS) this.#share = hasRequests ? SHARE.least : SHARE.most
-      this.#isMeasuring = true
       this.#measure(now)
     }
     this.#askedAt = now
+    this.#ticksLeft = LINGER_TICKS
     return { now, share: this.#share, hasRequests }
   }
 
@@ -53,8 +53,7 @@ export class JobShare {
       const share = nextShare(this.#share, waitMs, hasRequests)
       // The wait says nothing about a share that is not used, and the next job would begin with all of it.
       if (share < this.#share || !hasRequests || now - this.#wantedAt <= ASK_MS) this.#share = share
-      this.#isMeasuring = now - this.#askedAt < LINGER_MS
-      if (this.#isMeasuring) this.#measure(now)
+      if (--this.#ticksLeft > 0) this.#measure(now)
     })
   }
 }
