@@ -173,6 +173,7 @@ function scriptOf(request: Request, dataset: Dataset): string {
     case 'Scan':
     case 'BatchGetItem':
     case 'BatchWriteItem':
+    case 'transaction':
       throw new Error(`PostgreSQL has no script for ${request}`)
     default:
       return ticketScriptOf(request)
