@@ -1,6 +1,6 @@
 /** Deliberate bugs that the simulation must find, which proves that its checks work. */
 import { LeaderClient } from '../../server/cluster/router/leader-client.ts'
-import { Forks } from '../../server/cluster/storage-node/forks.ts'
+import { Forks } from '../../server/cluster/storage-node/stores/forks.ts'
 import { Batches } from '../../server/engine/replica/batches.ts'
 import { ReplicaCheckpoint } from '../../server/engine/replica/checkpoint.ts'
 import { LeaderError, NotLeading } from '../../server/engine/replica/errors.ts'

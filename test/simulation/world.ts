@@ -7,7 +7,7 @@ import type { Cuts } from '../../server/cluster/controller/resharding/resharding
 import { fenceKey } from '../../server/cluster/state/installation.ts'
 import { drainKey, nodeKey, parsePartition } from '../../server/cluster/state/records.ts'
 import type { Regions } from '../../server/cluster/state/regions.ts'
-import type { Grace } from '../../server/cluster/storage-node/follower-progress.ts'
+import type { Grace } from '../../server/cluster/storage-node/peers/follower-progress.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
 import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'

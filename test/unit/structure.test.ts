@@ -153,6 +153,31 @@ test('no file imports itself through others, not even for a type', t => {
   t.deepEqual(circlesIn(consoleSources), [])
 })
 
+/** Returns the imports within `home` that lead to a later folder of `order`, and the files of unlisted folders. */
+function againstOrder(all: Source[], home: string, order: string[]): string[] {
+  const isInside = (file: string) => !relative(home, file).startsWith('..')
+  const rank = (file: string) => order.indexOf(dirname(relative(home, file)))
+  return all
+    .filter(({ file }) => isInside(file))
+    .flatMap(source => {
+      if (rank(source.file) < 0) return [`${source.file} is in no listed folder`]
+      return source.imports
+        .filter(specifier => specifier.startsWith('.'))
+        .map(specifier => targetOf(source, specifier))
+        .filter(target => isInside(target) && rank(target) > rank(source.file))
+        .map(target => `${source.file} -> ${target}`)
+    })
+}
+
+const STORAGE_NODE_FOLDERS = [
+  ...['stores', 'peers', 'copies', 'detached', 'opening', 'leadership', 'hosting'],
+  ...['calls', 'jobs', 'scrub', 'tasks', 'space', '.'],
+]
+
+test('a folder of the storage node imports only those before it', t => {
+  t.deepEqual(againstOrder(sources, 'cluster/storage-node', STORAGE_NODE_FOLDERS), [])
+})
+
 test('adapters are imported by the composition root alone', t => {
   const wrong = sources.flatMap(source =>
     source.imports

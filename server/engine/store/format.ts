@@ -1,6 +1,6 @@
 /**
  * A store records the newest format that its partition's entries may have. A log entry raises it once every live node
- * can read that format (cluster/storage-node/format-upgrade.ts). Until then, nodes of different versions share a log.
+ * can read that format (cluster/storage-node/tasks/format-upgrade.ts). Until then, nodes of different versions share a log.
  */
 import { NewerFormatError } from '../../base/fatal-error.ts'
 

@@ -5,12 +5,16 @@ type Changes = Bug['changes']
 
 /** These paces have no option. Faster ones let each round see what would otherwise happen once in several. */
 const FASTER_PACES: Changes = [
-  { file: 'server/cluster/storage-node/checkpoint-scheduler.ts', from: 'MAX_AGE_MS = 60_000', to: 'MAX_AGE_MS = 4000' },
-  { file: 'server/cluster/storage-node/follower-progress.ts', from: 'roundMs: 5000', to: 'roundMs: 1000' },
+  {
+    file: 'server/cluster/storage-node/tasks/checkpoint-scheduler.ts',
+    from: 'MAX_AGE_MS = 60_000',
+    to: 'MAX_AGE_MS = 4000',
+  },
+  { file: 'server/cluster/storage-node/peers/follower-progress.ts', from: 'roundMs: 5000', to: 'roundMs: 1000' },
   { file: 'server/cluster/controller/rebalance/rebalancer.ts', from: 'busyMs: 1000', to: 'busyMs: 100' },
   { file: 'server/cluster/controller/resharding/autosplit.ts', from: 'INTERVAL_MS = 5000', to: 'INTERVAL_MS = 1000' },
   { file: 'server/cluster/controller/rebalance/planner.ts', from: 'transfers: 1 }', to: 'transfers: 4 }' },
-  { file: 'server/cluster/storage-node/reencryption.ts', from: 'everyMs: 500', to: 'everyMs: 200' },
+  { file: 'server/cluster/storage-node/jobs/reencryption.ts', from: 'everyMs: 500', to: 'everyMs: 200' },
   { file: 'server/services/backup/archives/archive-job.ts', from: 'INTERVAL_MS = 10_000', to: 'INTERVAL_MS = 2000' },
   {
     file: 'server/services/streams/publish/channel-cleanup.ts',
@@ -67,7 +71,11 @@ const keeping = (value: string): Changes => [
 export const LEAKS: Record<string, Changes> = {
   /** The former holder of a replica keeps its log open, and each notice keeps a whole pool of buffers alive. */
   'open-log': [
-    { file: 'server/cluster/storage-node/orphan-cleanup.ts', from: 'await logs.release?.(name)', to: 'void name' },
+    {
+      file: 'server/cluster/storage-node/stores/orphan-cleanup.ts',
+      from: 'await logs.release?.(name)',
+      to: 'void name',
+    },
     { file: 'server/ports/log/jetstream/notices.ts', from: 'ownCopy(data)', to: 'Buffer.from(data)' },
   ],
   heap: keeping('new Array(32).fill(0)'),

@@ -7,8 +7,12 @@ import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import { NoRoom, PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
-import { heldFiles, receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
+import {
+  heldFiles,
+  receiveSnapshot,
+  sendSnapshot,
+} from '../../../server/cluster/storage-node/copies/snapshot-transfer.ts'
+import { NoRoom, PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'

@@ -1,6 +1,7 @@
 /** A replica's files are sent, and replaced by the received copy. See each-call.ts. */
-import { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
-import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/snapshot-transfer.ts'
+
+import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/copies/snapshot-transfer.ts'
+import { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import type { Replica } from '../../../server/engine/replica/replica.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { folder } from './each-call.ts'

@@ -1,7 +1,7 @@
 /** Deliberate bugs in the replication between regions, which the simulation must find. */
 
 import type { EndsAnswer } from '../../../server/cluster/state/leaders.ts'
-import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
+import { EndJournal } from '../../../server/cluster/storage-node/calls/end-journal.ts'
 import type { Effect } from '../../../server/engine/partition/entry.ts'
 import type { PullPage } from '../../../server/engine/partition/versions.ts'
 import { Batches } from '../../../server/engine/replica/batches.ts'

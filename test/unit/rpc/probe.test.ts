@@ -1,7 +1,7 @@
 /** API servers measure how long calls wait in a storage process, and learn which tables it serves. */
 import test from 'ava'
 import { WaitMeter } from '../../../server/cluster/rpc/wait-meter.ts'
-import { ServedTables } from '../../../server/cluster/storage-node/served-tables.ts'
+import { ServedTables } from '../../../server/cluster/storage-node/calls/served-tables.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { fakeLeader, KEY } from './fakes.ts'
 import { connect } from './wire.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { ServedTables } from '../../../server/cluster/storage-node/served-tables.ts'
+import { ServedTables } from '../../../server/cluster/storage-node/calls/served-tables.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { fakeLeader, KEY, PUT } from '../rpc/fakes.ts'
 import { connect } from '../rpc/wire.ts'

@@ -1,8 +1,8 @@
 /** What a storage node does about idle partitions. */
 import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
-import { FollowerProgress, GRACE } from '../../../server/cluster/storage-node/follower-progress.ts'
-import { IdleStores } from '../../../server/cluster/storage-node/idle-stores.ts'
+import { FollowerProgress, GRACE } from '../../../server/cluster/storage-node/peers/follower-progress.ts'
+import { IdleStores } from '../../../server/cluster/storage-node/stores/idle-stores.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
 import type { ReplicaProgress } from '../../../server/engine/replica/replica-progress.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'

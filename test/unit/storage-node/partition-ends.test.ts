@@ -5,7 +5,7 @@ import { PartitionEnds } from '../../../server/cluster/consumers/partition-ends.
 import type { Answering } from '../../../server/cluster/rpc/method.ts'
 import { active } from '../../../server/cluster/rpc/methods/replicas.ts'
 import type { EndsAnswer, LeaderHost } from '../../../server/cluster/state/leaders.ts'
-import { EndJournal } from '../../../server/cluster/storage-node/end-journal.ts'
+import { EndJournal } from '../../../server/cluster/storage-node/calls/end-journal.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { lead } from '../replica/fakes.ts'

@@ -2,8 +2,7 @@ import test from 'ava'
 import fc from 'fast-check'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import { InvariantViolation } from '../../../server/base/invariant.ts'
-import { NotConverted } from '../../../server/cluster/storage-node/conversion.ts'
-import { classify } from '../../../server/cluster/storage-node/partition-failure.ts'
+import { classify } from '../../../server/cluster/storage-node/hosting/partition-failure.ts'
 import {
   type Action,
   type Condition,
@@ -17,9 +16,10 @@ import {
   type State,
   type Step,
   type Transition,
-} from '../../../server/cluster/storage-node/partition-states.ts'
-import { NoRoom } from '../../../server/cluster/storage-node/partition-stores.ts'
-import { afterNotice, afterStep } from '../../../server/cluster/storage-node/partition-transitions.ts'
+} from '../../../server/cluster/storage-node/hosting/partition-states.ts'
+import { afterNotice, afterStep } from '../../../server/cluster/storage-node/hosting/partition-transitions.ts'
+import { NotConverted } from '../../../server/cluster/storage-node/stores/conversion.ts'
+import { NoRoom } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { BrokenChain } from '../../../server/engine/replica/applier.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Behind } from '../../../server/engine/replica/log-recovery.ts'

@@ -1,7 +1,7 @@
 /** Recovery may ask for the new log of a partition that a split, a merge or a deletion removes at the same time. */
 import test from 'ava'
-import type { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
-import { replicaRecovery } from '../../../server/cluster/storage-node/replica-recovery.ts'
+import { replicaRecovery } from '../../../server/cluster/storage-node/calls/replica-recovery.ts'
+import type { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 
 const LOG = { name: 'p_1_0', base: 0 }

@@ -2,8 +2,8 @@
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
-import type { PartitionStores } from '../../../server/cluster/storage-node/partition-stores.ts'
 import { type DiskLevel, shrinkerJobs } from '../../../server/cluster/storage-node/space/shrinker.ts'
+import type { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import type { Replica } from '../../../server/engine/replica/replica.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { jobThreadCount } from '../../../server/base/module-thread.ts'
-import { StoreThreads } from '../../../server/cluster/storage-node/store-threads.ts'
+import { StoreThreads } from '../../../server/cluster/storage-node/detached/store-threads.ts'
 
 test('the cores and the memory limit the threads of jobs', t => {
   const count = (cores: number, gib: number) => jobThreadCount(cores, gib * 1024 ** 3)

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Turns } from '../../../server/cluster/storage-node/turns.ts'
+import { Turns } from '../../../server/cluster/storage-node/opening/turns.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 test('work waits until earlier work has ended, has failed or has taken too long', async t => {

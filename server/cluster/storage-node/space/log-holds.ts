@@ -10,7 +10,7 @@ import type { Logger } from '../../../base/logger.ts'
 import { ARCHIVE } from '../../../engine/replica/history.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
 import type { Position } from '../../../ports/log/log.ts'
-import type { FollowerProgress } from '../follower-progress.ts'
+import type { FollowerProgress } from '../peers/follower-progress.ts'
 
 /** Healthy followers and archives move their holds more often than this. */
 export const STUCK_MS = 75_000

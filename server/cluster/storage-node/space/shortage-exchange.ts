@@ -4,7 +4,7 @@ import { PARTITIONS, SHORTAGES, SYSTEM_TABLES } from '../../../ports/metadata/ke
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import { parsePartition } from '../../state/records.ts'
 import { fullNodes, type ShortageRecord, tablesOn } from '../../state/shortages.ts'
-import type { HostedDeps } from '../deps.ts'
+import type { HostedDeps } from '../opening/deps.ts'
 
 type ExchangeDeps = Pick<HostedDeps, 'node' | 'childNumber' | 'metadata' | 'leaseKeeper'>
 

@@ -5,8 +5,8 @@
 import type { Job } from '../../../base/scheduler/job.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { SPAN_COMPACTION_BYTES } from '../../../engine/store/engines/engine.ts'
-import type { HostedDeps } from '../deps.ts'
-import { NoRoom } from '../partition-stores.ts'
+import type { HostedDeps } from '../opening/deps.ts'
+import { NoRoom } from '../stores/partition-stores.ts'
 
 const MIB = 1024 * 1024
 const INTERVAL_MS = 3000

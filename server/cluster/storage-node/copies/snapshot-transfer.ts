@@ -1,0 +1,243 @@
+/**
+ * Sends and receives a partition's files as one stream. It has a magic line, each file with a line of JSON before it, and
+ * then a checksum of all that. A node of version 0.3 or earlier sends its SQLite file and the SHA-256 instead.
+ *
+ * An interrupted copy continues, even after a restart of either node. The receiver keeps its complete files, and offers
+ * their names and hashes with the next request. The sender makes a new copy of its store, and sends only the line for each
+ * file that it has with the same content. That is true of most, because RocksDB never changes a table file. The result is
+ * the sender's new copy byte for byte, so the sender remembers nothing, and it does no harm if it is another one.
+ */
+
+import { createHash } from 'node:crypto'
+import { dirname, join } from 'node:path'
+import type { FileSystem } from '../../../base/filesystem.ts'
+import type { CopyRequest, HeldFile } from '../../../engine/replica/node-client.ts'
+import type { Replica } from '../../../engine/replica/replica.ts'
+import { asBuffer } from '../../../ports/encryption/data-key.ts'
+import type { PartitionStores } from '../stores/partition-stores.ts'
+import { CopyChecksum, DIGEST_BYTES, MAGIC_BYTES, MAGICS } from './copy-checksum.ts'
+
+const CHUNK_BYTES = 1024 * 1024
+const HEAD_BYTES = 256
+/** A name stays within the folder of the copy. */
+const NAME = /^(\w+\/)?\w[\w.-]*$/
+
+/** A file has this suffix until it is synced. */
+const UNFINISHED = '.part'
+
+type FileHead = { name: string; bytes: number; isHeld?: true }
+
+/** Slows down a stream of bytes. */
+export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
+
+/** Streams a consistent copy of the replica's files. The copy consists of hard links. Errors: those of the disk. */
+export async function* sendSnapshot(
+  replica: Replica,
+  stores: PartitionStores,
+  request: CopyRequest = {},
+  pace: Pace = chunks => chunks,
+): AsyncIterable<Uint8Array> {
+  const path = stores.outgoing(replica.partition)
+  try {
+    await replica.copyTo(path)
+    const hash = new CopyChecksum()
+    for await (const chunk of packed(path, stores.fileSystem, request, pace)) {
+      hash.update(chunk)
+      yield chunk
+    }
+    yield hash.digest()
+  } finally {
+    await stores.fileSystem.remove(path)
+  }
+}
+
+/** The held files come first, so that the receiver can delete its others before it needs their space. */
+async function* packed(
+  folder: string,
+  fileSystem: FileSystem,
+  { held = [], knowsGmac }: CopyRequest,
+  pace: Pace,
+): AsyncIterable<Uint8Array> {
+  const lineOf = (head: FileHead) => Buffer.from(`${JSON.stringify(head).padEnd(HEAD_BYTES - 1)}\n`)
+  const contentOf = (name: string) => pace(fileSystem.read(join(folder, name), CHUNK_BYTES))
+  const missing: FileHead[] = []
+  yield knowsGmac ? MAGICS.gmac : MAGICS.sha256
+  for (const name of await fileSystem.filesIn(folder)) {
+    const bytes = (await fileSystem.size(join(folder, name)))!
+    const offer = held.find(file => file.name === name && file.bytes === bytes)
+    if (offer && offer.sha256 === (await sha256Of(contentOf(name)))) yield lineOf({ name, bytes, isHeld: true })
+    else missing.push({ name, bytes })
+  }
+  for (const head of missing) {
+    yield lineOf(head)
+    yield* contentOf(head.name)
+  }
+}
+
+/** Returns the complete files of an interrupted copy. It reads them all. Errors: those of the disk and of `pace`. */
+export async function heldFiles(partition: string, stores: PartitionStores, pace: Pace): Promise<HeldFile[]> {
+  const { fileSystem } = stores
+  const folder = stores.partial(partition)
+  const held: HeldFile[] = []
+  for (const name of (await fileSystem.exists(folder)) ? await fileSystem.filesIn(folder) : []) {
+    if (name.endsWith(UNFINISHED)) continue
+    const path = join(folder, name)
+    const sha256 = await sha256Of(pace(fileSystem.read(path, CHUNK_BYTES)))
+    held.push({ name, bytes: (await fileSystem.size(path))!, sha256 })
+  }
+  return held
+}
+
+async function sha256Of(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of chunks) hash.update(chunk)
+  return hash.digest('base64')
+}
+
+/**
+ * Replaces the partition's files with a received copy once that is verified. `clear` removes the old ones. The complete
+ * files are kept for the next attempt only if `chunks` fails.
+ * Errors: those of `chunks`; a checksum mismatch; NoRoom; FatalError if the copy is too new or another partition's.
+ */
+export async function receiveSnapshot(
+  partition: string,
+  chunks: AsyncIterable<Uint8Array>,
+  stores: PartitionStores,
+  clear = () => stores.deleteStores(partition),
+): Promise<void> {
+  const incoming = stores.incoming(partition)
+  if (incoming === undefined)
+    throw new Error('a partition in memory cannot be rebuilt from the store of another replica')
+  let isInterrupted = false
+  async function* watched(): AsyncIterable<Uint8Array> {
+    try {
+      yield* chunks
+    } catch (error) {
+      isInterrupted = true
+      throw error
+    }
+  }
+  const input = new ByteReader(checked(partition, watched(), stores))
+  stores.received.set(partition, 0)
+  try {
+    const head = await input.peek(MAGIC_BYTES)
+    const isSqlite = !Object.values(MAGICS).some(magic => magic.equals(head))
+    const copy = isSqlite ? incoming : stores.partial(partition)
+    if (isSqlite) await stores.fileSystem.write(copy, input.take(Number.POSITIVE_INFINITY))
+    else await unpack(input, partition, stores)
+    await (isSqlite ? stores.inspectSqlite(copy, partition) : stores.inspect(copy, partition))
+    await clear()
+    await stores.install(copy, isSqlite ? stores.sqlitePath(partition) : stores.path(partition))
+  } finally {
+    stores.received.delete(partition)
+    await input.close()
+    await stores.deleteStore(incoming)
+    if (!isInterrupted) await stores.deletePartial(partition)
+  }
+}
+
+async function unpack(input: ByteReader, partition: string, stores: PartitionStores): Promise<void> {
+  const { fileSystem } = stores
+  const folder = stores.partial(partition)
+  const state = stores.partialState(partition)
+  const folders = new Set([folder])
+  await fileSystem.makeFolder(folder)
+  const unwanted = new Set(await fileSystem.filesIn(folder))
+  const deleteUnwanted = async () => {
+    for (const name of unwanted) await fileSystem.remove(join(folder, name))
+    unwanted.clear()
+  }
+  let hasAdded = false
+  try {
+    await Array.fromAsync(input.take(MAGIC_BYTES))
+    while ((await input.peek(1)).length > 0) {
+      const { name, bytes, isHeld } = headOf(Buffer.concat(await Array.fromAsync(input.take(HEAD_BYTES))))
+      const path = join(folder, name)
+      folders.add(dirname(path))
+      if (isHeld) {
+        if (!unwanted.delete(name) || (await fileSystem.size(path)) !== bytes) throw damaged()
+        stores.received.set(partition, stores.sizes(partition).received + bytes)
+        continue
+      }
+      await deleteUnwanted()
+      await fileSystem.makeFolder(dirname(path))
+      await fileSystem.write(path + UNFINISHED, input.take(bytes))
+      await fileSystem.rename(path + UNFINISHED, path)
+      hasAdded = state.isAdvancing = true
+    }
+  } finally {
+    state.isAdvancing = hasAdded
+  }
+  await deleteUnwanted()
+  for (const path of folders) await fileSystem.syncFolder(path)
+}
+
+function headOf(line: Buffer): FileHead {
+  const head = /^\{"name":"([^"]*)","bytes":(\d+)(,"isHeld":true)?\} *\n$/.exec(line.toString('latin1'))
+  const [, name = '', bytes, isHeld] = head ?? []
+  if (!NAME.test(name)) throw damaged()
+  return { name, bytes: Number(bytes), ...(isHeld && { isHeld: true }) }
+}
+
+/** Reads a stream in parts of given lengths. */
+class ByteReader {
+  readonly #chunks: AsyncIterator<Uint8Array>
+  #held: Buffer = Buffer.alloc(0)
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]()
+  }
+
+  /** Returns the next bytes without taking them. They are fewer only at the end of the stream. */
+  async peek(length: number): Promise<Buffer> {
+    while (this.#held.length < length) {
+      const { done, value } = await this.#chunks.next()
+      if (done) break
+      this.#held = this.#held.length === 0 ? asBuffer(value) : Buffer.concat([this.#held, value])
+    }
+    return this.#held.subarray(0, length)
+  }
+
+  async *take(length: number): AsyncIterable<Uint8Array> {
+    for (let left = length; left > 0 && (await this.peek(1)).length > 0; ) {
+      const part = this.#held.subarray(0, Math.min(left, this.#held.length))
+      this.#held = this.#held.subarray(part.length)
+      left -= part.length
+      yield part
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.()
+  }
+}
+
+/** Yields the stream's bytes and verifies the trailing checksum. Errors: a mismatch; NoRoom. */
+async function* checked(
+  partition: string,
+  chunks: AsyncIterable<Uint8Array>,
+  stores: PartitionStores,
+): AsyncIterable<Uint8Array> {
+  const hash = new CopyChecksum()
+  // The last bytes are held back, because they may be the checksum.
+  let held: Uint8Array = Buffer.alloc(0)
+  for await (const chunk of chunks) {
+    await stores.checkRoom()
+    stores.received.set(partition, stores.sizes(partition).received + chunk.length)
+    const isLarge = chunk.length >= DIGEST_BYTES
+    if (isLarge) {
+      hash.update(held)
+      yield held
+    }
+    const all = isLarge ? chunk : Buffer.concat([held, chunk])
+    const bytes = all.subarray(0, Math.max(0, all.length - DIGEST_BYTES))
+    held = all.subarray(bytes.length)
+    hash.update(bytes)
+    yield bytes
+  }
+  if (!hash.digest().equals(held)) throw damaged()
+}
+
+function damaged(): Error {
+  return new Error('the store of another replica arrived damaged, or cut short')
+}

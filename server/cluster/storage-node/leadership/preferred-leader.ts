@@ -1,0 +1,31 @@
+/** Decides whether to follow a partition record's request for another leader. */
+import type { Replica } from '../../../engine/replica/replica.ts'
+import type { PartitionRecord } from '../../state/records.ts'
+import { type AskingDeps, inTime } from '../peers/furthest-replica.ts'
+
+/** Leadership is not transferred to a replica that lags by more entries than this. */
+const NEAR = 500
+
+export type Preference = { node: string } | 'later'
+
+export class PreferredLeader {
+  readonly #deps: AskingDeps
+  /** The last request that was followed. Each request is tried only once. */
+  #lastFollowed: number | undefined
+
+  constructor(deps: AskingDeps) {
+    this.#deps = deps
+  }
+
+  /** Returns the requested leader, if any, or 'later' if it is unreachable or lags behind `replica`. */
+  async of({ id, lead, replicas }: PartitionRecord, replica: Replica): Promise<Preference | undefined> {
+    const { node, nodeClient } = this.#deps
+    if (!replica.leader || !lead || lead.since === this.#lastFollowed) return undefined
+    if (lead.node === node || !replicas.includes(lead.node)) return undefined
+    const asked = inTime(this.#deps, nodeClient.standings(lead.node, [id]))
+    const there = (await asked.catch(() => undefined))?.get(id)
+    if (!there || there.isStopped || there.isComing || replica.progress.applied - there.applied > NEAR) return 'later'
+    this.#lastFollowed = lead.since
+    return { node: lead.node }
+  }
+}
