@@ -9,8 +9,8 @@ import { Await, lazy } from './ui/layout.tsx'
 import { useRoute } from './ui/route.ts'
 
 const TablePage = lazy(async () => (await import('./pages/table/page.tsx')).TablePage)
-const BackupsPage = lazy(async () => (await import('./pages/backups.tsx')).BackupsPage)
-const ImportsPage = lazy(async () => (await import('./pages/imports.tsx')).ImportsPage)
+const BackupsPage = lazy(async () => (await import('./pages/backups/page.tsx')).BackupsPage)
+const ImportsPage = lazy(async () => (await import('./pages/backups/imports.tsx')).ImportsPage)
 const ClusterPage = lazy(async () => (await import('./pages/cluster/page.tsx')).ClusterPage)
 const AuditPage = lazy(async () => (await import('./pages/cluster/audit.tsx')).AuditPage)
 

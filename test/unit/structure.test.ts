@@ -178,6 +178,16 @@ test('a folder of the storage node imports only those before it', t => {
   t.deepEqual(againstOrder(sources, 'cluster/storage-node', STORAGE_NODE_FOLDERS), [])
 })
 
+const CONSOLE_FOLDERS = [
+  ...['model', 'api', 'ui/code', 'ui'],
+  ...['items/search', 'items/grid', 'items', 'backups', 'table', 'cluster'].map(name => `pages/${name}`),
+  ...['pages', '.'],
+]
+
+test('a folder of the console imports only those before it', t => {
+  t.deepEqual(againstOrder(consoleSources, '.', CONSOLE_FOLDERS), [])
+})
+
 test('adapters are imported by the composition root alone', t => {
   const wrong = sources.flatMap(source =>
     source.imports

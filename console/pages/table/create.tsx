@@ -12,7 +12,7 @@ import {
   NameField,
   STREAM_VIEWS,
   TABLE_CLASSES,
-} from './fields.tsx'
+} from '../../ui/table-fields.tsx'
 
 export function CreateTable() {
   const indexes = useRows('index')

@@ -6,7 +6,7 @@ import { keyText } from '../../model/values.ts'
 import { Button, Select } from '../../ui/controls.tsx'
 import { useAction, useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card, Empty, Failure, Grid } from '../../ui/layout.tsx'
-import { IndexSelect } from './fields.tsx'
+import { IndexSelect } from '../../ui/table-fields.tsx'
 
 const RANKINGS = {
   MostAccessedPartitionKeys: 'Busiest partition keys',

@@ -5,8 +5,8 @@ import { attributeDefinitions, capacityInput, indexInput } from '../../model/tab
 import type { FormValues, Index, Table } from '../../model/types.ts'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { Card, Grid, State } from '../../ui/layout.tsx'
-import { CapacityFields, IndexFields } from './fields.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { CapacityFields, IndexFields } from '../../ui/table-fields.tsx'
 import { VectorIndexes } from './vector-indexes.tsx'
 
 export function IndexesTab(props: TabProps) {

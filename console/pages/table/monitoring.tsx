@@ -7,8 +7,8 @@ import { LiveSwitch, Segments } from '../../ui/controls.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
 import { setParameters, useRoute } from '../../ui/route.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
 import { HotKeys } from './hot-keys.tsx'
-import type { TabProps } from './tab-props.ts'
 import { ThrottleCauses } from './throttle-causes.tsx'
 
 const INTERVAL_MS = 5000

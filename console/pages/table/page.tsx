@@ -6,10 +6,10 @@ import { isChanging, keyNames, keyType } from '../../model/schema.ts'
 import type { Table } from '../../model/types.ts'
 import { KEY_TYPES } from '../../model/values.ts'
 import { tableLink, useClient, useLoad } from '../../ui/hooks.ts'
+import { JobProgress } from '../../ui/job-progress.tsx'
 import { Await, Empty, lazy, NavLink, PageTitle, State } from '../../ui/layout.tsx'
 import { resumed } from '../../ui/route.ts'
-import { JobProgress } from '../job-progress.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
 
 const TABS: [id: string, title: string, content: ComponentType<TabProps>][] = [
   ['items', 'Items', lazy(async () => (await import('../items/tab.tsx')).ItemsTab)],

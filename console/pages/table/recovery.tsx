@@ -5,11 +5,11 @@ import type { FormValues } from '../../model/types.ts'
 import { Button, Checkbox, Input, Row } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
+import { JobProgress } from '../../ui/job-progress.tsx'
 import { Await, Card } from '../../ui/layout.tsx'
-import { Backups, openRestoredTable } from '../backups.tsx'
-import { JobProgress } from '../job-progress.tsx'
-import { NameField } from './fields.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { NameField } from '../../ui/table-fields.tsx'
+import { Backups, openRestoredTable } from '../backups/page.tsx'
 
 type Recovery = {
   PointInTimeRecoveryStatus: string

@@ -6,7 +6,7 @@ import { LiveSwitch, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Badge, Card, Grid, State } from '../../ui/layout.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
 
 const INTERVAL_MS = 2000
 

@@ -7,8 +7,15 @@ import { Checkbox, Input, Row, Select } from '../../ui/controls.tsx'
 import { RequestButton, type RequestProps } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
-import { BILLING_MODES, CapacityFields, EncryptionFields, STREAM_VIEWS, TABLE_CLASSES, UnitsField } from './fields.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
+import {
+  BILLING_MODES,
+  CapacityFields,
+  EncryptionFields,
+  STREAM_VIEWS,
+  TABLE_CLASSES,
+  UnitsField,
+} from '../../ui/table-fields.tsx'
 import { ResourcePolicy, Tags } from './tags-and-policy.tsx'
 
 export function SettingsTab({ table, onChange }: TabProps) {

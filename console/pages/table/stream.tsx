@@ -8,9 +8,9 @@ import { Button, LiveSwitch, Select } from '../../ui/controls.tsx'
 import { Dialog, RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card, Code, Empty, Grid, State } from '../../ui/layout.tsx'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { STREAM_VIEWS } from '../../ui/table-fields.tsx'
 import { Changes } from '../items/changes.tsx'
-import { STREAM_VIEWS } from './fields.tsx'
-import type { TabProps } from './tab-props.ts'
 
 export const POSITIONS = { LATEST: 'Now', TRIM_HORIZON: 'Oldest record' }
 

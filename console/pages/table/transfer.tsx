@@ -6,11 +6,11 @@ import type { FormValues, Table } from '../../model/types.ts'
 import { Button, Form, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { useAction, useClient, useLoad } from '../../ui/hooks.ts'
+import { type Progress as ExportProgress, ProgressBar } from '../../ui/job-progress.tsx'
 import { Await, Card, Failure, Grid } from '../../ui/layout.tsx'
-import { BucketFields, EXPORT_FORMATS, JobState, SHOWN_JOBS } from '../imports.tsx'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { BucketFields, EXPORT_FORMATS, JobState, SHOWN_JOBS } from '../backups/imports.tsx'
 import { UploadButton } from '../items/upload-button.tsx'
-import { type Progress as ExportProgress, ProgressBar } from '../job-progress.tsx'
-import type { TabProps } from './tab-props.ts'
 
 type Export = ExportProgress & {
   ExportArn: string

@@ -7,9 +7,9 @@ import { Checkbox, Input, LiveSwitch, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Badge, Card, Grid, State } from '../../ui/layout.tsx'
-import { UnitsField } from './fields.tsx'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { UnitsField } from '../../ui/table-fields.tsx'
 import { NoStream, POSITIONS } from './stream.tsx'
-import type { TabProps } from './tab-props.ts'
 
 const PROBLEM = /^PROBLEM: /
 const LAG = 'lag:'

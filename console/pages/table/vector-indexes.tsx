@@ -7,8 +7,8 @@ import { KEY_TYPES, MAX_DIMENSIONS } from '../../model/values.ts'
 import { Input, Row, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { Card, Grid, State } from '../../ui/layout.tsx'
-import { NameField, ProjectionFields } from './fields.tsx'
-import type { TabProps } from './tab-props.ts'
+import type { TabProps } from '../../ui/tab-props.ts'
+import { NameField, ProjectionFields } from '../../ui/table-fields.tsx'
 
 const DISTANCES = { COSINE: 'Cosine', EUCLIDEAN: 'Euclidean', DOT_PRODUCT: 'Dot product' }
 

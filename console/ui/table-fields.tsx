@@ -1,8 +1,8 @@
 /** Groups of fields that several table forms share. `model/table-requests.ts` reads their values. */
-import { indexesOf } from '../../model/schema.ts'
-import type { Capacity, FormValues, Table } from '../../model/types.ts'
-import { KEY_TYPES } from '../../model/values.ts'
-import { Checkbox, Input, Row, Select } from '../../ui/controls.tsx'
+import { indexesOf } from '../model/schema.ts'
+import type { Capacity, FormValues, Table } from '../model/types.ts'
+import { KEY_TYPES } from '../model/values.ts'
+import { Checkbox, Input, Row, Select } from './controls.tsx'
 
 export const BILLING_MODES = { PAY_PER_REQUEST: 'On demand', PROVISIONED: 'Provisioned' }
 export const TABLE_CLASSES = { STANDARD: 'Standard', STANDARD_INFREQUENT_ACCESS: 'Infrequent access' }

@@ -1,14 +1,14 @@
 /** Imports from buckets. Each one creates a table. */
 import type { ComponentChildren } from 'preact'
-import { bytes, dateTime, number } from '../model/format.ts'
-import { createTableInput } from '../model/table-requests.ts'
-import type { FormValues } from '../model/types.ts'
-import { Input, Row, Select } from '../ui/controls.tsx'
-import { RequestButton } from '../ui/dialog.tsx'
-import { tableLink, useClient, useLoad } from '../ui/hooks.ts'
-import { Await, Grid, PageHeader, State } from '../ui/layout.tsx'
-import { JobProgress } from './job-progress.tsx'
-import { KeyFields, NameField } from './table/fields.tsx'
+import { bytes, dateTime, number } from '../../model/format.ts'
+import { createTableInput } from '../../model/table-requests.ts'
+import type { FormValues } from '../../model/types.ts'
+import { Input, Row, Select } from '../../ui/controls.tsx'
+import { RequestButton } from '../../ui/dialog.tsx'
+import { tableLink, useClient, useLoad } from '../../ui/hooks.ts'
+import { JobProgress } from '../../ui/job-progress.tsx'
+import { Await, Grid, PageHeader, State } from '../../ui/layout.tsx'
+import { KeyFields, NameField } from '../../ui/table-fields.tsx'
 
 type Import = {
   ImportArn: string

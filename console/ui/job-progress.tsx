@@ -1,6 +1,6 @@
 /** The percentage and the remaining time of a backup, restore, import or export. */
 import { duration } from '../model/format.ts'
-import { useClient, useLoad } from '../ui/hooks.ts'
+import { useClient, useLoad } from './hooks.ts'
 
 /** The answer of a progress page. A small job has none of the members. */
 export type Progress = { Progress?: number; RemainingSeconds?: number; WaitsForSpace?: boolean }

@@ -1,10 +1,10 @@
 /** Lists, restores and deletes backups. They outlive their tables, so they have a page of their own. */
-import { bytes, dateTime } from '../model/format.ts'
-import { RequestButton } from '../ui/dialog.tsx'
-import { tableLink, useClient, useLoad } from '../ui/hooks.ts'
-import { Await, Card, Grid, PageHeader, State } from '../ui/layout.tsx'
-import { JobProgress } from './job-progress.tsx'
-import { NameField } from './table/fields.tsx'
+import { bytes, dateTime } from '../../model/format.ts'
+import { RequestButton } from '../../ui/dialog.tsx'
+import { tableLink, useClient, useLoad } from '../../ui/hooks.ts'
+import { JobProgress } from '../../ui/job-progress.tsx'
+import { Await, Card, Grid, PageHeader, State } from '../../ui/layout.tsx'
+import { NameField } from '../../ui/table-fields.tsx'
 
 type Backup = {
   BackupArn: string
