@@ -6,7 +6,7 @@ import { systemClock } from '../../server/base/clock.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
 import { overNodes } from '../../server/cluster/state/placement.ts'
-import { isKnownEverywhere } from '../../server/cluster/state/protocol.ts'
+import { allSupport } from '../../server/cluster/state/protocol.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import type { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
 import { TABLE } from '../disk/dataset.ts'
@@ -34,7 +34,7 @@ export class Splitter {
 
   /** Splits the first partition in three, as the default size limit does. The result tells whether that has finished. */
   async begin(): Promise<() => Promise<boolean>> {
-    const forks = await isKnownEverywhere(this.#metadata, 'forks')
+    const forks = await allSupport(this.#metadata, 'forks')
     await this.#catalog.change(TABLE, (table, now) => {
       const parent = table.partitions[0]!
       const cuts = [1, 2].map(third => parent.from + Math.floor(((parent.to - parent.from) * third) / 3))

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import { disagreementText, isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import type { Problem } from '../state/problems/problem.ts'
-import { isKnownTo } from '../state/protocol.ts'
+import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 import type { Reporters, Store } from '../state/replica-reports.ts'
 
@@ -24,7 +24,7 @@ export async function askForQuorum(
   { reporters, clock }: { reporters: Reporters; clock: Clock },
 ): Promise<Quorum | undefined> {
   if (!reporters.quorum) return undefined
-  const able = nodes.filter(node => isKnownTo(node, 'quorum reports'))
+  const able = nodes.filter(node => supports(node, 'quorum reports'))
   const asked = [...new Map(able.map(node => [node.zone, node])).values()].slice(0, ASKED_ZONES)
   const results = await Promise.allSettled(
     asked.map(node => withTimeout(clock, ANSWER_MS, reporters.quorum!(node, store))),

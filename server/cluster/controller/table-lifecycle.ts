@@ -11,10 +11,10 @@ import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metad
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
 import type { Placement } from '../state/placement.ts'
-import { isKnownEverywhere } from '../state/protocol.ts'
+import { allSupport } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
 import { hasBacklog, wantsSharing } from '../state/shared-schemas.ts'
-import { mayShare, tableChanges } from '../state/table-changes.ts'
+import { tableChanges } from '../state/table-changes.ts'
 import { advance, countTold, type LeaderRecords, type LifecycleStep } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
 import { advanceResharding, reopenParents } from './resharding/resharding.ts'
@@ -79,13 +79,13 @@ export class TableLifecycle {
   async #mayShare(table: TableRecord): Promise<boolean> {
     if (this.#clock.monotonic() < (this.#refusedUntil.get(table) ?? 0)) return false
     this.#refusedUntil.set(table, this.#clock.monotonic() + SHARING_CHECK_MS)
-    return mayShare(this.#metadata, table)
+    return allSupport(this.#metadata, 'shared schemas', { tableId: table.id })
   }
 
   async #reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): Promise<LifecycleStep | undefined> {
     const step = reopenParents(table, leaders, now)
     // A process may have been rolled back since the merge began.
-    if (!step || !(await isKnownEverywhere(this.#metadata, 'reopened parents'))) return undefined
+    if (!step || !(await allSupport(this.#metadata, 'reopened parents'))) return undefined
     const partitions = table.resharding!.parents.filter(id => !leaders(id)?.sealed)
     this.#logger.warn(
       { table: qualifiedName(table), partitions },
@@ -98,7 +98,7 @@ export class TableLifecycle {
   async #advance({ entry, record }: CachedTable): Promise<void> {
     const leaders = (id: string) => this.#leaders.get(id)
     const isUpgrading =
-      Boolean(record.resharding && record.stream) && !(await isKnownEverywhere(this.#metadata, 'timed shards'))
+      Boolean(record.resharding && record.stream) && !(await allSupport(this.#metadata, 'timed shards'))
     // Storing the record again writes the next partition records, or begins to share the schemas. Other steps must not
     // come first, because they would take a partition without a record for a lost one.
     const needsUpkeep = hasBacklog(record) || (lacksSharing(entry.key, record) && (await this.#mayShare(record)))

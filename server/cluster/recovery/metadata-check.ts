@@ -10,7 +10,7 @@ import { withTimeout } from '../../base/timeout.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import { COPY_MARKS, COPY_REQUEST, NODES, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataEntry, MetadataFull } from '../../ports/metadata/metadata.ts'
-import { isKnownTo } from '../state/protocol.ts'
+import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 
 type Deps = { metadata: Metadata; clock: Clock; logger: Logger }
@@ -45,7 +45,7 @@ export class MetadataCheck {
     if (!request) return this.#pass()
     await this.#passOn(COPY_MARKS, ({ key, version }) => key !== REMOVED_MARKS && version > request.version)
     // After a rollback, there are marks that no node rewrites.
-    await this.#passOn(NODES, ({ value }) => !isKnownTo(JSON.parse(value) as NodeRecord, 'metadata copies'))
+    await this.#passOn(NODES, ({ value }) => !supports(JSON.parse(value) as NodeRecord, 'metadata copies'))
     await withTimeout(clock, WAIT_MS, this.passed).catch(() =>
       logger.warn({}, `${UNCONFIRMED}; start the storage nodes`),
     )

@@ -4,7 +4,7 @@ import { forEachAtOnce } from '../../base/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { TABLES, UNDONE } from '../../ports/metadata/keys.ts'
-import { isKnownEverywhere } from '../state/protocol.ts'
+import { allSupport } from '../state/protocol.ts'
 import { partitionIds } from '../state/table-partitions.ts'
 import { type Damage, findDamage } from './lost-logs.ts'
 import { type PartitionSurvey, surveyPartitions } from './partition-survey.ts'
@@ -77,7 +77,7 @@ function plannedTable(surveyed: SurveyedTable, repairs: Repairs): PlannedTable {
 /** A table fails if one of its records changes meanwhile. The next round then examines what is left. */
 async function renewAll(first: Damage, planned: Repairs, deps: RecoveryDeps, options: RecoveryOptions): Promise<void> {
   const { metadata } = deps
-  if (!(await isKnownEverywhere(metadata, 'renewed logs')))
+  if (!(await allSupport(metadata, 'renewed logs')))
     throw new FatalError('Some processes run a version that cannot renew logs. Upgrade or stop them first.')
   let failure = await renewTables(first, planned, deps)
   for (let round = 2; failure; round++) {

@@ -17,7 +17,7 @@ import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } 
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
 import type { Placement } from '../state/placement.ts'
-import { requireEverywhere } from '../state/protocol.ts'
+import { requireAllSupport } from '../state/protocol.ts'
 import {
   type PartitionRecord,
   type PlacementRecord,
@@ -219,9 +219,9 @@ export class TableCatalog implements Tables {
 
   /** Refuses a feature while a process would misread its records. Errors: ValidationException. */
   #checkVersions(next: TableRecord, before?: TableRecord): Promise<void> | undefined {
-    if (isGlobal(next) && !(before && isGlobal(before))) return requireEverywhere(this.#deps.metadata, 'global tables')
+    if (isGlobal(next) && !(before && isGlobal(before))) return requireAllSupport(this.#deps.metadata, 'global tables')
     const isNew = vectorIndexesOf(next).some(({ id }) => !before?.globalIndexes.some(index => index.id === id))
-    return isNew ? requireEverywhere(this.#deps.metadata, 'vector indexes') : undefined
+    return isNew ? requireAllSupport(this.#deps.metadata, 'vector indexes') : undefined
   }
 
   /**

@@ -5,7 +5,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
 import type { LeaderHost, Leaders, PartitionReader, WaitProbe, WholeLeader } from '../state/leaders.ts'
-import { isKnownTo } from '../state/protocol.ts'
+import { supports } from '../state/protocol.ts'
 import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteHost, remoteLeader, remoteReader } from './leader.ts'
@@ -146,7 +146,7 @@ export class PartitionDirectory implements Leaders {
 
   #nodesChanged(changes: { value: NodeRecord | undefined; previous: NodeRecord | undefined }[]): void {
     this.#hosts.clear()
-    this.lacksBatches = [...this.#nodes.values()].some(node => !isKnownTo(node, 'batches'))
+    this.lacksBatches = [...this.#nodes.values()].some(node => !supports(node, 'batches'))
     for (const { value, previous } of changes)
       if (!value && previous?.address) this.#deps.client.suspect?.(previous.address)
   }

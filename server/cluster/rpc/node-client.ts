@@ -4,7 +4,7 @@ import { NotLeading } from '../../engine/replica/errors.ts'
 import type { CopyRequest, NodeClient } from '../../engine/replica/node-client.ts'
 import { FORMAT } from '../../engine/store/format.ts'
 import { DETACHED_CALLS, type Detached, type DetachedStores } from '../state/detached-stores.ts'
-import { isKnownTo } from '../state/protocol.ts'
+import { supports } from '../state/protocol.ts'
 import type { Reporters } from '../state/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
@@ -44,7 +44,7 @@ export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
     async space(record) {
-      if (!isKnownTo(record, 'shared jobs')) return undefined
+      if (!supports(record, 'shared jobs')) return undefined
       return (await remoteDetachedStores(client, record.node, () => record.address).measure({})).space
     },
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),

@@ -1,12 +1,12 @@
 /**
  * Tells when a rolling upgrade is complete. Some rules must be the same in all processes, so they take effect only when
- * every live storage node and API server has announced that it knows them.
+ * every live storage node and API server has announced that it supports them. Callers ask `allSupport`.
  */
 
 import { validation } from '../../data/model/errors.ts'
-import { NODES, RUNNERS } from '../../ports/metadata/keys.ts'
-import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
-import { holdersOf, nodeKey, parsePartition, partitionKey } from './records.ts'
+import { NODES, PARTITIONS, RUNNERS } from '../../ports/metadata/keys.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { holdersOf, listNodes, nodeKey, parsePartition, partitionKey } from './records.ts'
 
 /** The revision that introduced each rule. Processes that announce no revision have revision 0. */
 const REVISIONS = {
@@ -45,36 +45,47 @@ export const PROTOCOL = Math.max(...Object.values(REVISIONS))
 
 type Rule = keyof typeof REVISIONS
 
-/** Errors: MetadataUnavailable. */
-export async function isKnownEverywhere(metadata: Pick<Metadata, 'list'>, rule: Rule): Promise<boolean> {
-  const processes = await Promise.all([metadata.list(NODES), metadata.list(RUNNERS)])
-  return processes.flat().every(process => knows(process, rule))
-}
+/** API servers take no part in these rules, so their versions do not count. */
+const NODE_RULES: ReadonlySet<Rule> = new Set(['shared streams', 'logs that change streams'])
+
+/** The data to which a rule is about to be applied. */
+type Affected = { partitions?: string[]; tableId?: string }
+type Reader = Pick<Metadata, 'get' | 'list'>
 
 /**
- * Whether all live storage nodes know a rule, and none that holds the partition is down. Such a node could return with
- * an older version. Errors: MetadataUnavailable.
+ * Whether all live processes support a rule. The nodes that hold the affected data must also be live, because a node that
+ * is down could return with an older version. The answer is false if one of `partitions` has no record.
+ * Errors: MetadataUnavailable.
  */
-export async function isKnownToHolders(
-  metadata: Pick<Metadata, 'get' | 'list'>,
-  partition: string,
+export async function allSupport(
+  metadata: Reader,
   rule: Rule,
+  { partitions = [], tableId }: Affected = {},
 ): Promise<boolean> {
-  const [nodes, entry] = await Promise.all([metadata.list(NODES), metadata.get(partitionKey(partition))])
-  if (!entry || !nodes.every(node => knows(node, rule))) return false
-  return holdersOf(parsePartition(entry.value)).every(holder => nodes.some(({ key }) => key === nodeKey(holder)))
+  const [nodes, servers, ...entries] = await Promise.all([
+    metadata.list(NODES),
+    NODE_RULES.has(rule) ? [] : metadata.list(RUNNERS),
+    ...partitions.map(id => metadata.get(partitionKey(id))),
+  ])
+  if (![...nodes, ...servers].every(({ value }) => supports(JSON.parse(value), rule))) return false
+  const isLive = (node: string) => nodes.some(({ key }) => key === nodeKey(node))
+  if (!entries.every(entry => entry && holdersOf(parsePartition(entry.value)).every(isLive))) return false
+  return tableId === undefined || hasLiveHolders(metadata, tableId)
 }
 
-function knows({ value }: MetadataEntry, rule: Rule): boolean {
-  return isKnownTo(JSON.parse(value), rule)
-}
-
-export function isKnownTo({ protocol = 0 }: { protocol?: number }, rule: Rule): boolean {
-  return protocol >= REVISIONS[rule]
+async function hasLiveHolders(metadata: Reader, tableId: string): Promise<boolean> {
+  const running = new Set((await listNodes(metadata)).map(({ node }) => node))
+  const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+  return records.every(record => record.tableId !== tableId || holdersOf(record).every(node => running.has(node)))
 }
 
 /** Refuses a request that older processes could neither run nor describe. Errors: ValidationException. */
-export async function requireEverywhere(metadata: Pick<Metadata, 'list'>, rule: Rule): Promise<void> {
-  if (await isKnownEverywhere(metadata, rule)) return
+export async function requireAllSupport(metadata: Reader, rule: Rule): Promise<void> {
+  if (await allSupport(metadata, rule)) return
   throw validation(`Some servers run a version without ${rule}. Try again when the upgrade is complete.`)
+}
+
+/** Whether the one process with this record supports a rule. */
+export function supports({ protocol = 0 }: { protocol?: number }, rule: Rule): boolean {
+  return protocol >= REVISIONS[rule]
 }

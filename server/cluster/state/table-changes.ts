@@ -4,11 +4,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { SharedSchemas, TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
-import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import type { Commit, Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import type { Placement } from './placement.ts'
-import { isKnownEverywhere } from './protocol.ts'
-import { holdersOf, listNodes, type PartitionRecord, parsePartition, partitionKey } from './records.ts'
+import { allSupport } from './protocol.ts'
+import { type PartitionRecord, parsePartition, partitionKey } from './records.ts'
 import { commonVersion, withVersionForAll } from './schema-versions.ts'
 import { wantsSharing } from './shared-schemas.ts'
 import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
@@ -29,8 +28,9 @@ export async function tableChanges(
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
   // A table whose partitions are replaced does not depend on the nodes of its present ones.
+  const tableId = places ? undefined : before?.id
   const shares =
-    before?.shared || (wantsSharing(at.key, table) && (await mayShare(metadata, places ? undefined : before)))
+    before?.shared || (wantsSharing(at.key, table) && (await allSupport(metadata, 'shared schemas', { tableId })))
   if (shares) return sharedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
@@ -38,18 +38,6 @@ export async function tableChanges(
   if (before && before.schemaVersion === own.schemaVersion) return { guards: [at], puts: [put], deletes }
   const { guards, puts } = await partitionChanges(metadata, placement, own, before, places)
   return { guards: [at, ...guards], puts: [put, ...puts], deletes }
-}
-
-/**
- * Whether a table may begin to share its schemas. No node that holds one of its partitions may be down, because it could
- * return with an earlier version. Errors: MetadataUnavailable.
- */
-export async function mayShare(metadata: Metadata, table: TableRecord | undefined): Promise<boolean> {
-  if (!(await isKnownEverywhere(metadata, 'shared schemas'))) return false
-  if (!table) return true
-  const running = new Set((await listNodes(metadata)).map(({ node }) => node))
-  const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
-  return records.every(record => record.tableId !== table.id || holdersOf(record).every(node => running.has(node)))
 }
 
 /**

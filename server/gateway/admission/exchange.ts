@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { isKnownEverywhere } from '../../cluster/state/protocol.ts'
+import { allSupport } from '../../cluster/state/protocol.ts'
 import type { ReporterDeps } from '../../cluster/state/rate-reporter.ts'
 import { LeasedReport, Reporter } from '../../cluster/state/reporter.ts'
 import { CapacityLedger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
@@ -91,7 +91,7 @@ export function reportPublisher(
   let written = Promise.resolve()
 
   async function publish(member: string, value: string): Promise<void> {
-    if (!isUpgraded && !(await isKnownEverywhere(metadata, 'frequent keys')))
+    if (!isUpgraded && !(await allSupport(metadata, 'frequent keys')))
       return reports.old.write(OLD_CAPACITY_REPORTS + member, value, leaseKeeper.lease)
     await reports.current.write(CAPACITY_REPORTS + member, value, leaseKeeper.lease)
     if (!isUpgraded) await reports.old.remove()

@@ -14,7 +14,7 @@ import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/full-etcd.ts'
 import { madeLogs } from '../../cluster/state/made-logs.ts'
 import { zoneForLog } from '../../cluster/state/placement.ts'
-import { isKnownToHolders } from '../../cluster/state/protocol.ts'
+import { allSupport } from '../../cluster/state/protocol.ts'
 import { isRenewedLog, partitionOfLog, STORE_MADE } from '../../cluster/state/records.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { EtcdClient } from '../../ports/etcd/client.ts'
@@ -177,8 +177,8 @@ export async function openLogs(
       made,
       // Between distant sites, each log needs a stream whose leader can follow that of its partition.
       mayShare: async name =>
-        !options.roundTripMs && isKnownToHolders(metadata, partitionOfLog(name), 'shared streams'),
-      mayMove: name => isKnownToHolders(metadata, partitionOfLog(name), 'logs that change streams'),
+        !options.roundTripMs && allSupport(metadata, 'shared streams', { partitions: [partitionOfLog(name)] }),
+      mayMove: name => allSupport(metadata, 'logs that change streams', { partitions: [partitionOfLog(name)] }),
       limitBytes: options.natsStoreMb && options.natsStoreMb * 1024 ** 2,
       zoneFor: async name => (replicas > 1 ? zoneForLog(metadata, partitionOfLog(name)) : undefined),
       zone: options.zone,

@@ -6,7 +6,7 @@ import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
-import { isKnownEverywhere } from '../../../server/cluster/state/protocol.ts'
+import { allSupport } from '../../../server/cluster/state/protocol.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
@@ -66,7 +66,7 @@ export class Resharder {
   async #take(shape: Shape): Promise<void> {
     let begun: string | undefined
     const begin = async () => {
-      const canFork = await isKnownEverywhere(this.#metadata, 'forks')
+      const canFork = await allSupport(this.#metadata, 'forks')
       await this.#catalog.change(TABLE, (table, now) => {
         const next = beginResharding(table, cutsOf(table, shape, canFork), systemRandom.uuid, now)
         begun = next?.resharding?.id

@@ -12,7 +12,7 @@ import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
 import type { Placement } from '../../state/placement.ts'
-import { isKnownEverywhere, isKnownToHolders } from '../../state/protocol.ts'
+import { allSupport } from '../../state/protocol.ts'
 import { listNodes, type PlacementRecord } from '../../state/records.ts'
 import { askForReports, type Reporters } from '../../state/replica-reports.ts'
 import { isFork } from '../../state/table-partitions.ts'
@@ -196,10 +196,8 @@ export class AutoSplit extends Periodic {
 
   /** A merge is never urgent, so it begins only if it can be given up after a seal. */
   async #canReopen(parents: string[]): Promise<boolean> {
-    const { metadata } = this.#deps
     if (!this.#isInCluster) return true
-    for (const id of parents) if (!(await isKnownToHolders(metadata, id, 'reopened parents'))) return false
-    return isKnownEverywhere(metadata, 'reopened parents')
+    return allSupport(this.#deps.metadata, 'reopened parents', { partitions: parents })
   }
 
   async #readRoom(): Promise<SplitRoom> {

@@ -11,7 +11,7 @@ import type { Logger } from '../../../base/logger.ts'
 import { Periodic } from '../../../base/periodic.ts'
 import { CELL_FORMAT, FORK_FORMAT } from '../../../engine/store/format.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { isKnownEverywhere } from '../../state/protocol.ts'
+import { allSupport } from '../../state/protocol.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 
 const INTERVAL_MS = 3000
@@ -57,7 +57,7 @@ export class FormatUpgrade extends Periodic {
   async #upgradeAll(): Promise<void> {
     // While the metadata is unavailable, the format stays as it is.
     for (const { rule } of SERVER_RULES.slice(this.#knownRules)) {
-      if (!(await isKnownEverywhere(this.#deps.metadata, rule).catch(() => false))) break
+      if (!(await allSupport(this.#deps.metadata, rule).catch(() => false))) break
       this.#knownRules += 1
     }
     const newest = this.agreed([])!

@@ -2,7 +2,7 @@
 import { Periodic } from '../../../base/periodic.ts'
 import { LOG_ENDS, OLD_LOG_ENDS } from '../../../ports/metadata/keys.ts'
 import type { LogEnd } from '../../state/log-ends.ts'
-import { isKnownEverywhere } from '../../state/protocol.ts'
+import { allSupport } from '../../state/protocol.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 
@@ -29,7 +29,7 @@ export function logEndRecorder(
     }
     const due = grown.sort((a, b) => a.recordedAt - b.recordedAt).slice(0, MAX_RECORDS)
     if (due.length === 0) return
-    isUpgraded ||= await isKnownEverywhere(metadata, 'frequent keys')
+    isUpgraded ||= await allSupport(metadata, 'frequent keys')
     const prefix = isUpgraded ? LOG_ENDS : OLD_LOG_ENDS
     const puts = due.map(({ partition, end }) => ({ key: prefix + partition.id, value: JSON.stringify(end) }))
     await metadata.commit({ guards: [], puts })

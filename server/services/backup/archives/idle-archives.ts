@@ -8,7 +8,7 @@
 import pLimit from 'p-limit'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { PartitionEnds } from '../../../cluster/consumers/partition-ends.ts'
-import { isKnownEverywhere } from '../../../cluster/state/protocol.ts'
+import { allSupport } from '../../../cluster/state/protocol.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVE_TIMES } from '../../../ports/metadata/keys.ts'
 import type { DepsWith } from '../deps.ts'
@@ -69,7 +69,7 @@ export class IdleArchives {
   async advance(current: (tableId: string) => TableRecord | undefined): Promise<void> {
     const { metadata, clock } = this.#deps
     // Earlier versions read only the time in the archive's record.
-    if (this.#candidates.size > 0 && !(await isKnownEverywhere(metadata, 'idle archives'))) this.#candidates.clear()
+    if (this.#candidates.size > 0 && !(await allSupport(metadata, 'idle archives'))) this.#candidates.clear()
     const all = [...this.#members.values(), ...this.#candidates.values()]
     this.#candidates.clear()
     if (all.length === 0) return

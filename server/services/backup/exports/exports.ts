@@ -1,7 +1,7 @@
 /** Reads and creates export records on behalf of requests. */
 
 import { type AccountJobDeps, AccountJobs, type RequestedJob } from '../../../cluster/jobs/account-jobs.ts'
-import { requireEverywhere } from '../../../cluster/state/protocol.ts'
+import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import type { Filling } from '../../../data/model/table.ts'
 import { EXPORTS, FILTERED_EXPORTS } from '../../../ports/metadata/keys.ts'
 import type { FilterSpecification } from './export-filter.ts'
@@ -52,7 +52,7 @@ export class Exports extends AccountJobs<ExportRecord> {
     arnOf: (id: string) => string,
   ): Promise<ExportRecord> {
     const { filter } = about.request
-    if (filter) await requireEverywhere(this.deps.metadata, 'filtered exports')
+    if (filter) await requireAllSupport(this.deps.metadata, 'filtered exports')
     return this.add(filter ? FILTERED_EXPORTS : EXPORTS, about.tableName, id => ({ exportArn: arnOf(id), ...about }))
   }
 }

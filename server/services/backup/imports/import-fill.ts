@@ -3,7 +3,7 @@
 import type { Signal } from '../../../base/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
-import { isKnownEverywhere } from '../../../cluster/state/protocol.ts'
+import { allSupport } from '../../../cluster/state/protocol.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -67,7 +67,7 @@ async function load(filling: Filling, plan: ImportPlan, deps: FillingDeps & { sh
   const allowedBytes = ((await bytesLeft?.(accountOf(table))) ?? Number.POSITIVE_INFINITY) / copies
   const reading = { request: record.request, table, bucket, encryption, run: sharing.onThread, signal }
   // Servers of version 0.5 can skip input. They get no parts, and what they have read is read again.
-  const isUpgrading = !(await isKnownEverywhere(deps.metadata, 'accounted imports'))
+  const isUpgrading = !(await allSupport(deps.metadata, 'accounted imports'))
   const loaded = await loadTable(
     {
       ...{ id, kind: 'import', table, signal },

@@ -1,7 +1,7 @@
 /** Reads and creates import records on behalf of requests. */
 
 import { type AccountJobDeps, AccountJobs, type RequestedJob } from '../../../cluster/jobs/account-jobs.ts'
-import { requireEverywhere } from '../../../cluster/state/protocol.ts'
+import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { IMPORTS } from '../../../ports/metadata/keys.ts'
 import type { Inventory } from '../planned-files.ts'
@@ -36,7 +36,7 @@ export class Imports extends AccountJobs<ImportRecord> {
 
   /** Registers an import for the job runner. `arnOf` builds its ARN from its id. */
   async create(table: TableRecord, request: ImportRequest, arnOf: (id: string) => string): Promise<ImportRecord> {
-    if (table.globalIndexes.some(index => index.vector)) await requireEverywhere(this.deps.metadata, 'vector indexes')
+    if (table.globalIndexes.some(index => index.vector)) await requireAllSupport(this.deps.metadata, 'vector indexes')
     return this.add(IMPORTS, table.name, (id, key) => ({
       importArn: arnOf(id),
       request,

@@ -5,7 +5,7 @@ import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { SharedJobs } from '../../../cluster/jobs/shared/shared-jobs.ts'
 import type { Placement } from '../../../cluster/state/placement.ts'
-import { isKnownEverywhere } from '../../../cluster/state/protocol.ts'
+import { allSupport } from '../../../cluster/state/protocol.ts'
 import type { Reporters } from '../../../cluster/state/replica-reports.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
@@ -42,7 +42,7 @@ export async function sharingFor(
   isPossible = async () => true,
 ): Promise<Sharing | undefined> {
   if (!sharing || (await sharing.jobs.find(id))) return sharing
-  if ((await isSmall()) || !(await isKnownEverywhere(metadata, 'shared jobs'))) return undefined
+  if ((await isSmall()) || !(await allSupport(metadata, 'shared jobs'))) return undefined
   return (await isPossible()) ? sharing : undefined
 }
 
