@@ -8,22 +8,22 @@ import type { Definition, Reading } from './definition.ts'
 type Value = number | Histogram
 /** `tableId` tells a table from a later one with the same name. */
 type Sample = Reading<Value> & { tableId?: string }
-type Source = { read(): Promise<MetricsSnapshot>; latest: MetricsSnapshot }
+type Source = { read(): Promise<MetricValues>; latest: MetricValues }
 
 /** The values of one process, by metric name. */
-export type MetricsSnapshot = Map<string, Sample[]>
+export type MetricValues = Map<string, Sample[]>
 
 /** A scrape uses the previous values of a process that does not answer within this time. */
 const COLLECT_MS = 3000
 
-export async function snapshotOf(definitions: Definition[], tables: Pick<Tables, 'find'>): Promise<MetricsSnapshot> {
-  const snapshot: MetricsSnapshot = new Map()
+export async function metricValuesOf(definitions: Definition[], tables: Pick<Tables, 'find'>): Promise<MetricValues> {
+  const values: MetricValues = new Map()
   for (const { name, read } of definitions)
-    snapshot.set(
+    values.set(
       name,
       [...(await read())].map(reading => ({ ...reading, tableId: tableIdOf(reading, tables) })),
     )
-  return snapshot
+  return values
 }
 
 export class MergedMetrics {
@@ -31,7 +31,7 @@ export class MergedMetrics {
   readonly #tables: Pick<Tables, 'find'>
   readonly #sources = new Map<object, Source>()
   /** The counters of processes that have ended. Without them the sums would fall, which reads as a restart. */
-  readonly #ended: MetricsSnapshot = new Map()
+  readonly #ended: MetricValues = new Map()
 
   constructor(definitions: Definition[], tables: Pick<Tables, 'find'>) {
     this.#definitions = definitions
@@ -70,9 +70,9 @@ export class MergedMetrics {
   }
 
   /** Leaves out the samples of deleted tables. */
-  #samples({ name }: Definition, snapshots: MetricsSnapshot[]): Sample[] {
-    return snapshots
-      .flatMap(snapshot => snapshot.get(name) ?? [])
+  #samples({ name }: Definition, processes: MetricValues[]): Sample[] {
+    return processes
+      .flatMap(values => values.get(name) ?? [])
       .filter(sample => sample.tableId === tableIdOf(sample, this.#tables))
   }
 }

@@ -245,7 +245,7 @@ export class Nodes {
 
   readonly nodeClient: NodeClient = {
     standings: (name, partitions) => this.#reach(name, ({ host }) => host.standings(partitions)),
-    snapshot: (name, partition, request) => this.node(name).host.snapshot(partition, FORMAT, request),
+    copyStore: (name, partition, request) => this.node(name).host.copyStore(partition, FORMAT, request),
     chain: (name, partition, position) => this.#reach(name, ({ host }) => host.chain(partition, position)),
     digest: (name, partition, question) => this.#reach(name, ({ host }) => host.digest(partition, question)),
     distrust: (name, partition, finding) => this.#reach(name, ({ host }) => host.distrust(partition, finding)),

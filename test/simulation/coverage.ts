@@ -26,7 +26,7 @@ export const STATES = [
   'filling',
   'sealing',
   'moving',
-  'snapshot',
+  'copying',
   'checkpoint',
   'leaving',
   'disk full',

@@ -80,8 +80,8 @@ const STATE_OF: Record<string, State | undefined> = {
   write: 'write',
   range: 'range',
   feed: 'feed',
-  'snapshot.open': 'snapshot',
-  'snapshot.next': 'snapshot',
+  'snapshot.open': 'copying',
+  'snapshot.next': 'copying',
 }
 
 /** How long a client waits for an answer. */

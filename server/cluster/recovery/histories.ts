@@ -1,6 +1,6 @@
 /**
- * Chooses the replica from which a partition continues. Replicas usually differ only in how far they are. After a fork
- * they have different histories, and one of them must be given up.
+ * Chooses the replica from which a partition continues. Replicas usually differ only in how far they are. If they have
+ * diverged, they have different histories, and one of them must be given up.
  */
 
 import { chain } from '../rpc/methods/replicas.ts'
@@ -27,7 +27,7 @@ export async function chooseHistory(
     if (shorter.position === 0 || !shorter.chain || !longer.chain) return true
     if (shorter.position === longer.position) return shorter.chain === longer.chain
     const hash = await client.ask(longer.address, chain, id, shorter.position)
-    // A replica that is too far behind to be compared is suspected only if the partition is known to have forked.
+    // A replica that is too far behind to be compared is suspected only if the partition is known to have diverged.
     return hash === undefined ? halted === undefined : hash === shorter.chain
   }
   const histories: History[] = []

@@ -1,4 +1,4 @@
-/** Finds the partitions whose logs are missing, outdated or forked, and the tables to which they belong. */
+/** Finds the partitions whose logs are missing, outdated or diverged, and the tables to which they belong. */
 
 import { FatalError } from '../../base/fatal-error.ts'
 import { disagreementText } from '../../base/quorum.ts'

@@ -27,7 +27,7 @@ export function copiesOf(survivors: Survivors, id: string | undefined): Source[]
 }
 
 /**
- * Returns the last copy of the latest generation. A copy that has followed a restored snapshot can have the highest
+ * Returns the last copy of the latest generation. A copy that has followed a restored etcd snapshot can have the highest
  * revision, so each must continue the one before. The `witness` is the node that has noticed such a snapshot.
  */
 export function newest(sources: Source[], witness: string | undefined): Source | undefined {

@@ -275,8 +275,8 @@ export class NodeCopy {
   }
 
   /**
-   * A snapshot that only lacks newer keys looks like their deletion. This key is rewritten after every change, so such a
-   * snapshot has an older version of it. The guard keeps the write from hiding that.
+   * An etcd snapshot that only lacks newer keys looks like their deletion. This key is rewritten after every change, so
+   * such a snapshot has an older version of it. The guard keeps the write from hiding that.
    */
   async #mark(): Promise<void> {
     if (!this.#isMarkDue || this.#suspending) return this.#marking.stop()
@@ -291,7 +291,7 @@ export class NodeCopy {
 
   /**
    * Removes the marks of nodes that are down and hold nothing. Their highest version stays, so that such a node can return
-   * without taking the removal for a snapshot.
+   * without taking the removal for an etcd snapshot.
    */
   async #removeMarks(metadata: Metadata): Promise<void> {
     const records = Object.entries(this.#current.records)

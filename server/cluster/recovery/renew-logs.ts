@@ -17,7 +17,7 @@ import { type FrozenPartition, planRepairs, type Repairs } from './torn-transact
 const TABLES_AT_ONCE = 8
 const ROUNDS = 5
 
-const FORKED =
+const DIVERGED =
   'Where replicas disagree, the history that most of them share is kept. To keep the other one, stop the nodes that ' +
   'do not have it, and name them with --without.'
 
@@ -55,7 +55,7 @@ function notesOn(lost: PartitionSurvey[]): string[] {
   const notes: string[] = []
   const doubts = [...new Set(lost.flatMap(survey => survey.doubts))].sort()
   if (doubts.length > 0) notes.push(`Acknowledged writes may be lost, because ${doubts.join(', and ')}.`)
-  if (lost.some(({ dissenters }) => dissenters.length > 0)) notes.push(FORKED)
+  if (lost.some(({ dissenters }) => dissenters.length > 0)) notes.push(DIVERGED)
   return notes
 }
 

@@ -11,14 +11,14 @@ import type { Method } from './method.ts'
 import { detached } from './methods/detached.ts'
 import {
   chain,
+  copyClose,
+  copyNext,
+  copyOpen,
   digest,
   distrust,
   expect,
   quorum,
   report,
-  snapshotClose,
-  snapshotNext,
-  snapshotOpen,
   standings,
   succeed,
 } from './methods/replicas.ts'
@@ -31,7 +31,7 @@ export function remoteNodeClient(client: RpcCaller, addressOf: AddressOf): NodeC
     client.ask(known(node, addressOf(node)), method, partition, request)
   return {
     standings: (node, partitions) => ask(node, standings, '', partitions),
-    snapshot: (node, partition, request = {}) => receive(client, known(node, addressOf(node)), partition, request),
+    copyStore: (node, partition, request = {}) => receive(client, known(node, addressOf(node)), partition, request),
     chain: (node, partition, position) => ask(node, chain, partition, position),
     digest: (node, partition, request) => ask(node, digest, partition, request),
     distrust: (node, partition, finding) => ask(node, distrust, partition, finding),
@@ -69,15 +69,15 @@ async function* receive(
   partition: string,
   request: CopyRequest,
 ): AsyncIterable<Uint8Array> {
-  const sending = await client.ask(address, snapshotOpen, partition, { format: FORMAT, request })
+  const sending = await client.ask(address, copyOpen, partition, { format: FORMAT, request })
   try {
     while (true) {
-      const chunk = await client.ask(address, snapshotNext, partition, sending)
+      const chunk = await client.ask(address, copyNext, partition, sending)
       if (chunk === 'ended') return
       if (chunk !== 'soon') yield chunk
     }
   } finally {
     // The sender also closes a transfer that is no longer read.
-    client.ask(address, snapshotClose, partition, sending).catch(() => {})
+    client.ask(address, copyClose, partition, sending).catch(() => {})
   }
 }

@@ -62,8 +62,8 @@ export class InstallationGuard implements Metadata {
   readonly #leases = new Set<Lease>()
   #own: (Installation & { view: Metadata }) | undefined
   #isLost = false
-  /** The process has met a snapshot of its own metadata, which its caches may have followed. */
-  #hasMetSnapshot = false
+  /** The process has met an etcd snapshot of its own metadata, which its caches may have followed. */
+  #hasMetEtcdSnapshot = false
   #noteLease: Lease | undefined
   #unwatch = () => {}
 
@@ -147,9 +147,9 @@ export class InstallationGuard implements Metadata {
     const actual = record?.id
     const isOtherGeneration = this.#own !== undefined && this.#own.generation !== record?.generation
     const isSuspended = record?.isSuspended === true
-    this.#hasMetSnapshot ||= this.#own !== undefined && actual === expected && !isOtherGeneration && isSuspended
+    this.#hasMetEtcdSnapshot ||= this.#own !== undefined && actual === expected && !isOtherGeneration && isSuspended
     const isStranger =
-      expected === undefined || actual !== expected || isOtherGeneration || isSuspended || this.#hasMetSnapshot
+      expected === undefined || actual !== expected || isOtherGeneration || isSuspended || this.#hasMetEtcdSnapshot
     const isLost = isStranger || (await this.#isImpostor())
     if (isLost && !this.#isLost) logger.error({ expected, actual }, new MetadataLost().message)
     if (!isLost && this.#isLost) logger.info({ installation: actual }, 'etcd holds the metadata again')
@@ -174,7 +174,7 @@ export class InstallationGuard implements Metadata {
     const own = this.#own
     if (own === undefined || isSuspended || ![id, replaces].includes(own.id)) return false
     const ownGeneration = own.generation ?? 0
-    return generation > ownGeneration || (generation === ownGeneration && this.#hasMetSnapshot)
+    return generation > ownGeneration || (generation === ownGeneration && this.#hasMetEtcdSnapshot)
   }
 
   /** The volumes from before a recovery look intact to a starting API server, which would serve their keys and policies. */

@@ -30,7 +30,7 @@ import { reportOf, standingOf } from './calls/replica-report.ts'
 import { ServedTables } from './calls/served-tables.ts'
 import { ThreadLoad } from './calls/thread-load.ts'
 import { CopyQueue } from './copies/copy-queue.ts'
-import { sendSnapshot } from './copies/snapshot-transfer.ts'
+import { sendCopy } from './copies/copy-transfer.ts'
 import { DetachedHost, type DetachedHostDeps } from './detached/detached-host.ts'
 import { Assignments, watchAssignments } from './hosting/assignments.ts'
 import type { HostedPartition } from './hosting/hosted-partition.ts'
@@ -333,8 +333,8 @@ export class PartitionHost {
     })
   }
 
-  /** Answers `NodeClient.snapshot` for a node that reads up to `format`. */
-  snapshot(partition: string, format: number, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
+  /** Answers `NodeClient.copyStore` for a node that reads up to `format`. */
+  copyStore(partition: string, format: number, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
     if (format < ROCKSDB_FORMAT)
       throw new Error(
         `${this.#deps.node} has converted its stores, so a node must run version 0.4 or later to copy them`,
@@ -350,7 +350,7 @@ export class PartitionHost {
       // The leader learns here that the receiver will need the log after the copy.
       if (replica.leader) await this.#deps.followers.ask(hosted.id)
       const { stores, copies } = this.#deps
-      yield* sendSnapshot(replica, stores, request, copies.paceOf(hosted.id, request.isUrgent ?? true))
+      yield* sendCopy(replica, stores, request, copies.paceOf(hosted.id, request.isUrgent ?? true))
     } finally {
       hosted.outgoingCopies -= 1
     }

@@ -13,7 +13,7 @@ export interface NodeClient {
   /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */
   standings(node: string, partitions: string[]): Promise<Map<string, ReplicaProgress>>
   /** Streams a consistent copy of the node's store, followed by its checksum. */
-  snapshot(node: string, partition: string, request?: CopyRequest): AsyncIterable<Uint8Array>
+  copyStore(node: string, partition: string, request?: CopyRequest): AsyncIterable<Uint8Array>
   /** Returns the hash of an entry that the node has applied, if it still knows it. */
   chain(node: string, partition: string, position: Position): Promise<string | undefined>
   /** Returns a digest of a range of the node's rows. */
@@ -33,7 +33,7 @@ function missing(node: string): never {
 /** The client of a process that is its whole cluster. */
 export const noOtherNodes: NodeClient = {
   standings: async () => new Map(),
-  snapshot: missing,
+  copyStore: missing,
   chain: async () => undefined,
   digest: async node => missing(node),
   distrust: async node => missing(node),

@@ -12,7 +12,7 @@ import type { Common } from '../../gateway/service.ts'
 import { PARTITIONS } from '../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
-import { snapshotOf } from '../../telemetry/merged-metrics.ts'
+import { metricValuesOf } from '../../telemetry/merged-metrics.ts'
 import { groupMetrics } from '../../telemetry/node-metrics.ts'
 import { createCommon } from '../common.ts'
 import type { ServerOptions } from '../server.ts'
@@ -71,7 +71,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
     accept: socket => void server.accept(socket),
     shed: count => server.shed(count),
     load: loadMeter(() => api.telemetry.served, connections),
-    metrics: () => snapshotOf([...api.metrics, ...groupMetrics()], api.tables),
+    metrics: () => metricValuesOf([...api.metrics, ...groupMetrics()], api.tables),
     flushInsights: () => insights.flush(),
     renewTls: tls => void Object.assign(options.tls!, tls),
   })

@@ -13,7 +13,7 @@ import { type ProcessProblem, recordProcessProblems } from '../../cluster/state/
 import { nodeKey } from '../../cluster/state/records.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import { type Lease, type Metadata, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
-import { snapshotOf } from '../../telemetry/merged-metrics.ts'
+import { metricValuesOf } from '../../telemetry/merged-metrics.ts'
 import { rpcServerMetrics } from '../../telemetry/node-metrics.ts'
 import {
   type ClusterOptions,
@@ -119,7 +119,7 @@ const NO_PARTITIONS: StorageNode = {
   standings: refuse,
   report: refuse,
   ends: refuse,
-  snapshot: refuse,
+  copyStore: refuse,
   chain: refuse,
   digest: refuse,
   distrust: refuse,
@@ -162,7 +162,7 @@ export async function startStorageProcess(main: MainProcess): Promise<void> {
     // A broken connection closes, and its client connects again.
     accept: socket => void received.push(socket.on('error', () => {})),
     serveAccepted: () => rpc.accept(received.shift()!),
-    metrics: () => snapshotOf([...metrics, ...rpcServerMetrics(rpc)], tables),
+    metrics: () => metricValuesOf([...metrics, ...rpcServerMetrics(rpc)], tables),
     storageLoad: () => ({ ...cpu(), positions: host.positions(), calls: calls.take() }),
     release: partition => host.release(partition),
     adopt: partitions => host.adopt(partitions),

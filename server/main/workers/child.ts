@@ -39,7 +39,7 @@ export class Child {
 
   /** The child receives a copy of `options` without the logger and without functions. Errors: those of the system. */
   constructor(role: ChildRole, { logger, ...options }: { logger: Logger }) {
-    const child = fork()
+    const child = startProcess()
     this.#process = child
     this.channel = new Channel(child, { errorClasses })
     this.pipe = (child.stdio[PIPE_FD] as Socket).on('error', () => this.kill())
@@ -93,7 +93,7 @@ export class Child {
   }
 }
 
-function fork(): ChildProcess {
+function startProcess(): ChildProcess {
   const program = join(findPackageJSON(import.meta.url)!, '../bin/child-process.js')
   const child = process.getBuiltinModule('node:child_process').fork(program, {
     // Memory settings apply to every process; flags such as --inspect do not.

@@ -10,7 +10,7 @@ import type { Commit, MetadataChange, MetadataEntry } from '../../ports/metadata
 import type { ObjectEntry } from '../../ports/objects/objects.ts'
 import type { HistoryReader } from '../../telemetry/history/cluster-history.ts'
 import type { Step } from '../../telemetry/history/sampler.ts'
-import type { MetricsSnapshot } from '../../telemetry/merged-metrics.ts'
+import type { MetricValues } from '../../telemetry/merged-metrics.ts'
 import type { Load, StorageLoad } from './load.ts'
 
 export type ChildRole = 'request' | 'storage'
@@ -46,7 +46,7 @@ export type MainFunctions = {
 
 export type ChildFunctions = {
   ping(): void
-  metrics(): Promise<MetricsSnapshot>
+  metrics(): Promise<MetricValues>
   /** Finishes the work in progress. The child then waits until the main process ends it. */
   stop(): Promise<void>
   accept(socket: Socket): void

@@ -127,7 +127,7 @@ export class TableKeys {
     return { keyring, loading }
   }
 
-  /** Puts back keys that the metadata lacks because it was restored from an older snapshot. */
+  /** Puts back keys that the metadata lacks because it was restored from an older etcd snapshot. */
   async #recover(tableId: string, copy: WrappedKeys): Promise<void> {
     const recovered = await this.wrapper.unwrap(tableId, copy)
     const before = await this.read(tableId)

@@ -39,7 +39,7 @@ export interface Lease {
 export type Fence = {
   key: string
   isClosed(): boolean
-  /** The view also refuses a store whose revision is below one that it has seen, as after the restore of a snapshot. */
+  /** The view also refuses a store whose revision is below one that it has seen, such as a restored etcd snapshot. */
   refusesOlder?: boolean
 }
 

@@ -14,7 +14,7 @@ import { waitForTable } from './tables.ts'
 type Change = { operation: string; input: object | string; options?: CallOptions }
 
 /** `items` has the items by the text of their keys. */
-type Snapshot = { table: TableDescription; hasHistory: boolean; items: Map<string, Item> }
+type SeededTable = { table: TableDescription; hasHistory: boolean; items: Map<string, Item> }
 
 const READ = /^(Describe|List|Get|Scan)/
 
@@ -22,7 +22,7 @@ export class RepeatableSeed {
   readonly #options: SeedOptions
   #endpoint: Endpoint | undefined
   #changes: Change[] | undefined
-  readonly #snapshots: Snapshot[] = []
+  readonly #seeded: SeededTable[] = []
 
   constructor(options: SeedOptions) {
     this.#options = options
@@ -36,13 +36,13 @@ export class RepeatableSeed {
     this.#changes = await record(endpoint, this.#options)
     for (const { operation, input } of this.#changes)
       if (operation === 'CreateTable')
-        this.#snapshots.push(await takeSnapshot(endpoint, (input as TableDescription).TableName))
+        this.#seeded.push(await readSeeded(endpoint, (input as TableDescription).TableName))
   }
 
   /** Resolves with false, and changes nothing, if a stream or a recovery archive would still show the writes. */
   readonly restoreItems = async (): Promise<boolean> => {
-    if (this.#snapshots.some(({ hasHistory }) => hasHistory)) return false
-    await Promise.all(this.#snapshots.map(snapshot => restore(this.#endpoint!, snapshot)))
+    if (this.#seeded.some(({ hasHistory }) => hasHistory)) return false
+    await Promise.all(this.#seeded.map(seeded => restore(this.#endpoint!, seeded)))
     return true
   }
 }
@@ -67,14 +67,14 @@ async function replay(endpoint: Endpoint, changes: Change[]): Promise<void> {
   }
 }
 
-async function takeSnapshot(endpoint: Endpoint, name: string): Promise<Snapshot> {
+async function readSeeded(endpoint: Endpoint, name: string): Promise<SeededTable> {
   const table = await waitForTable(endpoint, name)
   const { settings } = await readSettings(endpoint, table, ['recovery'])
   const hasHistory = table.LatestStreamArn !== undefined || settings.recovery !== undefined
   return { table, hasHistory, items: await readItems(endpoint, table) }
 }
 
-async function restore(endpoint: Endpoint, { table, items }: Snapshot): Promise<void> {
+async function restore(endpoint: Endpoint, { table, items }: SeededTable): Promise<void> {
   const present = await readItems(endpoint, table)
   const writer = new BatchWriter(endpoint, { table })
   for (const [key, item] of present) if (!items.has(key)) await writer.delete(keyOf(table.KeySchema, item))

@@ -22,7 +22,7 @@ async function etcd(site: Site): Promise<Allowance> {
   return NO_LOSS
 }
 
-async function snapshot(site: Site): Promise<Allowance> {
+async function etcdSnapshot(site: Site): Promise<Allowance> {
   const { db, docs } = site.load.api
   const saved = join(site.folder, 'snapshot')
   await makeTable(db, 'deleted')
@@ -139,7 +139,7 @@ async function everything(site: Site): Promise<Allowance> {
 
 export const DISASTERS: Record<string, (site: Site) => Promise<Allowance>> = {
   etcd,
-  snapshot,
+  snapshot: etcdSnapshot,
   nats,
   'nats-and-restart': natsAndRestart,
   'nats-and-crash': natsAndCrash,

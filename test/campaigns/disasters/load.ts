@@ -110,7 +110,7 @@ export class Load {
     await waitForSuccess('writes are acknowledged', async () => this.#acknowledged.size >= goal)
   }
 
-  /** Both histories of a fork use the same sequence numbers, so the trigger skips some changes of the second. */
+  /** Two diverged histories use the same sequence numbers, so the trigger skips some changes of the second. */
   excuseTrigger(): void {
     this.#triggeredFrom = this.#count
   }

@@ -35,7 +35,7 @@ function volumeOf({ cluster }: Site, index: number): Store {
 }
 
 /** Copies the volumes of a store while it is stopped. */
-async function snapshot(site: Site, store: Store): Promise<void> {
+async function copyVolumes(site: Site, store: Store): Promise<void> {
   await store.stop()
   await site.remove(`${store.folder}.older`)
   await cp(join(site.folder, store.folder), join(site.folder, `${store.folder}.older`), { recursive: true })
@@ -108,7 +108,7 @@ async function natsRecoveredAndBack(site: Site): Promise<Allowance> {
 
 /** The replicas complete the copy. The original may then end with an entry that was never acknowledged. */
 async function natsRecentAndBack(site: Site): Promise<Allowance> {
-  await snapshot(site, natsOf(site))
+  await copyVolumes(site, natsOf(site))
   for (const volumes of ['older', 'original'] as const) {
     await site.load.progress(100)
     await swap(site, natsOf(site), volumes)
@@ -120,7 +120,7 @@ async function natsRecentAndBack(site: Site): Promise<Allowance> {
 /** The replicas no longer have the entries that the copy lacks. It is replaced once, and recovered once. */
 async function natsOldAndBack(site: Site): Promise<Allowance> {
   const nats = natsOf(site)
-  await snapshot(site, nats)
+  await copyVolumes(site, nats)
   await cp(join(site.folder, 'nats.older'), join(site.folder, 'nats.again'), { recursive: true })
   await sleep(TRIMMED_MS)
   await swap(site, nats, 'older')
@@ -138,7 +138,7 @@ async function natsOldAndBack(site: Site): Promise<Allowance> {
 /** The files lack their last writes, so only the original has them. */
 async function natsOlderAndCrash(site: Site): Promise<Allowance> {
   const { storage } = site.cluster
-  await snapshot(site, natsOf(site))
+  await copyVolumes(site, natsOf(site))
   await site.load.progress(300)
   await Promise.all(storage.map(node => node.kill()))
   await swap(site, natsOf(site), 'older')
@@ -153,7 +153,7 @@ async function natsOlderAndCrash(site: Site): Promise<Allowance> {
 async function natsOlderAndAway(site: Site): Promise<Allowance> {
   const [first, ...others] = site.cluster.storage
   await Promise.all(others.map(node => node.stop()))
-  await snapshot(site, natsOf(site))
+  await copyVolumes(site, natsOf(site))
   await growRecorded(site)
   await first!.stop()
   await swap(site, natsOf(site), 'older')
@@ -173,7 +173,7 @@ async function natsAndVolumes(site: Site): Promise<Allowance> {
     await change(nats)
     await Promise.all(volumes.map(change))
   }
-  await withAllStopped(store => snapshot(site, store))
+  await withAllStopped(store => copyVolumes(site, store))
   await growRecorded(site)
   await withAllStopped(store => swap(site, store, 'older'))
   await acknowledgesNothing(site, () => site.untilStatus(/no running replica has them/))
@@ -190,12 +190,12 @@ async function growRecorded({ load }: Site): Promise<void> {
 }
 
 /** As `natsOlderAndAway`, but the entries are too recent to be recorded in etcd. The others continue without them. */
-async function fork(site: Site): Promise<Allowance> {
+async function divergence(site: Site): Promise<Allowance> {
   const { cluster, load, folder } = site
   const [first, ...others] = cluster.storage
   await Promise.all(others.map(node => node.stop()))
   const after = Date.now() - LAST_MOMENTS_MS
-  await snapshot(site, natsOf(site))
+  await copyVolumes(site, natsOf(site))
   await load.progress(100)
   // Otherwise the answer to a transaction of the first history could arrive at any later time.
   await load.stop()
@@ -232,7 +232,7 @@ async function etcdAndBack(site: Site, volumes: 'empty' | 'older', recovers: boo
     await acknowledgesNothing(site, () => assert.rejects(db.deleteTable({ TableName: 'orders' }), /tavola recover/))
   }
   await makeTable(db, TableName)
-  if (volumes === 'older') await snapshot(site, etcd)
+  if (volumes === 'older') await copyVolumes(site, etcd)
   await waitForSuccess('the deletion begins', () => db.deleteTable({ TableName }))
   await waitForSuccess('the table is deleted', isDeleted)
   await swap(site, etcd, volumes)
@@ -250,14 +250,14 @@ async function etcdAndBack(site: Site, volumes: 'empty' | 'older', recovers: boo
   return NO_LOSS
 }
 
-/** The API server starts on a snapshot before any storage node can see it. */
+/** The API server starts on an etcd snapshot before any storage node can see it. */
 async function etcdOlderAtStart(site: Site): Promise<Allowance> {
   const { db } = site.load.api
   const { servers, storage } = site.cluster
   const TableName = `deleted-${rounds++}`
   const isDeleted = () => assert.rejects(db.describeTable({ TableName }), { name: 'ResourceNotFoundException' })
   await makeTable(db, TableName)
-  await snapshot(site, etcdOf(site))
+  await copyVolumes(site, etcdOf(site))
   await waitForSuccess('the deletion begins', () => db.deleteTable({ TableName }))
   await waitForSuccess('the table is deleted', isDeleted)
   await Promise.all([...servers, ...storage].map(each => each.stop()))
@@ -277,7 +277,7 @@ async function volumes(site: Site): Promise<Allowance> {
   const { load, cluster } = site
   const all = cluster.storage.map((_, i) => volumeOf(site, i))
   for (const volume of all) {
-    await snapshot(site, volume)
+    await copyVolumes(site, volume)
     await site.untilWhole()
   }
   await cp(join(site.folder, 'storage-1.older'), join(site.folder, 'storage-1.again'), { recursive: true })
@@ -313,5 +313,5 @@ export const ROLLBACKS: Record<string, (site: Site) => Promise<Allowance>> = {
   'etcd-older-and-back': site => etcdAndBack(site, 'older', false),
   'etcd-recovered-and-back': site => etcdAndBack(site, 'older', true),
   volumes,
-  fork,
+  divergence,
 }

@@ -151,7 +151,7 @@ for (const source of ['this version', 'version 0.3'])
     await stopAsOld('n0')
     damage(`${pathOf('n0')}.db`)
     if (source === 'version 0.3')
-      nodes.nodeClient.snapshot = async function* (_, partition) {
+      nodes.nodeClient.copyStore = async function* (_, partition) {
         const path = join(await tempFolder(t), 'sent.db')
         await writeOldFile(path, partition)
         yield readFileSync(path)
@@ -167,5 +167,5 @@ for (const source of ['this version', 'version 0.3'])
 
 test.serial('an earlier version is told why it gets no copy', async t => {
   const { nodes, id } = await cluster(t)
-  t.throws(() => nodes.node('n0').host.snapshot(id, ROCKSDB_FORMAT - 1), { message: /must run version 0\.4 or later/ })
+  t.throws(() => nodes.node('n0').host.copyStore(id, ROCKSDB_FORMAT - 1), { message: /must run version 0\.4 or later/ })
 })

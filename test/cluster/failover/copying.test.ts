@@ -14,13 +14,13 @@ const GRACE_MS = 200
 
 /** Holds back the last chunk of each copy until `release`. */
 function holdCopies({ nodeClient }: Nodes) {
-  const { snapshot } = nodeClient
+  const { copyStore } = nodeClient
   const { promise, resolve: release } = Promise.withResolvers<void>()
   const copies = { begun: 0, held: 0, release }
-  nodeClient.snapshot = async function* (node, partition, request) {
+  nodeClient.copyStore = async function* (node, partition, request) {
     copies.begun += 1
     copies.held += request?.held?.length ?? 0
-    yield* snapshot(node, partition, request)
+    yield* copyStore(node, partition, request)
     await promise
   }
   return copies

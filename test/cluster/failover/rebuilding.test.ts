@@ -100,7 +100,7 @@ test.serial('a replica that was down too long or lost its disk copies a file', a
   }
 })
 
-test.serial('a snapshot is taken while clients write', async t => {
+test.serial('a store is copied while clients write', async t => {
   const { nodes, wipe } = await onDisk(t, { grace: { ms: 50, bytes: 1e9, roundMs: 20 } })
   const table = await nodes.table('T')
   const { id } = table.partitions[0]!

@@ -11,7 +11,7 @@ import { DeletedTables } from '../../../server/cluster/controller/deleted-tables
 import { spaceProblems } from '../../../server/cluster/controller/space-problems.ts'
 import { ClusterState } from '../../../server/cluster/state/cluster-state.ts'
 import { readShortages } from '../../../server/cluster/state/shortages.ts'
-import { receiveSnapshot } from '../../../server/cluster/storage-node/copies/snapshot-transfer.ts'
+import { receiveCopy } from '../../../server/cluster/storage-node/copies/copy-transfer.ts'
 import { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { accountOf } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -145,7 +145,7 @@ test('a node with a full disk still sends copies, but receives none', async t =>
   const folder = join(root, 'n3')
   mkdirSync(folder)
   const files = new PartitionStores(folder, nodes.metadata, 'n3', nodes.engine, nodes.options.fileSystem)
-  const receive = () => receiveSnapshot(id, nodes.node('n1').host.snapshot(id, FORMAT), files)
+  const receive = () => receiveCopy(id, nodes.node('n1').host.copyStore(id, FORMAT), files)
   await t.throwsAsync(receive(), { message: /too little room/ })
   t.deepEqual(await systemFiles.list(folder), [])
   free.delete('n3')

@@ -1,6 +1,6 @@
 /** A replica's files are sent, and replaced by the received copy. See each-call.ts. */
 
-import { receiveSnapshot, sendSnapshot } from '../../../server/cluster/storage-node/copies/snapshot-transfer.ts'
+import { receiveCopy, sendCopy } from '../../../server/cluster/storage-node/copies/copy-transfer.ts'
 import { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import type { Replica } from '../../../server/engine/replica/replica.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
@@ -11,10 +11,10 @@ const files = new PartitionStores(folder, {} as Metadata, 'n', engine)
 
 async function transfer(replica: Replica): Promise<void> {
   async function* sent() {
-    yield* sendSnapshot(replica, files)
+    yield* sendCopy(replica, files)
     await replica.close('it is rebuilt')
   }
-  await receiveSnapshot(PARTITION, sent(), files)
+  await receiveCopy(PARTITION, sent(), files)
 }
 
 await failEachCallOf([write, checkpoint, write, transfer, write], 3000, PARTITION)

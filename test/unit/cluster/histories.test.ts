@@ -25,7 +25,7 @@ test('replicas of one history continue from the furthest', async t => {
   t.deepEqual(await choose({ one: 'a', two: 'aaaaaaaa', three: 'a' }), ['two', []])
 })
 
-test('after a fork, the majority counts before the epoch and the position', async t => {
+test('after a divergence, the majority counts before the epoch and the position', async t => {
   t.deepEqual(await choose({ one: 'accc', two: 'ab', three: 'abb' }, 'halted'), ['three', ['one']])
   t.deepEqual(await choose({ one: 'aaaa', two: 'ab', three: 'a' }, 'halted'), ['two', ['one']])
 })

@@ -42,7 +42,7 @@ export function nodeWith(leader: WholeLeader | undefined): StorageNode {
     standings: () => new Map(),
     report: () => [],
     ends: () => ({ version: 1, time: 0, isComplete: true, ends: [] }),
-    snapshot: () => {
+    copyStore: () => {
       throw new Error('it is not here')
     },
     chain: () => undefined,

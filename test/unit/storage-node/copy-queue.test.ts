@@ -49,7 +49,7 @@ test('a stalled copy holds the log until it is cancelled', async t => {
   const nodeClient = {
     ...noOtherNodes,
     standings: async () => new Map([['p', { applied: 7, durable: 5 }]]),
-    snapshot: () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }),
+    copyStore: () => ({ [Symbol.asyncIterator]: () => ({ next: never }) }),
   }
   const copies = queueOf(nodeClient)
   const unwanted = new AbortController()
@@ -68,10 +68,10 @@ test('a copy yields to waiting requests unless it is urgent, and keeps within it
     const manual = new ManualClock()
     const soon = (task: () => void) => void manual.after(0, task)
     const clock = Object.assign(manual, { soon, busyMs: () => 0 })
-    async function* snapshot() {
+    async function* copyStore() {
       for (let i = 0; i < 300; i++) yield megabyte
     }
-    const copy = queueOf({ ...noOtherNodes, snapshot }, clock, rate, waitMs).from(
+    const copy = queueOf({ ...noOtherNodes, copyStore }, clock, rate, waitMs).from(
       'n',
       'p',
       new AbortController().signal,

@@ -100,12 +100,12 @@ const copyRequest: Codec<{ format: number; request: CopyRequest }> = {
   }),
 }
 
-/** Begins a transfer of the partition's files and returns its number for `snapshotNext`. */
-export const snapshotOpen = nodeMethod(
+/** Begins a transfer of the partition's files and returns its number for `copyNext`. */
+export const copyOpen = nodeMethod(
   'snapshot.open',
   copyRequest,
   json<number>(),
-  ({ node, sendings }, partition, { format, request }) => sendings.open(node.snapshot(partition, format, request)),
+  ({ node, sendings }, partition, { format, request }) => sendings.open(node.copyStore(partition, format, request)),
 )
 
 const ENDED = 0
@@ -126,12 +126,12 @@ const chunk: Codec<Chunk> = {
   },
 }
 
-export const snapshotNext = {
+export const copyNext = {
   ...nodeMethod('snapshot.next', json<number>(), chunk, ({ sendings }, _, sending) => sendings.next(sending)),
   repeatable: false,
 }
 
-export const snapshotClose = nodeMethod('snapshot.close', json<number>(), nothing, ({ sendings }, _, sending) =>
+export const copyClose = nodeMethod('snapshot.close', json<number>(), nothing, ({ sendings }, _, sending) =>
   sendings.close(sending),
 )
 

@@ -13,7 +13,7 @@ import { abortable, pause } from '../../../base/signal.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
-import { heldFiles, type Pace } from './snapshot-transfer.ts'
+import { heldFiles, type Pace } from './copy-transfer.ts'
 
 const COPY: JobKind = { name: 'copy', priority: 'high', cost: 3 }
 const AT_ONCE = 2
@@ -65,7 +65,7 @@ export class CopyQueue {
       throw error
     })
     stores.partialState(partition).source = node
-    yield* pace(this.#limited(nodeClient.snapshot(node, partition, { held, isUrgent, knowsGmac: true }), signal))
+    yield* pace(this.#limited(nodeClient.copyStore(node, partition, { held, isUrgent, knowsGmac: true }), signal))
   }
 
   /** Returns the pace of one copy, on either side. Errors of its streams: the signal's reason. */

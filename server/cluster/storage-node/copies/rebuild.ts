@@ -14,7 +14,7 @@ import type { AppliedEnd } from '../../../engine/replica/replica-progress.ts'
 import { isDamage } from '../../../engine/store/failure.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 import type { CopyQueue } from './copy-queue.ts'
-import { receiveSnapshot } from './snapshot-transfer.ts'
+import { receiveCopy } from './copy-transfer.ts'
 
 /** The state of a stopped replica's store. */
 type StoreState = { kind: 'known'; applied: AppliedEnd } | { kind: 'damaged' } | { kind: 'unknown' }
@@ -71,7 +71,7 @@ export function isUndecided(failure: Error): boolean {
 /** Replaces the store with the received one, and returns the path at which the old one is kept. */
 async function rebuild(partition: string, chunks: AsyncIterable<Uint8Array>, stores: PartitionStores): Promise<string> {
   let aside = ''
-  await receiveSnapshot(partition, chunks, stores, async () => {
+  await receiveCopy(partition, chunks, stores, async () => {
     aside = await stores.keepStopped(partition)
   })
   return aside

@@ -12,7 +12,7 @@ import { LogLost } from '../../../ports/log/log.ts'
 import { holdersOf, logOf, type PartitionRecord } from '../../state/records.ts'
 import { SMALL_LAG } from '../../state/replica-reports.ts'
 import type { CopyQueue } from '../copies/copy-queue.ts'
-import { receiveSnapshot } from '../copies/snapshot-transfer.ts'
+import { receiveCopy } from '../copies/copy-transfer.ts'
 import type { FollowerProgress } from '../peers/follower-progress.ts'
 import { standingsOf } from '../peers/furthest-replica.ts'
 import type { Conversion } from '../stores/conversion.ts'
@@ -185,7 +185,7 @@ async function copy(
     const node = await sourceOf(record, deps)
     if (!node) throw new Error(NO_SOURCE)
     logger[level]({ partition, node }, 'this replica copies the store of another one')
-    await receiveSnapshot(partition, copies.from(node, partition, signal, isUrgent), stores)
+    await receiveCopy(partition, copies.from(node, partition, signal, isUrgent), stores)
   })
 }
 

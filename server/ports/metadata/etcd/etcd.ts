@@ -163,7 +163,7 @@ export class EtcdMetadata implements Metadata {
     return { ...responses[0]!.response_range, header }
   }
 
-  /** Requests are linearizable, so only a restored snapshot answers with less than was `known` before the request. */
+  /** Requests are linearizable, so only a restored etcd snapshot answers with less than was `known` before the request. */
   #checkRevision(revision: number, known: number): void {
     if (revision < known && this.#fence?.refusesOlder) throw new MetadataLost()
     this.#revision = Math.max(this.#revision, revision)

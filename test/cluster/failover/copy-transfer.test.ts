@@ -7,11 +7,7 @@ import { reserveOf, systemFiles } from '../../../server/base/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import {
-  heldFiles,
-  receiveSnapshot,
-  sendSnapshot,
-} from '../../../server/cluster/storage-node/copies/snapshot-transfer.ts'
+import { heldFiles, receiveCopy, sendCopy } from '../../../server/cluster/storage-node/copies/copy-transfer.ts'
 import { NoRoom, PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { Replica } from '../../../server/engine/replica/replica.ts'
 import { Store } from '../../../server/engine/store/store.ts'
@@ -49,7 +45,7 @@ async function source(t: ExecutionContext) {
 async function sent(t: ExecutionContext, knowsGmac = true): Promise<Uint8Array[]> {
   const { replica, files, folder } = await source(t)
   const chunks: Uint8Array[] = []
-  for await (const chunk of sendSnapshot(replica, files, { knowsGmac })) chunks.push(chunk)
+  for await (const chunk of sendCopy(replica, files, { knowsGmac })) chunks.push(chunk)
   await replica.close('done')
   t.deepEqual(readdirSync(folder), [ID], 'the copy is gone')
   return chunks
@@ -66,7 +62,7 @@ test('a copy arrives intact for any chunk size', async t => {
   const bytes = Buffer.concat(chunks)
   for (const size of [bytes.length, bytes.length - 20, 1_000_003, 4096 * 3 + 1]) {
     const { files, folder, engine } = await filesIn(t)
-    await receiveSnapshot(ID, stream(bytes, size), files)
+    await receiveCopy(ID, stream(bytes, size), files)
     t.deepEqual(readdirSync(folder), [ID])
     const store = await Store.open(engine, files.path(ID), ID)
     t.deepEqual(store.reader.state().items, 40)
@@ -79,9 +75,9 @@ test('a copy to or from an older node ends with its SHA-256', async t => {
   t.is(bytes.toString('latin1', 0, 15), 'Tavola files 6\n')
   t.is(bytes.subarray(-32).toString('hex'), hash('sha256', bytes.subarray(0, -32)))
   const { files } = await filesIn(t)
-  await receiveSnapshot(ID, stream(bytes, 65_536), files)
+  await receiveCopy(ID, stream(bytes, 65_536), files)
   bytes[bytes.length >> 1]! ^= 1
-  await t.throwsAsync(receiveSnapshot(ID, stream(bytes, 65_536), files), { message: /arrived damaged/ })
+  await t.throwsAsync(receiveCopy(ID, stream(bytes, 65_536), files), { message: /arrived damaged/ })
 })
 
 test('a copy that would use up the disk reserve is removed', async t => {
@@ -89,7 +85,7 @@ test('a copy that would use up the disk reserve is removed', async t => {
   let free = reserveOf(100) + 1
   const space = async () => ({ size: 100, free: free-- })
   const { files, folder } = await filesIn(t, { ...systemFiles, space })
-  await t.throwsAsync(receiveSnapshot(ID, stream(Buffer.concat(chunks), 65_536), files), { instanceOf: NoRoom })
+  await t.throwsAsync(receiveCopy(ID, stream(Buffer.concat(chunks), 65_536), files), { instanceOf: NoRoom })
   t.is(free, reserveOf(100) - 1, 'it was begun')
   t.deepEqual(readdirSync(folder), [])
 })
@@ -103,16 +99,16 @@ test('a truncated, altered or foreign copy replaces nothing', async t => {
   changed[bytes.length >> 1]! ^= 1
   const damaged = { message: 'the store of another replica arrived damaged, or cut short' }
   for (const bad of [bytes.subarray(0, -1), bytes.subarray(0, 100_000), Buffer.alloc(0), changed])
-    await t.throwsAsync(receiveSnapshot(ID, stream(bad, 65_536), files), damaged)
+    await t.throwsAsync(receiveCopy(ID, stream(bad, 65_536), files), damaged)
   async function* broken() {
     yield bytes.subarray(0, 50_000)
     throw new Error('the connection was lost')
   }
-  await t.throwsAsync(receiveSnapshot(ID, broken(), files), { message: 'the connection was lost' })
+  await t.throwsAsync(receiveCopy(ID, broken(), files), { message: 'the connection was lost' })
   t.deepEqual(await contentOf(files.path(ID)), before)
   await files.deletePartial(ID)
   const other = systemRandom.uuid()
-  await t.throwsAsync(receiveSnapshot(other, stream(bytes, 65_536), files), { message: /belongs to partition/ })
+  await t.throwsAsync(receiveCopy(other, stream(bytes, 65_536), files), { message: /belongs to partition/ })
   t.false(existsSync(files.path(other)))
   t.deepEqual(readdirSync(folder), [ID])
 })
@@ -121,20 +117,20 @@ test('an interrupted copy continues after a restart, and takes again what has ch
   const { replica, leader, files: there } = await source(t)
   t.teardown(() => replica.close('done'))
   const { files: before, folder, engine } = await filesIn(t)
-  const whole = Buffer.concat(await Array.fromAsync(sendSnapshot(replica, there)))
+  const whole = Buffer.concat(await Array.fromAsync(sendCopy(replica, there)))
   async function* broken() {
     yield whole.subarray(0, -100)
     throw new Error('the connection was lost')
   }
   const resumed = async (items: number, meanwhile: (partial: string, largest: string) => unknown) => {
-    await t.throwsAsync(receiveSnapshot(ID, broken(), before), { message: 'the connection was lost' })
+    await t.throwsAsync(receiveCopy(ID, broken(), before), { message: 'the connection was lost' })
     const files = new PartitionStores(folder, new LocalMetadata(':memory:', systemRandom), 'n', engine)
     await files.removeOrphans(new Set([ID]))
     const [largest] = (await contentOf(files.partial(ID))).sort((a, b) => b[1].length - a[1].length)
     await meanwhile(files.partial(ID), largest![0])
     const held = await heldFiles(ID, files, chunks => chunks)
-    const rest = Buffer.concat(await Array.fromAsync(sendSnapshot(replica, there, { held })))
-    await receiveSnapshot(ID, stream(rest, 65_536), files)
+    const rest = Buffer.concat(await Array.fromAsync(sendCopy(replica, there, { held })))
+    await receiveCopy(ID, stream(rest, 65_536), files)
     t.deepEqual([readdirSync(folder), existsSync(join(files.path(ID), 'stray'))], [[ID], false])
     const store = await Store.open(engine, files.path(ID), ID)
     t.is(store.reader.state().items, items)
@@ -151,7 +147,7 @@ test('an interrupted copy continues after a restart, and takes again what has ch
     writeFileSync(join(partial, largest), bytes)
   })
   t.true(afterWrite < 0.1 && afterDamage > 0.3, `${afterWrite} and ${afterDamage} were sent again`)
-  await t.throwsAsync(receiveSnapshot(ID, broken(), before))
+  await t.throwsAsync(receiveCopy(ID, broken(), before))
   await before.removeOrphans(new Set())
   t.false(existsSync(before.partial(ID)), 'it is deleted when the partition has left the node')
 })

@@ -31,7 +31,7 @@ type FileHead = { name: string; bytes: number; isHeld?: true }
 export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
 
 /** Streams a consistent copy of the replica's files. The copy consists of hard links. Errors: those of the disk. */
-export async function* sendSnapshot(
+export async function* sendCopy(
   replica: Replica,
   stores: PartitionStores,
   request: CopyRequest = {},
@@ -99,7 +99,7 @@ async function sha256Of(chunks: AsyncIterable<Uint8Array>): Promise<string> {
  * files are kept for the next attempt only if `chunks` fails.
  * Errors: those of `chunks`; a checksum mismatch; NoRoom; FatalError if the copy is too new or another partition's.
  */
-export async function receiveSnapshot(
+export async function receiveCopy(
   partition: string,
   chunks: AsyncIterable<Uint8Array>,
   stores: PartitionStores,
