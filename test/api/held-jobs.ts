@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { TableCreationParameters } from '@aws-sdk/client-dynamodb'
 import type { ExecutionContext } from 'ava'
-import type { JobSummary, SharedJobKind } from '../../server/cluster/state/shared-jobs.ts'
+import type { JobSummary, ParallelJobKind } from '../../server/cluster/state/parallel-jobs.ts'
 import type { ServerOptions } from '../../server/main/server.ts'
 import {
   ARCHIVES,
@@ -11,7 +11,7 @@ import {
   CONTROLLER_ELECTION,
   EXPORTS,
   IMPORTS,
-  SHARED_JOBS,
+  PARALLEL_JOBS,
 } from '../../server/ports/metadata/keys.ts'
 import { clientOf, RETRYING } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
@@ -63,11 +63,11 @@ export async function holdJobs(t: ExecutionContext, options: Partial<ServerOptio
   })
   await db.restoreTableFromBackup({ TargetTableName: 'restored', BackupArn: source })
 
-  async function summarize(kind: SharedJobKind, table: string, percent: number, more: Partial<JobSummary> = {}) {
+  async function summarize(kind: ParallelJobKind, table: string, percent: number, more: Partial<JobSummary> = {}) {
     const tableId = more.tableId ?? (await describe(table)).TableId!
     const figures = { since: Date.now(), progress: percent / 100, remainingMs: percent * 60_000 }
     const summary: JobSummary = { id: kind, attempt: kind, kind, table, tableId, ...figures, ...more }
-    await metadata.commit({ guards: [], puts: [{ key: SHARED_JOBS + kind, value: JSON.stringify(summary) }] })
+    await metadata.commit({ guards: [], puts: [{ key: PARALLEL_JOBS + kind, value: JSON.stringify(summary) }] })
   }
   const newestIn = async (root: string) => (await metadata.list(root)).at(-1)!.key
   await summarize('backup', 'orders', 10, { id: await newestIn(BACKUPS) })

@@ -1,4 +1,4 @@
-/** Backups, restores, imports and exports above the size at which they become shared jobs. */
+/** Backups, restores, imports and exports above the size at which they become parallel jobs. */
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -23,7 +23,7 @@ const KEYS = Array.from({ length: 12 }, (_, i) => `k${i}`)
 
 const putOf = (key: string, owner: string) => ({ TableName: TABLE, Item: { ...keyOf(key), owner: { S: owner } } })
 
-for (const [failing, place, sharesSchemas] of [
+for (const [failing, place, derivesSchemas] of [
   ['other parent', 1, undefined],
   ['child', 2, 'created'],
 ] as const)
@@ -70,7 +70,7 @@ for (const [failing, place, sharesSchemas] of [
 
     const run = () =>
       supervise(1, {}, folder => {
-        const world = new World({ ...worldOptions(SETUP), sharesSchemas, seed: 1 }, folder)
+        const world = new World({ ...worldOptions(SETUP), derivesSchemas, seed: 1 }, folder)
         return { worlds: [world], history: new History(), whole: () => whole(world) }
       })
     t.deepEqual(await new Promise(resolve => setImmediate(() => resolve(run().failures))), [])

@@ -51,7 +51,7 @@ export type WorldOptions = {
   uneven?: number
   slowDisks?: boolean
   idleMs?: number
-  sharesSchemas?: 'created' | 'resharded'
+  derivesSchemas?: 'created' | 'resharded'
   sealMs?: number
   encryption?: EncryptionSetup
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */

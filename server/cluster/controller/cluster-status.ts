@@ -1,11 +1,11 @@
 /** Builds the cluster status for `tavola status` and the operator. Its JSON form is a public interface. */
 
 import { qualifiedName } from '../../data/model/account.ts'
+import type { JobSummary, ParallelJobKind } from '../state/parallel-jobs.ts'
 import type { Problem } from '../state/problems/problem.ts'
 import { type ControllerRecord, holdersOf, type MoveReason } from '../state/records.ts'
 import { isHealthy, type ReplicaReport, type Reports } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
-import type { JobSummary, SharedJobKind } from '../state/shared-jobs.ts'
 import type { Diagnosis, Tolerance } from './diagnosis.ts'
 import type { QuorumStatus } from './quorum-status.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './rebalance/cluster-view.ts'
@@ -98,7 +98,7 @@ export type JobStatus = {
 
 /** A large backup, base of point-in-time recovery, restore, import or export. */
 export type TableJobStatus = {
-  job: SharedJobKind
+  job: ParallelJobKind
   /** The ID of a backup, import or export ends with the last part of its ARN. */
   id: string
   /** A restore or import names the table that it fills. */

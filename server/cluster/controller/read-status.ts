@@ -10,6 +10,7 @@ import { type Metadata, MetadataUnavailable } from '../../ports/metadata/metadat
 import { ClusterState } from '../state/cluster-state.ts'
 import { readInstallation } from '../state/installation.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
+import { type JobSummary, listParallelJobs } from '../state/parallel-jobs.ts'
 import type { Problem } from '../state/problems/problem.ts'
 import { readProcessProblems } from '../state/process-problems.ts'
 import { type ControllerRecord, DEFAULT_POOL, type NodeRecord } from '../state/records.ts'
@@ -17,7 +18,6 @@ import { progressKey, type RegionProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/replica-reports.ts'
 import type { ScalingPlan } from '../state/scaling-records.ts'
 import { readServiceProblems } from '../state/service-problems.ts'
-import { type JobSummary, listSharedJobs } from '../state/shared-jobs.ts'
 import { readShortages } from '../state/shortages.ts'
 import { STALL_MS, stallProblem } from '../state/stalls.ts'
 import { withCauses } from './causes.ts'
@@ -63,7 +63,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     metadata.list(SCALING_PLANS),
     readInstallation(metadata),
     readShortages(metadata),
-    listSharedJobs(metadata),
+    listParallelJobs(metadata),
   ])
   const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs] = await unlessUnavailable(
     reading,

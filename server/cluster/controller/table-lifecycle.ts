@@ -10,10 +10,10 @@ import { LEADERS, SYSTEM_TABLES, TABLES } from '../../ports/metadata/keys.ts'
 import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
+import { hasBacklog, wantsDerivedSchemas } from '../state/derived-schemas.ts'
 import type { Placement } from '../state/placement.ts'
 import { allSupport } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
-import { hasBacklog, wantsSharing } from '../state/shared-schemas.ts'
 import { tableChanges } from '../state/table-changes.ts'
 import { advance, countTold, type LeaderRecords, type LifecycleStep } from '../state/table-partitions.ts'
 import { removeLostPartitions } from './lost-partitions.ts'
@@ -21,7 +21,7 @@ import { advanceResharding, reopenParents } from './resharding/resharding.ts'
 
 /** Tables are also checked at this interval, because some steps depend on time or must be retried. */
 const RESYNC_MS = 1000
-const SHARING_CHECK_MS = 10_000
+const DERIVING_CHECK_MS = 10_000
 
 type CachedTable = { entry: MetadataEntry; record: TableRecord }
 
@@ -76,10 +76,10 @@ export class TableLifecycle {
   }
 
   /** The answer can take a listing of all partitions, so a refusal holds for a while. */
-  async #mayShare(table: TableRecord): Promise<boolean> {
+  async #mayDerive(table: TableRecord): Promise<boolean> {
     if (this.#clock.monotonic() < (this.#refusedUntil.get(table) ?? 0)) return false
-    this.#refusedUntil.set(table, this.#clock.monotonic() + SHARING_CHECK_MS)
-    return allSupport(this.#metadata, 'shared schemas', { tableId: table.id })
+    this.#refusedUntil.set(table, this.#clock.monotonic() + DERIVING_CHECK_MS)
+    return allSupport(this.#metadata, 'derived schemas', { tableId: table.id })
   }
 
   async #reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): Promise<LifecycleStep | undefined> {
@@ -99,9 +99,10 @@ export class TableLifecycle {
     const leaders = (id: string) => this.#leaders.get(id)
     const isUpgrading =
       Boolean(record.resharding && record.stream) && !(await allSupport(this.#metadata, 'timed shards'))
-    // Storing the record again writes the next partition records, or begins to share the schemas. Other steps must not
+    // Storing the record again writes the next partition records, or begins to derive the schemas. Other steps must not
     // come first, because they would take a partition without a record for a lost one.
-    const needsUpkeep = hasBacklog(record) || (lacksSharing(entry.key, record) && (await this.#mayShare(record)))
+    const needsUpkeep =
+      hasBacklog(record) || (lacksDerivedSchemas(entry.key, record) && (await this.#mayDerive(record)))
     // The task may have been stopped meanwhile; see `#round`.
     if (this.#hasNoTables) return
     const now = this.#clock.now()
@@ -127,12 +128,13 @@ export class TableLifecycle {
 function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
   if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
   const record = JSON.parse(entry.value) as TableRecord
-  const hasUpkeep = lacksSharing(entry.key, record) || hasBacklog(record) || (record.shared && countTold(record) > 0)
+  const hasUpkeep =
+    lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || (record.shared && countTold(record) > 0)
   return isSettled(record) && !hasUpkeep ? undefined : { entry, record }
 }
 
-function lacksSharing(key: string, table: TableRecord): boolean {
-  return !table.shared && wantsSharing(key, table)
+function lacksDerivedSchemas(key: string, table: TableRecord): boolean {
+  return !table.shared && wantsDerivedSchemas(key, table)
 }
 
 function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {

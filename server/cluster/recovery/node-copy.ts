@@ -16,10 +16,10 @@ import { SingleFlight } from '../../base/single-flight.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { COPY_MARKS, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } from '../../ports/metadata/metadata.ts'
+import { mayChangeSchemas } from '../state/derived-schemas.ts'
 import { type Installation, suspension } from '../state/installation.ts'
 import { holdersOf, nodeKey } from '../state/records.ts'
 import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
-import { mayChangeSchemas } from '../state/shared-schemas.ts'
 import {
   CopyKey,
   type Encryption,

@@ -44,7 +44,7 @@ export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
     async space(record) {
-      if (!supports(record, 'shared jobs')) return undefined
+      if (!supports(record, 'parallel jobs')) return undefined
       return (await remoteDetachedStores(client, record.node, () => record.address).measure({})).space
     },
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),

@@ -1,13 +1,13 @@
 /**
  * A *detached* store belongs to no replica. It is the frozen copy that a snapshot reads, or the store that a restore or
- * import builds. A storage node keeps it, also across restarts, for as long as its shared job exists.
+ * import builds. A storage node keeps it, also across restarts, for as long as its parallel job exists.
  */
 import type { LoadRequest, ReadBack, ReadRequest } from '../../engine/detached/builder.ts'
 import type { ObjectRequest, RowObject } from '../../engine/detached/frozen.ts'
 import type { Totals } from '../../engine/store/foreign-rows.ts'
 import type { Position } from '../../ports/log/log.ts'
 
-/** `attempt` names the shared job. */
+/** `attempt` names the parallel job. */
 export type Detached = { attempt: string; partition: string; tableId: string }
 
 /** The session changes whenever the node may have lost rows that were not synced. */

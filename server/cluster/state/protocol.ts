@@ -29,10 +29,10 @@ const REVISIONS = {
   forks: 10,
   /** Storage nodes read and write the items of a batch in one call. */
   batches: 11,
-  /** Large backups, restores, imports and exports are shared among the API servers, and use detached stores. */
-  'shared jobs': 11,
+  /** Large backups, restores, imports and exports run in parts on the API servers, and use detached stores. */
+  'parallel jobs': 11,
   /** Storage nodes derive the schemas of a large table's partitions from its record. */
-  'shared schemas': 11,
+  'derived schemas': 11,
   /** Log ends and capacity reports have keys that the copies of the metadata do not watch. */
   'frequent keys': 11,
   /** The parts of an import report the files that they have read. */

@@ -106,7 +106,7 @@ export type PartitionRecord = {
   lead?: { node: string; since: number }
   /**
    * The schema of a table partition. Those of secondary indexes have one only during and after a split or merge. In a
-   * table that shares its schemas, it is absent or outdated (shared-schemas.ts).
+   * table that derives its schemas, it is absent or outdated (derived-schemas.ts).
    */
   schema?: PartitionSchema
 }

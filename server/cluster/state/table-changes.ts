@@ -2,17 +2,17 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { qualifiedName } from '../../data/model/account.ts'
-import type { SharedSchemas, TableRecord } from '../../data/model/table.ts'
+import type { SchemaDerivation, TableRecord } from '../../data/model/table.ts'
 import type { PartitionSchema } from '../../engine/partition/schema.ts'
 import type { Commit, Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
+import { wantsDerivedSchemas } from './derived-schemas.ts'
 import type { Placement } from './placement.ts'
 import { allSupport } from './protocol.ts'
 import { type PartitionRecord, parsePartition, partitionKey } from './records.ts'
 import { commonVersion, withVersionForAll } from './schema-versions.ts'
-import { wantsSharing } from './shared-schemas.ts'
 import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
 
-/** A commit writes or deletes at most this many records of a table that shares its schemas. */
+/** A commit writes or deletes at most this many records of a table that derives its schemas. */
 export const RECORDS_PER_COMMIT = 2000
 
 /** `drop` has the partitions to delete, and `places` the new ones whose nodes are chosen already. */
@@ -29,9 +29,10 @@ export async function tableChanges(
 ): Promise<Required<Commit>> {
   // A table whose partitions are replaced does not depend on the nodes of its present ones.
   const tableId = places ? undefined : before?.id
-  const shares =
-    before?.shared || (wantsSharing(at.key, table) && (await allSupport(metadata, 'shared schemas', { tableId })))
-  if (shares) return sharedChanges(metadata, placement, at, table, before, { drop, places })
+  const derives =
+    before?.shared ||
+    (wantsDerivedSchemas(at.key, table) && (await allSupport(metadata, 'derived schemas', { tableId })))
+  if (derives) return derivedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
   const deletes = drop.map(partitionKey)
@@ -44,7 +45,7 @@ export async function tableChanges(
  * Only new and deleted partitions need their records changed, and those that do not fit are noted in the table's. The
  * guard of that record therefore ensures that each is written once.
  */
-async function sharedChanges(
+async function derivedChanges(
   metadata: Metadata,
   placement: Placement,
   at: VersionGuard,
@@ -69,7 +70,7 @@ async function sharedChanges(
     return { key: partitionKey(id), value: JSON.stringify({ id, tableId: table.id, schema, ...where }) }
   })
   const deletes = undeleted.splice(0, RECORDS_PER_COMMIT - puts.length).map(partitionKey)
-  const shared: SharedSchemas = {
+  const shared: SchemaDerivation = {
     versions: versionsAfter(table, makers, before, known),
     ...(unwritten.length > 0 && { unwritten }),
     ...(undeleted.length > 0 && { undeleted }),
@@ -83,7 +84,7 @@ function versionsAfter(
   makers: SchemaMakers,
   before: TableRecord | undefined,
   known: SchemaMakers,
-): SharedSchemas['versions'] {
+): SchemaDerivation['versions'] {
   if (!before?.shared || commonVersion(table) !== commonVersion(before)) return {}
   const versions = Object.fromEntries(Object.entries(before.shared.versions).filter(([id]) => makers.has(id)))
   if (table.schemaVersion === before.schemaVersion) return versions

@@ -268,7 +268,7 @@ function withoutStreamAndTtl({ stream: _, timeToLive: __, ...schema }: TableSche
 }
 
 /**
- * Limits the pairs of table and index partitions until an upgrade lets the table share its schemas. One commit updates
+ * Limits the pairs of table and index partitions until an upgrade lets the table derive its schemas. One commit updates
  * the routes of all table partitions. It takes about 95 bytes per pair, and etcd is configured to accept 16 MB.
  */
 const MAX_PAIRS = 160_000

@@ -21,17 +21,17 @@ export type StreamRecord = {
 /** Returns the streams that can be read at `now`, oldest first. */
 export function streamsOf(table: TableRecord, now: number): StreamRecord[] {
   const { keySchema, retired = [] } = table
-  const shared = { table, keySchema, partitions: [...retired, ...table.partitions] }
+  const common = { table, keySchema, partitions: [...retired, ...table.partitions] }
   const isChanging = table.status === 'UPDATING' && table.updating === 'STREAM'
   const streams = endedStreams(table)
     .filter(({ endedAt }) => endedAt > now - RETENTION_MS)
-    .map((ended): StreamRecord => ({ ...shared, ...ended, status: 'DISABLED' }))
+    .map((ended): StreamRecord => ({ ...common, ...ended, status: 'DISABLED' }))
   if (table.status === 'DELETING') return streams
   const last = streams.at(-1)
   if (isChanging && !table.stream && last) last.status = 'DISABLING'
   if (!table.stream) return streams
   const status = isChanging || table.status === 'CREATING' ? 'ENABLING' : 'ENABLED'
-  return [...streams, { ...shared, label: table.latestStreamLabel!, viewType: table.stream.viewType, status }]
+  return [...streams, { ...common, label: table.latestStreamLabel!, viewType: table.stream.viewType, status }]
 }
 
 /** Returns when the last stream of a deleted table expires, or undefined if it had none. */

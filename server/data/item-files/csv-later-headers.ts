@@ -42,14 +42,14 @@ export function laterHeaderTest(
     if (types && (isSame(keyIndex) || (filled.length > 1 && filled.every(({ type }) => type))))
       throw new FileProblem(line, OTHER_COLUMNS)
     // Typed CSV is a download, whose items must not be refused for their values.
-    const shared = new Set(filled.map(({ name }) => name).filter(name => known.has(name))).size
-    if (!types && shared > 1 && shared * 2 >= filled.length && !attributes.isChosen(keyName)) {
+    const common = new Set(filled.map(({ name }) => name).filter(name => known.has(name))).size
+    if (!types && common > 1 && common * 2 >= filled.length && !attributes.isChosen(keyName)) {
       const option = options.optionName('types', attributes.defined.get(keyName)!, keyName)
       throw new FileProblem(line, `${OTHER_COLUMNS} If the line is an item, use ${option}.`)
     }
     notes.once(
       'other',
-      String(shared),
+      String(common),
       () => `Line ${line} names the key ${quoted(keyName)}. It is read as an item, but may be another header.`,
     )
     return false

@@ -112,8 +112,8 @@ export type RetiredPartition = PartitionSlice & {
   emptied?: boolean
 }
 
-/** The state of a table whose partitions take their schemas from its record. See cluster/state/shared-schemas.ts. */
-export type SharedSchemas = {
+/** The state of a table whose partitions take their schemas from its record. See cluster/state/derived-schemas.ts. */
+export type SchemaDerivation = {
   /** The versions of the schemas that have changed since the table's common version, by partition. */
   versions: Record<string, number>
   /** One commit cannot write or delete the records of all partitions. The controller does what is left. */
@@ -247,7 +247,7 @@ export type TableRecord = {
    */
   commonVersion?: number
   /** A table gets this when it becomes large, and keeps it. */
-  shared?: SharedSchemas
+  shared?: SchemaDerivation
   /** The id of the last requested change. It shows whether a commit succeeded when its response was lost. */
   changeId?: string
   /** The time at which the status became DELETING. */

@@ -54,9 +54,9 @@ function isChange(before: Before, after: StoredItem | undefined, difference: Dif
 /** Removes the common prefix and suffix from `old` without splitting a surrogate pair. */
 export function differenceOf(old: string, now: string): Difference {
   const shorter = Math.min(old.length, now.length)
-  let start = sharedStart(old, now, shorter)
+  let start = commonStart(old, now, shorter)
   if (start > 0 && isHighSurrogate(now, start - 1)) start--
-  let end = sharedEnd(old, now, shorter - start)
+  let end = commonEnd(old, now, shorter - start)
   if (end > 0 && isLowSurrogate(now, now.length - end)) end--
   return { start, end, text: old.slice(start, old.length - end) }
 }
@@ -65,28 +65,28 @@ export function differenceOf(old: string, now: string): Difference {
 const FEW = 16
 
 /** Returns the length of the common prefix, up to `limit`. */
-function sharedStart(a: string, b: string, limit: number): number {
-  let [shared, most] = [0, limit]
-  while (most - shared > FEW) {
-    const middle = (shared + most) >> 1
-    if (a.slice(shared, middle) === b.slice(shared, middle)) shared = middle
+function commonStart(a: string, b: string, limit: number): number {
+  let [common, most] = [0, limit]
+  while (most - common > FEW) {
+    const middle = (common + most) >> 1
+    if (a.slice(common, middle) === b.slice(common, middle)) common = middle
     else most = middle
   }
-  while (shared < most && a.charCodeAt(shared) === b.charCodeAt(shared)) shared++
-  return shared
+  while (common < most && a.charCodeAt(common) === b.charCodeAt(common)) common++
+  return common
 }
 
 /** Returns the length of the common suffix, up to `limit`. */
-function sharedEnd(a: string, b: string, limit: number): number {
-  let [shared, most] = [0, limit]
-  while (most - shared > FEW) {
-    const middle = (shared + most) >> 1
-    const isSame = a.slice(a.length - middle, a.length - shared) === b.slice(b.length - middle, b.length - shared)
-    if (isSame) shared = middle
+function commonEnd(a: string, b: string, limit: number): number {
+  let [common, most] = [0, limit]
+  while (most - common > FEW) {
+    const middle = (common + most) >> 1
+    const isSame = a.slice(a.length - middle, a.length - common) === b.slice(b.length - middle, b.length - common)
+    if (isSame) common = middle
     else most = middle
   }
-  while (shared < most && a.charCodeAt(a.length - 1 - shared) === b.charCodeAt(b.length - 1 - shared)) shared++
-  return shared
+  while (common < most && a.charCodeAt(a.length - 1 - common) === b.charCodeAt(b.length - 1 - common)) common++
+  return common
 }
 
 /** Reconstructs the old text from the new text and the difference. */

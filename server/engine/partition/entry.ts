@@ -16,18 +16,18 @@ import type { Totals } from '../store/foreign-rows.ts'
 import {
   CELL_FORMAT,
   checkFormat,
+  DERIVED_ROUTES_FORMAT,
   ENCRYPTED,
   FORK_FORMAT,
   FORMAT,
   JOINT_FEED_FORMAT,
-  SHARED_ROUTES_FORMAT,
   STAMP_FORMAT,
   VECTOR_FORMAT,
 } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
-import { hasSharedRoutes, hasVectors, type PartitionSchema } from './schema.ts'
+import { hasDerivedRoutes, hasVectors, type PartitionSchema } from './schema.ts'
 import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
 /** Removes, adds or replaces an index row. */
@@ -180,7 +180,7 @@ function versionOf(body: EntryBody): number {
       return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
     case 'schema':
       if (body.schema.fork || body.schema.emptied) return FORK_FORMAT
-      if (hasSharedRoutes(body.schema)) return SHARED_ROUTES_FORMAT
+      if (hasDerivedRoutes(body.schema)) return DERIVED_ROUTES_FORMAT
       if (body.schema.table.replica) return STAMP_FORMAT
       return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
     case 'feed':

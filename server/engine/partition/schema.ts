@@ -9,8 +9,8 @@ export type PartitionSchema = {
   /** The partitions that receive this partition's changes, by global index id. An empty list is in `sharedRoutes`. */
   routes: Record<string, PartitionSlice[]>
   /**
-   * The routes of a large table. The leader gets them with each schema, and does not log them. They change without a new
-   * version, so the split of an index costs the table's partitions no entry. Applying never needs them.
+   * The derived routes of a large table. The leader gets them with each schema, and does not log them. They change without
+   * a new version, so the split of an index costs the table's partitions no entry. Applying never needs them.
    */
   sharedRoutes?: Record<string, PartitionSlice[]>
   /** The ids of global indexes that need a backfill from existing items. */
@@ -51,7 +51,7 @@ export function newFork(schema: PartitionSchema, before: PartitionSchema | undef
   return schema.fork?.id === before?.fork?.id ? undefined : schema.fork
 }
 
-export function hasSharedRoutes({ routes }: PartitionSchema): boolean {
+export function hasDerivedRoutes({ routes }: PartitionSchema): boolean {
   return Object.values(routes).some(slices => slices.length === 0)
 }
 

@@ -143,25 +143,25 @@ export class Leader {
       leaderLease: this.#lease,
       room: () => this.#senders.room(),
     }
-    const shared = { partition, store, applier, clock, scheduler, ...own }
+    const common = { partition, store, applier, clock, scheduler, ...own }
     this.transactions = new Transactions({
       epoch,
       peers,
       logger,
       load: this.#load,
-      ...shared,
+      ...common,
     })
-    this.#bulkPuts = new BulkPuts(shared)
+    this.#bulkPuts = new BulkPuts(common)
     const signal = abortedWhen(() => this.#stopped)
-    this.expiries = new Expiries({ ...shared, pipeline: this.#pipeline, signal })
+    this.expiries = new Expiries({ ...common, pipeline: this.#pipeline, signal })
     const { expiries } = this
     const pipeline = this.#pipeline
     const senders = this.#senders
     const receiver = this.#receiver
-    this.replication = new Replication({ ...shared, pipeline, load: this.#load, grown: ms => this.changes.grown(ms) })
-    this.#buildDeps = { ...shared, pipeline, senders, receiver, expiries, signal }
-    this.#sealDeps = { ...shared, reader: store.reader, senders }
-    this.history = new History({ ...shared, log, drained: () => this.#drained() })
+    this.replication = new Replication({ ...common, pipeline, load: this.#load, grown: ms => this.changes.grown(ms) })
+    this.#buildDeps = { ...common, pipeline, senders, receiver, expiries, signal }
+    this.#sealDeps = { ...common, reader: store.reader, senders }
+    this.history = new History({ ...common, log, drained: () => this.#drained() })
   }
 
   /** The table's UUID. It is undefined for an index partition and before the first schema. */

@@ -14,7 +14,7 @@ export const FORMAT = 7
 export const FORK_FORMAT = 7
 
 /** A schema without its routes needs this format. Earlier versions would send no rows to the indexes. */
-export const SHARED_ROUTES_FORMAT = 7
+export const DERIVED_ROUTES_FORMAT = 7
 
 /** From this format on, one entry can carry the index rows of several sources. */
 export const JOINT_FEED_FORMAT = 7

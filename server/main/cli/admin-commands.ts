@@ -59,26 +59,26 @@ export function addAdminCommands(
   }
 }
 
-const sharedOptions = () => [...clusterOptions(), ...commonOptions()]
+const adminOptions = () => [...clusterOptions(), ...commonOptions()]
 
 function defineStatus(command: Command) {
   command.description(`Shows the state of the cluster, its problems and the repairs in progress. ${SOURCES}`)
   const json = flagOnly('--json', 'print JSON').default(false)
   const partitions = flagOnly('--partitions', 'also list every partition and background job').default(false)
-  const read = addSettings(command, [...apiOptions(), json, partitions, ...sharedOptions()])
+  const read = addSettings(command, [...apiOptions(), json, partitions, ...adminOptions()])
   return () => ({ ...read(), role: 'status' as const })
 }
 
 function defineDrain(command: Command) {
   command.description('Moves all replicas off a storage node.').argument('<node>', 'name of the storage node')
   const wait = flagOnly('--wait', 'wait until the node holds no replicas').default(false)
-  const read = addSettings(command, [wait, ...sharedOptions()], ['etcd'])
+  const read = addSettings(command, [wait, ...adminOptions()], ['etcd'])
   return () => ({ ...read(), role: 'drain' as const, target: command.args[0]! })
 }
 
 function defineUndrain(command: Command) {
   command.description('Lets a drained storage node hold replicas again.').argument('<node>', 'name of the storage node')
-  const read = addSettings(command, sharedOptions(), ['etcd'])
+  const read = addSettings(command, adminOptions(), ['etcd'])
   return () => ({ ...read(), role: 'undrain' as const, target: command.args[0]! })
 }
 
@@ -94,7 +94,7 @@ function defineRemoveNats(command: Command) {
     option('--remover-cert <file>', 'PEM file with the certificate that NATS maps to the user tavola-remover'),
     option('--remover-key <file>', 'PEM file with the key of that certificate'),
   ]
-  const read = addSettings(command, [nats, natsStoreOption(), ...remover, ...sharedOptions()], ['nats'])
+  const read = addSettings(command, [nats, natsStoreOption(), ...remover, ...adminOptions()], ['nats'])
   return () => ({ ...read(), role: 'remove-nats' as const, names: command.args })
 }
 
@@ -112,7 +112,7 @@ function defineRecover(command: Command) {
     flagOnly('--from-installation <id>', 'installation to recover, if there are several', uuid),
     flagOnly('--start-empty', 'do without the tables that another installation has left in the backup store'),
   ]
-  const declared = [...own, ...sharedOptions(), backupStoreOption(), ...s3Options(), ...encryptionOptions()]
+  const declared = [...own, ...adminOptions(), backupStoreOption(), ...s3Options(), ...encryptionOptions()]
   const read = addSettings(command, declared, ['etcd'])
   return () => ({ ...read(), role: 'recover' as const })
 }
@@ -130,7 +130,7 @@ function defineRemoveReplica(command: Command) {
     flagOnly('--account <id>', 'only tables of this account'),
     flagOnly('--namespace <name>', 'only tables of the account of this Kubernetes namespace'),
     ...apiOptions(),
-    ...sharedOptions(),
+    ...adminOptions(),
   ])
   return () => {
     const options = read()
@@ -147,7 +147,7 @@ function defineTool(tool: ToolName, description: string) {
       flagOnly('--namespace <name>', 'use the account of this Kubernetes namespace'),
     ]
     command.description(`${description} ${SOURCES}`)
-    const read = addSettings(command, [...apiOptions(), ...(tool === 'sql' ? owner : []), ...sharedOptions()])
+    const read = addSettings(command, [...apiOptions(), ...(tool === 'sql' ? owner : []), ...adminOptions()])
     return () => ({ ...read(), role: 'tool' as const, tool, version })
   }
 }
@@ -163,7 +163,7 @@ function defineUsage(command: Command) {
     flagOnly('--namespace <name>', 'only tables of this Kubernetes namespace'),
     flagOnly('--format <format>', 'output format', ['csv', 'json']).default('csv'),
     ...apiOptions(),
-    ...sharedOptions(),
+    ...adminOptions(),
   ])
   return () => ({ ...read(), role: 'usage' as const })
 }

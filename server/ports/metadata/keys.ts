@@ -159,7 +159,7 @@ export const IMPORTS = key('imports/<account>/<region>/<table>/<id>', 'An import
 export const BULK_OPERATIONS = key('bulk-operations/<account>/<region>/<id>', 'A bulk put.')
 export const BULK_STARTS = key('bulk-starts/<account>/<region>', 'Orders the starts of bulk puts.')
 export const BULK_OBJECTS = key('bulk-objects/<id>/<object>', 'The result of an input object, until the job ends.')
-export const SHARED_JOBS = key('shared-jobs/<attempt>', 'The progress of a long backup, restore, import or export.', {
+export const PARALLEL_JOBS = key('shared-jobs/<attempt>', 'The progress of a long backup, restore, import or export.', {
   copied: 'no',
 })
 export const JOB_STEPS = key('job-steps/<attempt>', 'The plan and the current step of a shared job.', { copied: 'no' })

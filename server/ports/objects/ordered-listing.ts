@@ -26,9 +26,9 @@ export async function* listAfter(
     if (!shortest || name.length < shortest.name.length) shortest = entry
     stem ??= name
     if (!name.startsWith(stem)) {
-      const shared = commonPrefix(stem, name)
-      branches = new Set([stem.slice(0, shared.length + 1)])
-      stem = shared
+      const common = commonPrefix(stem, name)
+      branches = new Set([stem.slice(0, common.length + 1)])
+      stem = common
     }
     if (name !== stem) branches.add(name.slice(0, stem.length + 1))
   }

@@ -8,7 +8,7 @@ import type { Realm } from '../../cluster/state/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { Buckets, ObjectStore, StoreGuard } from '../../ports/objects/objects.ts'
-import type { Sharing } from './sharing/sharing.ts'
+import type { Parallelism } from './parallel/parallelism.ts'
 
 export type BackupDeps = {
   metadata: Metadata
@@ -28,7 +28,7 @@ export type BackupDeps = {
   buckets: Buckets
   encryption?: TableKeys
   /** Without it, the controller does all work itself. */
-  sharing?: Sharing
+  parallelism?: Parallelism
   /** Returns the bytes that the account's quota still allows. */
   bytesLeft?(account: string): Promise<number>
   clock: Clock

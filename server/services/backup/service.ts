@@ -33,7 +33,7 @@ export async function backup(
     jobShare: bulk.share,
     bytesLeft: bulk.bytesLeft,
     // Only a main process runs jobs, and it has reporters.
-    shareWith: { placement, reporters: reporters!, splitBytes, hasOwnStore, hasOwnBuckets: buckets === undefined },
+    parallelDeps: { placement, reporters: reporters!, splitBytes, hasOwnStore, hasOwnBuckets: buckets === undefined },
     adoptBackups,
     acceptBackupStore,
     isFolderStore: backupStore?.startsWith('file:'),

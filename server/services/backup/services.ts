@@ -2,8 +2,8 @@
 
 import type { JobShare } from '../../base/scheduler/job-share.ts'
 import { JobRunner } from '../../cluster/jobs/job-runner.ts'
-import { PartWorker } from '../../cluster/jobs/shared/part-worker.ts'
-import { SharedJobs } from '../../cluster/jobs/shared/shared-jobs.ts'
+import { ParallelJobs } from '../../cluster/jobs/parallel/parallel-jobs.ts'
+import { PartWorker } from '../../cluster/jobs/parallel/part-worker.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
 import type { Call } from '../../gateway/operation.ts'
@@ -24,11 +24,11 @@ import { ExportJob } from './exports/export-job.ts'
 import { Exports } from './exports/exports.ts'
 import { ImportJob } from './imports/import-job.ts'
 import { Imports } from './imports/imports.ts'
+import { JOB_ERRORS } from './parallel/errors.ts'
+import { JobThreads } from './parallel/job-threads.ts'
+import type { Parallelism } from './parallel/parallelism.ts'
+import { partWork } from './parallel/part-work.ts'
 import { RestoreJob } from './restores/restore-job.ts'
-import { JOB_ERRORS } from './sharing/errors.ts'
-import { JobThreads } from './sharing/job-threads.ts'
-import { partWork } from './sharing/part-work.ts'
-import type { Sharing } from './sharing/sharing.ts'
 import { acceptanceJob } from './store/acceptance.ts'
 
 /** The services that API handlers use. */
@@ -47,7 +47,7 @@ export type ServiceDeps = BackupDeps & {
   admitBulk: AdmitBulk
   jobShare?: JobShare
   leaseKeeper: LeaseKeeper
-  shareWith: Omit<Sharing, 'jobs' | 'onThread'>
+  parallelDeps: Omit<Parallelism, 'jobs' | 'onThread'>
   adoptBackups?: boolean
   acceptBackupStore?: string
   inMain: MainProcessCalls['inMain']
@@ -57,7 +57,7 @@ export type BackupSystem = {
   servicesOf(account: string): BackupServices
   /** The runner does the jobs of all accounts. */
   runner: JobRunner
-  /** The worker runs the parts of shared jobs, on any API server. */
+  /** The worker runs the parts of parallel jobs, on any API server. */
   worker: PartWorker
   metrics: Definition[]
   stop(): Promise<void>
@@ -66,8 +66,8 @@ export type BackupSystem = {
 /** The job runner is returned unstarted, because only the controller runs it. */
 export function backupServices(given: ServiceDeps): BackupSystem {
   const threads = new JobThreads(given.jobShare)
-  const jobs = new SharedJobs({ ...given, errorClasses: JOB_ERRORS, startWorker: () => worker.start() })
-  const deps = { ...given, sharing: { ...given.shareWith, jobs, onThread: threads.run } }
+  const jobs = new ParallelJobs({ ...given, errorClasses: JOB_ERRORS, startWorker: () => worker.start() })
+  const deps = { ...given, parallelism: { ...given.parallelDeps, jobs, onThread: threads.run } }
   const work = partWork(deps)
   const isController = (): boolean => runner.isActive
   const worker = new PartWorker({ ...given, errorClasses: JOB_ERRORS, isController, workOf: step => work.get(step) })

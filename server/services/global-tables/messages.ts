@@ -49,9 +49,9 @@ const sharedState = structure({ members: required(members), settings: required(s
 const regions = { fromRegion: required(region), toRegion: required(region) }
 const name = { account: required(string({ pattern: '\\d{12}' })), table: required(bareTableName) }
 const table = { ...regions, ...name }
-const shared = { ...name, from: required(memberId), to: required(memberId) }
+const common = { ...name, from: required(memberId), to: required(memberId) }
 /** `epoch` is the caller's; see epochs.ts. Version 0.3 neither sends nor reads epochs and marks. */
-const address = { ...regions, ...shared, epoch: count }
+const address = { ...regions, ...common, epoch: count }
 const mark = structure({ number: required(count), time: required(milliseconds) })
 const waitMs = required(long({ min: 0, max: 5000 }))
 
@@ -151,7 +151,7 @@ export const MESSAGES = {
     request: structure({
       ...regions,
       partitions: required(
-        list(structure({ ...shared, partition: required(partition), end: required(count) }), { max: MAX_WATCHED }),
+        list(structure({ ...common, partition: required(partition), end: required(count) }), { max: MAX_WATCHED }),
       ),
       waitMs,
     }),

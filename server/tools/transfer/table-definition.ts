@@ -17,7 +17,7 @@ type GlobalIndex = LocalIndex & Capacity
 type VectorIndex = VectorIndexRequest & { Projection: ProjectionDefinition }
 type BillingMode = 'PROVISIONED' | 'PAY_PER_REQUEST'
 
-type Shared = Capacity &
+type CommonMembers = Capacity &
   SimpleRequest & {
     TableName: string
     AttributeDefinitions: AttributeDefinition[]
@@ -26,7 +26,7 @@ type Shared = Capacity &
     StreamSpecification?: { StreamEnabled: boolean; StreamViewType?: StreamViewType }
   }
 
-export type CreateTableInput = Shared & {
+export type CreateTableInput = CommonMembers & {
   BillingMode?: BillingMode
   GlobalSecondaryIndexes?: GlobalIndex[]
   VectorIndexes?: VectorIndex[]
@@ -34,7 +34,7 @@ export type CreateTableInput = Shared & {
 }
 
 /** The member `Table` of DescribeTable's output. */
-export type TableDescription = Shared & {
+export type TableDescription = CommonMembers & {
   TableArn?: string
   TableId?: string
   TableStatus?: string

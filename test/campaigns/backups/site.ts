@@ -1,4 +1,4 @@
-/** An encrypted cluster with two API servers, a backup store and a bucket, and the faults that hit its shared jobs. */
+/** An encrypted cluster with two API servers, a backup store and a bucket, and the faults that hit its parallel jobs. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
@@ -12,9 +12,9 @@ import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
-import type { StepRecord } from '../../../server/cluster/jobs/shared/records.ts'
+import type { StepRecord } from '../../../server/cluster/jobs/parallel/records.ts'
+import { type JobSummary, listParallelJobs } from '../../../server/cluster/state/parallel-jobs.ts'
 import { overNodes } from '../../../server/cluster/state/placement.ts'
-import { type JobSummary, listSharedJobs } from '../../../server/cluster/state/shared-jobs.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import { openObjects } from '../../../server/main/adapters/objects.ts'
 import { JOB_PARTS, JOB_STEPS } from '../../../server/ports/metadata/keys.ts'
@@ -61,7 +61,7 @@ export async function startSite(usesS3: boolean) {
   await catalog.start()
   const objects = openObjects({ dataDir: undefined, ...REALM, buckets, s3Endpoint: s3?.endpoint })
   const apis = cluster.endpoints.map(apiOf)
-  const jobs = () => listSharedJobs(metadata)
+  const jobs = () => listParallelJobs(metadata)
 
   return {
     folder: folder.path,

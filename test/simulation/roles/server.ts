@@ -108,10 +108,10 @@ export function startServer(process: Process, world: World): ServerRole {
     }
     api = await assembleApi(own, options, deps, new Shutdown())
     keepCauses(api.telemetry, causes)
-    if (world.options.sharesSchemas === 'created') {
+    if (world.options.derivesSchemas === 'created') {
       const catalog = api.tables.of(REALM.account)
       const create = catalog.create.bind(catalog)
-      catalog.create = table => create(withSharing(table))
+      catalog.create = table => create(withDerivedSchemas(table))
     }
     const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals: PACES }
     const problems = new ProblemMonitor({ ...base, reporters })
@@ -140,7 +140,7 @@ export function startServer(process: Process, world: World): ServerRole {
       const seen = world.metadata.entries.has(EARLIER_SERVER) ? { ...current, stream: undefined } : current
       const begun = cuts && beginResharding(seen, cuts, () => process.identities.uuid(), now)
       const next = begun ? { ...begun, stream: current.stream } : current
-      return world.options.sharesSchemas ? withSharing(next) : next
+      return world.options.derivesSchemas ? withDerivedSchemas(next) : next
     })
   }
   let isUp = false
@@ -164,7 +164,7 @@ function keepCauses(telemetry: Telemetry, causes: Map<string, unknown>): void {
   }
 }
 
-/** The commit of this record lets a small table share its schemas, once all processes can. */
-function withSharing(table: TableRecord): TableRecord {
+/** The commit of this record lets a small table derive its schemas, once all processes can. */
+function withDerivedSchemas(table: TableRecord): TableRecord {
   return { shared: { versions: {} }, ...table }
 }

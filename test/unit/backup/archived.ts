@@ -11,8 +11,8 @@ import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
 import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
+import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import type { ArchiveRecord } from '../../../server/services/backup/records.ts'
-import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
@@ -22,9 +22,9 @@ export const realm = { account: '123456789012', region: 'r' }
 
 const isBase = ({ key }: { key: string }) => key.startsWith('base/')
 
-type Options = { tellsEnds?: boolean; sharing?(metadata: Metadata): Sharing }
+type Options = { tellsEnds?: boolean; parallelism?(metadata: Metadata): Parallelism }
 
-export async function archived({ tellsEnds = false, sharing }: Options = {}) {
+export async function archived({ tellsEnds = false, parallelism }: Options = {}) {
   const world = await given(true)
   const journal = new EndJournal(world.clock)
   const host = {
@@ -37,7 +37,7 @@ export async function archived({ tellsEnds = false, sharing }: Options = {}) {
   const objects = new AwkwardStore()
   const deps = {
     ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, random: systemRandom, realm },
-    sharing: sharing?.(metadata),
+    parallelism: parallelism?.(metadata),
     tables: {
       list: () => [...tables.keys()],
       find: (name: string) => tables.get(name),
@@ -53,7 +53,7 @@ export async function archived({ tellsEnds = false, sharing }: Options = {}) {
     world.clock.monotonic = () => elapsed
     for (const task of await job.tasks()) if (!isBase(task)) await task.run(abortedWhen(stopped), () => {})
   }
-  /** Starts the bases that are shared jobs. */
+  /** Starts the bases that are parallel jobs. */
   const bases = async () => (await job.tasks()).filter(isBase).map(task => task.run(NEVER_ABORTED, () => {}))
   const record = async () => {
     const [entry] = await metadata.list(ARCHIVES)

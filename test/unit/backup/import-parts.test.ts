@@ -15,11 +15,11 @@ import {
   sendImportedRows,
 } from '../../../server/services/backup/imports/import-source.ts'
 import type { ImportRecord } from '../../../server/services/backup/imports/imports.ts'
+import { runHere } from '../../../server/services/backup/parallel/job-threads.ts'
+import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import { InputChanged, inventoryOf, NO_FILES } from '../../../server/services/backup/planned-files.ts'
-import { runHere } from '../../../server/services/backup/sharing/job-threads.ts'
-import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
 import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
-import { quickClock, sharedJobs, startServer } from '../jobs/sharing.ts'
+import { parallelJobs, quickClock, startServer } from '../jobs/parallelism.ts'
 import { item } from '../partition/fixtures.ts'
 import { tableRecord } from './fixtures.ts'
 
@@ -45,9 +45,9 @@ async function planned() {
     sync: async () => ({ session: 's' }),
   }
   const [metadata, clock] = [new LocalMetadata(':memory:', systemRandom), quickClock()]
-  const sharing = { onThread: runHere, jobs: sharedJobs(metadata, clock) } as Partial<Sharing> as Sharing
+  const parallelism = { onThread: runHere, jobs: parallelJobs(metadata, clock) } as Partial<Parallelism> as Parallelism
   const leaders = { find: () => undefined, detachedOn: () => stores as DetachedStores }
-  const deps = { metadata, clock, buckets, leaders, sharing, logger: silent }
+  const deps = { metadata, clock, buckets, leaders, parallelism, logger: silent }
   async function run(state?: ImportState) {
     const saved: ImportState[] = []
     const save = async (state: ImportState) => void saved.push(structuredClone(state))
@@ -84,7 +84,7 @@ test('a part fails if its listing lacks a planned file', async t => {
 for (const what of ['planned', 'read'])
   test(`a new controller begins an import again that version 0.5 has ${what}`, async t => {
     const { run, deps, source, plan, record, inventory, ...reading } = await planned()
-    const { jobs } = deps.sharing
+    const { jobs } = deps.parallelism
     await jobs.run({ id: 'key', kind: 'import', table: 'Plain', tableId: 'plain' }, false, job =>
       job.advance({ name: source.step, plan, weights: source.weights, span: [0, 1] }),
     )

@@ -16,10 +16,10 @@ import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.t
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { layOut, subdivide } from '../../../server/services/backup/loading/plan.ts'
 import { RowSender } from '../../../server/services/backup/loading/row-sender.ts'
-import type { Sharing } from '../../../server/services/backup/sharing/sharing.ts'
+import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import fc from '../../helpers/fast-check.ts'
 import { memoryStore } from '../../helpers/stores.ts'
-import { quickClock } from '../jobs/sharing.ts'
+import { quickClock } from '../jobs/parallelism.ts'
 import { item, PLAIN, S } from '../partition/fixtures.ts'
 import { tableRecord } from './fixtures.ts'
 
@@ -79,8 +79,8 @@ async function layoutOf(bytes: number, { nodes = 6, room = 2000 * GIB, volumeByt
   const puts = names.map((node, i) => ({ key: nodeKey(node), value: JSON.stringify({ node, zone: `z${i % 3}` }) }))
   puts.push({ key: 'shared-jobs/other', value: JSON.stringify({ progress: 0.5, needs: { n0: promised } }) })
   await metadata.commit({ guards: [], puts })
-  const sharing = { placement: overNodes(metadata, 3, 1), splitBytes: 10 * GIB } as Sharing
-  const deps = { metadata, sharing, clock: quickClock(), random: systemRandom, leaders: { find: () => undefined } }
+  const parallelism = { placement: overNodes(metadata, 3, 1), splitBytes: 10 * GIB } as Parallelism
+  const deps = { metadata, parallelism, clock: quickClock(), random: systemRandom, leaders: { find: () => undefined } }
   return layOut(tableRecord(), { plain: bytes }, new Map(names.map(node => [node, { room, volumeBytes }])), deps)
 }
 

@@ -14,7 +14,7 @@ import {
   tableKey,
 } from '../../../server/cluster/state/records.ts'
 import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
-import { CONTROLLER, SHARED_JOBS } from '../../../server/ports/metadata/keys.ts'
+import { CONTROLLER, PARALLEL_JOBS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
@@ -301,8 +301,8 @@ test('large backups and restores are listed, and one that waits for space is a p
   const restore = { id: 'restore/u', kind: 'restore', table: '222222222222:copy', tableId: 'u', since: NOW - 5000 }
   const lacksSpace = 'a has 3.0 GB of disk left, and needs 9.0 GB'
   const status = await readStatus({
-    [`${SHARED_JOBS}a`]: { ...restore, attempt: 'a', progress: 0, lacksSpace },
-    [`${SHARED_JOBS}b`]: { ...backup, attempt: 'b', progress: 0.25, remainingMs: 1_800_000, needs: { a: 1 } },
+    [`${PARALLEL_JOBS}a`]: { ...restore, attempt: 'a', progress: 0, lacksSpace },
+    [`${PARALLEL_JOBS}b`]: { ...backup, attempt: 'b', progress: 0.25, remainingMs: 1_800_000, needs: { a: 1 } },
   })
   t.deepEqual(status.tableJobs![0], {
     ...{ job: 'backup', id: 'backups/1', table: 'orders', tableId: 't' },

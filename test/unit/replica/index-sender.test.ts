@@ -256,7 +256,7 @@ test('a deleted index receives nothing and delays nothing', async t => {
   t.is(leader.indexCaughtUp(BY_OWNER.id), undefined)
 })
 
-test('shared routes change without an entry, and a new leader holds the log until it has them', async t => {
+test('derived routes change without an entry, and a new leader holds the log until it has them', async t => {
   const logged = partitionSchema(INDEXED, { [BY_OWNER.id]: [] })
   const first = await lead({ schema: { ...logged, sharedRoutes: whole.routes } })
   const { log, store, indexes } = first

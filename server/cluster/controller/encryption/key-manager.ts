@@ -9,9 +9,9 @@ import { Periodic } from '../../../base/periodic.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { KeyRefused, KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../../ports/encryption/records.ts'
+import { type JobSummary, listParallelJobs } from '../../state/parallel-jobs.ts'
 import { leaderKey } from '../../state/records.ts'
 import type { ServiceProblem } from '../../state/service-problems.ts'
-import { type JobSummary, listSharedJobs } from '../../state/shared-jobs.ts'
 import { awaitsRotation, keyRequestOf, nodesWithoutKey } from '../../state/table-encryption.ts'
 import { type BackedUpTables, type KeyUser, KeyUsers } from './key-users.ts'
 import { inProgress, keyFailed, keyInaccessible, saveProblems, waitingFor } from './problems.ts'
@@ -210,9 +210,9 @@ export class KeyManager implements BackgroundTask {
     return progress
   }
 
-  /** The detached stores of a shared job may have an earlier key, and other servers are writing its objects. */
+  /** The detached stores of a parallel job may have an earlier key, and other servers are writing its objects. */
   async #jobProgress(tableId: string, round: Round): Promise<string | undefined> {
-    const job = (await (round.jobs ??= listSharedJobs(this.#deps.metadata))).find(job => job.tableId === tableId)
+    const job = (await (round.jobs ??= listParallelJobs(this.#deps.metadata))).find(job => job.tableId === tableId)
     return job && `waiting for its ${job.kind}`
   }
 

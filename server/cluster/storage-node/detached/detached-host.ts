@@ -14,7 +14,7 @@ import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { Totals } from '../../../engine/store/foreign-rows.ts'
 import type { Keyring } from '../../../ports/encryption/keyring.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import { SHARED_JOBS } from '../../../ports/metadata/keys.ts'
+import { PARALLEL_JOBS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { Detached, DetachedStores, InSession } from '../../state/detached-stores.ts'
@@ -47,7 +47,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   readonly #freezer: Freezer
   readonly #threads: StoreThreads
   readonly #opened = new Map<string, Opened>()
-  readonly #jobs = new WatchedMap(SHARED_JOBS, () => true)
+  readonly #jobs = new WatchedMap(PARALLEL_JOBS, () => true)
   readonly #sweeping: Periodic
   readonly #sessions = new Map<string, string>()
   readonly #completing = new Map<string, Promise<object>>()
@@ -194,7 +194,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
       if (clock.monotonic() - usedAt > SWEEP_MS) await this.#close(path, isWritten)
     if (this.#jobs.size === 0 && clock.monotonic() > this.#searchesUntil) return
     for (const { path, attempt, kind } of await stores.listDetached()) {
-      const isWanted = this.#jobs.has(attempt) || (await metadata.get(SHARED_JOBS + attempt)) !== undefined
+      const isWanted = this.#jobs.has(attempt) || (await metadata.get(PARALLEL_JOBS + attempt)) !== undefined
       if (!isWanted || (kind === 'frozen' && stores.room === 0)) await this.#remove(path)
     }
   }

@@ -4,8 +4,8 @@ import { retryUntilAborted } from '../../../base/retry.ts'
 import { abortedWhen } from '../../../base/signal.ts'
 import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataChange } from '../../../ports/metadata/metadata.ts'
+import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../../state/derived-schemas.ts'
 import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
-import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../../state/shared-schemas.ts'
 import { RETRY_MS } from '../leadership/election.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { releaseLogs, removePartition } from '../stores/orphan-cleanup.ts'
@@ -65,7 +65,7 @@ export class Assignments implements Iterable<HostedPartition> {
     return this.#hosted.get(id)
   }
 
-  /** Queues changes of partition records and of the tables that share their schemas. They are handled in order. */
+  /** Queues changes of partition records and of the tables that derive their schemas. They are handled in order. */
   changed(changes: MetadataChange[]): void {
     this.#taken = this.#taken.then(() => this.#take(changes))
   }

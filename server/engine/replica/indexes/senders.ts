@@ -26,8 +26,8 @@ export class IndexSenders {
   /** The routes by index ID. */
   readonly #routes = new Map<string, Route>()
   /** The indexes whose routes are shared. Each promise resolves when a new leader has got them, or needs them no longer. */
-  readonly #shared = new Map<string, PromiseWithResolvers<void>>()
-  #sharedRoutes: PartitionSchema['routes'] = {}
+  readonly #derived = new Map<string, PromiseWithResolvers<void>>()
+  #derivedRoutes: PartitionSchema['routes'] = {}
   #pushed: Position = 0
   #handing: string | undefined
   /** A write looks at all queues only after one has reached its limit. */
@@ -49,8 +49,8 @@ export class IndexSenders {
     this.#pushed = position
     for (const [index, logged] of Object.entries(schema.routes)) {
       const isUnrouted = this.#isUnrouted(index)
-      if (logged.length === 0 && !this.#shared.has(index)) this.#shared.set(index, Promise.withResolvers())
-      const slices = logged.length > 0 ? logged : this.#sharedRoutes[index]
+      if (logged.length === 0 && !this.#derived.has(index)) this.#derived.set(index, Promise.withResolvers())
+      const slices = logged.length > 0 ? logged : this.#derivedRoutes[index]
       if (!slices || isUnrouted) continue
       // The children of a fork know the entry at which they were cloned.
       const isFork = index === schema.fork?.id
@@ -64,17 +64,17 @@ export class IndexSenders {
    * them. Until an index has a route, none of its entries counts as delivered, so the log keeps them (INV-R6).
    */
   reroute(routes: PartitionSchema['routes']): void {
-    this.#sharedRoutes = routes
-    for (const index of this.#shared.keys())
+    this.#derivedRoutes = routes
+    for (const index of this.#derived.keys())
       if (routes[index]) this.#route(index, routes[index], { since: 0, start: this.#pushed })
   }
 
   #isUnrouted(index: string): boolean {
-    return this.#shared.has(index) && !this.#routes.has(index)
+    return this.#derived.has(index) && !this.#routes.has(index)
   }
 
   #indexes(): string[] {
-    return [...new Set([...this.#routes.keys(), ...this.#shared.keys()])]
+    return [...new Set([...this.#routes.keys(), ...this.#derived.keys()])]
   }
 
   /** Keeps the senders of the partitions that stay. `past` is for those that replace no other. */
@@ -90,7 +90,7 @@ export class IndexSenders {
     }
     const senders = slices.map(slice => known.get(slice.id) ?? begin(slice))
     this.#routes.set(index, { slices, senders })
-    this.#shared.get(index)?.resolve()
+    this.#derived.get(index)?.resolve()
     for (const { id } of slices) known.delete(id)
     // These partitions were replaced by a split or merge.
     for (const sender of known.values()) sender.stop()
@@ -99,8 +99,8 @@ export class IndexSenders {
   #remove(index: string): void {
     for (const sender of this.#sendersOf(index)) sender.stop()
     this.#routes.delete(index)
-    this.#shared.get(index)?.resolve()
-    this.#shared.delete(index)
+    this.#derived.get(index)?.resolve()
+    this.#derived.delete(index)
   }
 
   /** Call this for every applied entry, in order. */
@@ -153,7 +153,7 @@ export class IndexSenders {
 
   /** Resolves when the index has received all entries up to `position`. Returns undefined if it already has. */
   reached(index: string, position: Position): Promise<unknown> | undefined {
-    if (this.#isUnrouted(index)) return this.#shared.get(index)!.promise.then(() => this.reached(index, position))
+    if (this.#isUnrouted(index)) return this.#derived.get(index)!.promise.then(() => this.reached(index, position))
     const waits = this.#sendersOf(index).flatMap(sender => sender.reached(position) ?? [])
     return waits.length > 0 ? Promise.all(waits) : undefined
   }

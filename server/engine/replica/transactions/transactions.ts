@@ -54,11 +54,11 @@ export class Transactions {
 
   constructor(deps: TransactionDeps) {
     const { store, batches, locks, clock, epoch } = deps
-    const shared = { ...deps, store: store.transactions, evaluator: new Evaluator(batches, locks) }
+    const common = { ...deps, store: store.transactions, evaluator: new Evaluator(batches, locks) }
     this.#deps = deps
-    this.#participant = new Participant(shared)
-    this.decisions = new Decisions(shared)
-    this.#decider = new Decider(shared)
+    this.#participant = new Participant(common)
+    this.decisions = new Decisions(common)
+    this.#decider = new Decider(common)
     this.#watches = new ReadValidation(store.reader, locks, clock, epoch)
   }
 

@@ -29,9 +29,9 @@ export function defineDump(command: Command): Run {
     flagOnly('--read-capacity <n>', 'most read capacity units per second', integer(1, MAX_UNITS)),
   ])
   return environment =>
-    connected(endpointOf(read(), environment), read().readCapacity, async (endpoint, shared) => {
+    connected(endpointOf(read(), environment), read().readCapacity, async (endpoint, common) => {
       const { dumpTable } = await import('../../../tools/transfer/files/dump.ts')
-      await dumpTable(endpoint, command.args[0]!, command.args[1]!, { ...shared, segments: read().segments })
+      await dumpTable(endpoint, command.args[0]!, command.args[1]!, { ...common, segments: read().segments })
       return 0
     })
 }
@@ -62,11 +62,11 @@ export function defineLoad(command: Command): Run {
     flagOnly('--write-capacity <n>', 'most write capacity units per second', integer(1, MAX_UNITS)),
   ])
   return environment =>
-    connected(endpointOf(read(), environment), read().writeCapacity, async (endpoint, shared) => {
+    connected(endpointOf(read(), environment), read().writeCapacity, async (endpoint, common) => {
       const { loadPaths } = await import('../../../tools/transfer/files/load.ts')
       const loaded = await loadPaths(endpoint, command.args, {
         ...read(),
-        ...shared,
+        ...common,
         types: read().type,
         templateRegion: chosenRegion(command),
       })
@@ -77,7 +77,7 @@ export function defineLoad(command: Command): Run {
 async function connected(
   options: EndpointOptions,
   unitsPerSecond: number | undefined,
-  work: (endpoint: Endpoint, shared: { progress: Progress; limit?: CapacityLimit }) => Promise<number>,
+  work: (endpoint: Endpoint, common: { progress: Progress; limit?: CapacityLimit }) => Promise<number>,
 ): Promise<number> {
   const { connect } = await import('../../../tools/transfer/endpoint.ts')
   const { Progress } = await import('../../../tools/transfer/progress.ts')

@@ -1,7 +1,7 @@
 /** The pages that show how far a job is, because DynamoDB's responses have no members for that. */
 
 import { jobsPrefix } from '../../../cluster/jobs/account-jobs.ts'
-import { type JobSummary, listSharedJobs, type SharedJobKind } from '../../../cluster/state/shared-jobs.ts'
+import { type JobSummary, listParallelJobs, type ParallelJobKind } from '../../../cluster/state/parallel-jobs.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { tableName } from '../../../gateway/shape/common.ts'
@@ -26,11 +26,11 @@ export function progressPages(metadata: Metadata) {
   async function ofArn(call: BackupCall, kind: JobKind, arn: string): Promise<JobProgress> {
     const { table, id } = parseJobArn(call, kind, arn)
     const keys = ROOTS[kind].map(root => jobsPrefix(root, call, table) + id)
-    return progressOf((await listSharedJobs(metadata)).find(job => keys.includes(job.id)))
+    return progressOf((await listParallelJobs(metadata)).find(job => keys.includes(job.id)))
   }
 
-  async function ofTable({ id }: TableRecord, kinds: SharedJobKind[]): Promise<JobProgress> {
-    return progressOf((await listSharedJobs(metadata)).find(job => job.tableId === id && kinds.includes(job.kind)))
+  async function ofTable({ id }: TableRecord, kinds: ParallelJobKind[]): Promise<JobProgress> {
+    return progressOf((await listParallelJobs(metadata)).find(job => job.tableId === id && kinds.includes(job.kind)))
   }
 
   return [

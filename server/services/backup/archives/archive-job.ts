@@ -27,7 +27,7 @@ import { IdleArchives } from './idle-archives.ts'
 import { readArchive } from './latest-time.ts'
 import { copyLogs, retainLogs } from './log-copy.ts'
 
-type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'sharing' | 'random' | 'logger'>
+type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'logger'>
 
 /** This interval bounds the writes that the archive lacks when a disk is lost. */
 const INTERVAL_MS = 10_000
@@ -258,7 +258,7 @@ export class ArchiveJob implements JobSource {
 
   async #remove({ key, version, value }: MetadataEntry, signal: Signal): Promise<void> {
     const record = JSON.parse(value) as ArchiveRecord
-    await this.#deps.sharing?.jobs.end(baseJobId(record))
+    await this.#deps.parallelism?.jobs.end(baseJobId(record))
     await deleteAll(cancellableStore(this.#deps.objects, signal), archiveObjects(record))
     await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
   }

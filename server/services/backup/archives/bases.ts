@@ -7,18 +7,18 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, type Gap } from '../records.ts'
 import { bytesOf, folderOf, type Snapshot } from '../snapshots/manifest.ts'
-import { type SnapshotDeps, snapshotSharing, takeSnapshot } from '../snapshots/snapshot.ts'
+import { type SnapshotDeps, snapshotParallelism, takeSnapshot } from '../snapshots/snapshot.ts'
 import { reportGap } from './gaps.ts'
 
-/** Takes the base at once, unless it is a shared job. Returns the gap that it ends. Errors: those of `takeSnapshot`. */
+/** Takes the base at once, unless it is a parallel job. Returns the gap that it ends. Errors: those of `takeSnapshot`. */
 export async function takeSmallBase(
   table: TableRecord,
   record: ArchiveRecord,
   deps: SnapshotDeps,
   signal: Signal,
 ): Promise<Gap | undefined> {
-  if (await snapshotSharing(table, baseJobId(record), deps)) return undefined
-  return addBase(record, await snapshotFor(table, record, { ...deps, sharing: undefined }, signal))
+  if (await snapshotParallelism(table, baseJobId(record), deps)) return undefined
+  return addBase(record, await snapshotFor(table, record, { ...deps, parallelism: undefined }, signal))
 }
 
 /** Takes the base, and adds it to the stored record. A round that runs meanwhile is repeated. */
@@ -34,7 +34,7 @@ export async function takeLargeBase(table: TableRecord, asking: ArchiveRecord, d
     outcome.gap = isWanted ? addBase(record, snapshot) : undefined
     return isWanted ? record : undefined
   })
-  await deps.sharing?.jobs.end(baseJobId(asking))
+  await deps.parallelism?.jobs.end(baseJobId(asking))
   if (outcome.gap) await reportGap(deps, table, outcome.gap.from, outcome.gap.to)
   if (!outcome.isKept) await deleteAll(cancellableStore(deps.objects, signal), folderOf(snapshot.ref))
 }

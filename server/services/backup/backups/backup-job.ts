@@ -29,7 +29,7 @@ const SYSTEM_DAYS = 35
 /** A new controller retries an overdue final backup this long, because the cluster may just have been restarted. */
 const MIN_RETRY_MS = 10 * 60_000
 
-type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'sharing' | 'random' | 'realm' | 'logger'>
+type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'realm' | 'logger'>
 
 export class BackupJob implements JobSource {
   readonly watched = [TABLES, BACKUPS]
@@ -111,9 +111,9 @@ export class BackupJob implements JobSource {
 
   /** Removes what the attempts at a backup have left, once its manifest is recorded. */
   async #tidy(key: string, record: BackupRecord, manifest: ObjectRef): Promise<void> {
-    const { objects, sharing } = this.#deps
+    const { objects, parallelism } = this.#deps
     this.#forget(key)
-    await sharing?.jobs.end(key)
+    await parallelism?.jobs.end(key)
     await deleteAll(objects, backupObjects(record), name => !name.startsWith(folderOf(manifest)))
   }
 
@@ -129,9 +129,9 @@ export class BackupJob implements JobSource {
     return clock.now() < (advancedAt ?? createdAt) + RETRY_LIMIT_MS
   }
 
-  /** Returns the time of a shared backup's last progress. */
+  /** Returns the time of a parallel backup's last progress. */
   async #advancedAt(key: string): Promise<number | undefined> {
-    return (await this.#deps.sharing?.jobs.find(key))?.advancedAt
+    return (await this.#deps.parallelism?.jobs.find(key))?.advancedAt
   }
 
   async #markDeleting(entry: MetadataEntry, record: BackupRecord): Promise<void> {
@@ -140,7 +140,7 @@ export class BackupJob implements JobSource {
 
   async #remove(entry: MetadataEntry, record: BackupRecord, signal: Signal): Promise<void> {
     this.#forget(entry.key)
-    await this.#deps.sharing?.jobs.end(entry.key)
+    await this.#deps.parallelism?.jobs.end(entry.key)
     await deleteAll(cancellableStore(this.#deps.objects, signal), backupObjects(record))
     await this.#deps.metadata.commit({ guards: [guardOf(entry)], deletes: [entry.key] })
   }

@@ -1,4 +1,4 @@
-/** Writes pending exports to their buckets. The partitions of a large one are the parts of a shared job. */
+/** Writes pending exports to their buckets. The partitions of a large one are the parts of a parallel job. */
 
 import type { Signal } from '../../../base/signal.ts'
 import { type JobFailure, listJobs } from '../../../cluster/jobs/account-jobs.ts'
@@ -8,15 +8,15 @@ import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, realmOf } from '../../../cluster/state/records.ts'
 import type { DepsWith } from '../deps.ts'
 import { NotUnicode } from '../formats/ion-writer.ts'
-import { SMALL_BYTES, sharingFor } from '../sharing/sharing.ts'
+import { parallelismFor, SMALL_BYTES } from '../parallel/parallelism.ts'
 import { storedBytesOf } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { storageFailure } from '../storage-failure.ts'
 import { ExportFiles } from './export-files.ts'
-import { type ExportDeps, exportHere, exportShared, openExport } from './export-run.ts'
+import { type ExportDeps, exportHere, exportInParallel, openExport } from './export-run.ts'
 import { EXPORT_ROOTS, type ExportRecord } from './exports.ts'
 
-type ExportJobDeps = ExportDeps & DepsWith<'realm' | 'sharing'>
+type ExportJobDeps = ExportDeps & DepsWith<'realm' | 'parallelism'>
 
 export class ExportJob implements JobSource {
   readonly watched = EXPORT_ROOTS
@@ -60,7 +60,7 @@ export class ExportJob implements JobSource {
     )
     await stored.update({ ...outcome, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
-    await this.#deps.sharing?.jobs.end(key)
+    await this.#deps.parallelism?.jobs.end(key)
   }
 
   async #write(
@@ -73,9 +73,9 @@ export class ExportJob implements JobSource {
     const opened = await openExport(plan, this.#deps, signal)
     const files = new ExportFiles(opened.writer, record)
     await files.begin()
-    const sharing = await sharingFor(this.#deps, key, () => storedBytesOf(opened.moment) <= SMALL_BYTES)
-    const parts = await (sharing
-      ? exportShared(key, plan, opened, { ...this.#deps, sharing }, signal, count)
+    const parallelism = await parallelismFor(this.#deps, key, () => storedBytesOf(opened.moment) <= SMALL_BYTES)
+    const parts = await (parallelism
+      ? exportInParallel(key, plan, opened, { ...this.#deps, parallelism }, signal, count)
       : exportHere(record, opened, signal, count))
     const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)
     return files.finish(

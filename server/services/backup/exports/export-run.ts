@@ -1,17 +1,17 @@
-/** Runs the partitions of an export: one after the other on the controller, or as the parts of a shared job. */
+/** Runs the partitions of an export: one after the other on the controller, or as the parts of a parallel job. */
 
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { openExisting } from '../../../ports/objects/objects.ts'
 import { momentOfArchive } from '../archives/archives.ts'
 import { expectedOwner } from '../bucket-owner.ts'
 import type { DepsWith } from '../deps.ts'
 import { type OutputWriter, outputWriter } from '../encryption.ts'
-import { type RunWork, runHere } from '../sharing/job-threads.ts'
-import { countingParts, type Sharing } from '../sharing/sharing.ts'
+import { type RunWork, runHere } from '../parallel/job-threads.ts'
+import { countingParts, type Parallelism } from '../parallel/parallelism.ts'
 import { rowTotalsOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
 import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
@@ -62,16 +62,16 @@ export async function exportHere(
 }
 
 /** `id` is the key of the export's record. An interrupted partition is written again, under the same names. */
-export function exportShared(
+export function exportInParallel(
   id: string,
   plan: ExportPlan,
   { moment: { manifest } }: Opened,
-  { objects, sharing }: ExportDeps & { sharing: Sharing },
+  { objects, parallelism }: ExportDeps & { parallelism: Parallelism },
   signal: Signal,
   count: Count,
 ): Promise<ExportedPart[]> {
   const about = { id, kind: 'export' as const, table: qualifiedName(manifest.table), tableId: manifest.table.id }
-  return sharing.jobs.run(about, sharing.hasOwnStore || sharing.hasOwnBuckets, async job => {
+  return parallelism.jobs.run(about, parallelism.hasOwnStore || parallelism.hasOwnBuckets, async job => {
     const weights = manifest.parts.map(part => rowTotalsOf(part).bytes + 1)
     if (!job.step)
       await job.advance({ name: EXPORTED_FILES, plan: { ...plan, base: manifest.time }, weights, span: [0, 1] })
@@ -82,15 +82,15 @@ export function exportShared(
   })
 }
 
-/** The part of a shared export. Its result lies in the folder of the snapshot, and is removed with that. */
+/** The part of a parallel export. Its result lies in the folder of the snapshot, and is removed with that. */
 export async function writeExportedFiles(
   part: Part<ExportPlan, ExportState>,
-  deps: ExportDeps & { sharing: Sharing },
+  deps: ExportDeps & { parallelism: Parallelism },
 ): Promise<ExportState> {
   const { plan, number, signal } = part
   const opened = await openExport(plan, deps, signal)
   const report = async (items: number, share: number) => (part.isSaveDue() ? part.save({ items }, share) : undefined)
-  const written = await writePart(plan.record, opened, number, deps.sharing.onThread, signal, report)
+  const written = await writePart(plan.record, opened, number, deps.parallelism.onThread, signal, report)
   const nameOf = (sha256: string) => `${opened.moment.folder}exports/${sha256}.zst`
   const items = written.files.reduce((sum, { itemCount }) => sum + itemCount, 0)
   return { items, result: await putJson(deps.objects, nameOf, written) }

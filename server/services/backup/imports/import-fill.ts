@@ -12,11 +12,11 @@ import { WorkLost } from '../../../engine/detached/errors.ts'
 import { rowsIn } from '../../../engine/detached/row-batch.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
-import { loadTable, sharingForLoad } from '../loading/load-table.ts'
+import { loadTable, parallelismForLoad } from '../loading/load-table.ts'
+import { runHere } from '../parallel/job-threads.ts'
+import type { Parallelism } from '../parallel/parallelism.ts'
 import { NO_FILES, sumOf, withFile } from '../planned-files.ts'
 import { untilIndexed } from '../restores/readiness.ts'
-import { runHere } from '../sharing/job-threads.ts'
-import type { Sharing } from '../sharing/sharing.ts'
 import { ImportPlan } from './import-plan.ts'
 import { readFile } from './import-reader.ts'
 import { type ImportState, importSource } from './import-source.ts'
@@ -24,7 +24,7 @@ import { countsOf, failureOf, newTally, Tallier, type Tally } from './import-tal
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
 export type FillingDeps = DepsWith<
-  'tables' | 'items' | 'leaders' | 'sharing' | 'bytesLeft' | 'encryption' | 'random' | 'realm' | 'logger'
+  'tables' | 'items' | 'leaders' | 'parallelism' | 'bytesLeft' | 'encryption' | 'random' | 'realm' | 'logger'
 >
 
 /** `key` is that of the record. `counts` is kept up to date. */
@@ -50,28 +50,32 @@ export async function fillTable(filling: Filling, deps: FillingDeps): Promise<Fi
   const { key, table } = filling
   const plan = new ImportPlan(filling, deps.metadata)
   const bytes = async () => (await plan.files()).reduce((sum, { size }) => sum + size, 0)
-  const sharing = await sharingForLoad(table, key, bytes, deps)
-  if (!sharing) return write(filling, plan, deps)
-  return load(filling, plan, { ...deps, sharing }).catch(async error => {
+  const parallelism = await parallelismForLoad(table, key, bytes, deps)
+  if (!parallelism) return write(filling, plan, deps)
+  return load(filling, plan, { ...deps, parallelism }).catch(async error => {
     if (!(error instanceof NearQuota)) throw error
     // Only the writes through the leaders can stop at the item with which the account is full.
-    await sharing.jobs.end(key)
+    await parallelism.jobs.end(key)
     return write(filling, plan, deps)
   })
 }
 
-async function load(filling: Filling, plan: ImportPlan, deps: FillingDeps & { sharing: Sharing }): Promise<Filled> {
+async function load(
+  filling: Filling,
+  plan: ImportPlan,
+  deps: FillingDeps & { parallelism: Parallelism },
+): Promise<Filled> {
   const { key: id, record, table, bucket, counts, signal } = filling
-  const { sharing, encryption, bytesLeft } = deps
+  const { parallelism, encryption, bytesLeft } = deps
   const copies = 1 + table.localIndexes.length + table.globalIndexes.length
   const allowedBytes = ((await bytesLeft?.(accountOf(table))) ?? Number.POSITIVE_INFINITY) / copies
-  const reading = { request: record.request, table, bucket, encryption, run: sharing.onThread, signal }
+  const reading = { request: record.request, table, bucket, encryption, run: parallelism.onThread, signal }
   // Servers of version 0.5 can skip input. They get no parts, and what they have read is read again.
   const isUpgrading = !(await allSupport(deps.metadata, 'accounted imports'))
   const loaded = await loadTable(
     {
       ...{ id, kind: 'import', table, signal },
-      isLocal: sharing.hasOwnStore || sharing.hasOwnBuckets || isUpgrading,
+      isLocal: parallelism.hasOwnStore || parallelism.hasOwnBuckets || isUpgrading,
       source: async () => importSource(record, await plan.files(), reading),
       onProgress(tallies: (Tally | undefined)[]) {
         if (!plan.inventory) throw new WorkLost('an earlier version has planned the import')

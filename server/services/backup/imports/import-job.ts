@@ -61,7 +61,7 @@ export class ImportJob implements JobSource {
       : { status: 'COMPLETED', failure: undefined }
     await stored.update({ ...outcome, counts, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
-    await this.#deps.sharing?.jobs.end(key)
+    await this.#deps.parallelism?.jobs.end(key)
   }
 
   async #run(

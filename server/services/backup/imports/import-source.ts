@@ -1,5 +1,5 @@
 /** Reads the files of a large import in groups, as the source of a table's stores. */
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import { compareStrings } from '../../../data/model/compare.ts'
 import { type ObjectEntry, openExisting } from '../../../ports/objects/objects.ts'
@@ -8,8 +8,8 @@ import type { DepsWith } from '../deps.ts'
 import type { LoadPlan, Source } from '../loading/plan.ts'
 import { RowSender } from '../loading/row-sender.ts'
 import { Sample } from '../loading/sizes.ts'
+import type { Parallelism } from '../parallel/parallelism.ts'
 import { checkInventory, type Inventory, inTurns, inventoryOf, NO_FILES, sumOf, withFile } from '../planned-files.ts'
-import type { Sharing } from '../sharing/sharing.ts'
 import { filesOf, type ImportReading, readFile } from './import-reader.ts'
 import { newTally, Tallier, type Tally } from './import-tally.ts'
 import type { ImportRecord } from './imports.ts'
@@ -73,10 +73,10 @@ async function groupsOf(files: ObjectEntry[]): Promise<(Group & { sampled: Objec
   return groups
 }
 
-/** Sends one group of a shared import to the stores. Errors: InputChanged; those of the bucket and of `RowSender`. */
+/** Sends one group of a parallel import to the stores. Errors: InputChanged; those of the bucket and of `RowSender`. */
 export async function sendImportedRows(
   part: Part<LoadPlan<ImportInput>, ImportState>,
-  deps: DepsWith<'leaders' | 'buckets' | 'encryption' | 'logger'> & { sharing: Sharing },
+  deps: DepsWith<'leaders' | 'buckets' | 'encryption' | 'logger'> & { parallelism: Parallelism },
 ): Promise<ImportState> {
   const { table, input } = part.plan
   const { request, groups } = input
@@ -87,7 +87,7 @@ export async function sendImportedRows(
     table,
     bucket,
     encryption: deps.encryption,
-    run: deps.sharing.onThread,
+    run: deps.parallelism.onThread,
     signal: part.signal,
   }
   const files = await filesOf(

@@ -5,7 +5,7 @@
  */
 import { doubling, poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
-import type { SharedJob } from '../../../cluster/jobs/shared/shared-job.ts'
+import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
 import { listNodes, parsePartition, tableKey } from '../../../cluster/state/records.ts'
 import { askForReports, isHealthy, type ReplicaReport } from '../../../cluster/state/replica-reports.ts'
 import { withVersionForAll } from '../../../cluster/state/schema-versions.ts'
@@ -18,10 +18,10 @@ import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Commit } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { DepsWith } from '../deps.ts'
-import { LOST_MS, type Sharing } from '../sharing/sharing.ts'
+import { LOST_MS, type Parallelism } from '../parallel/parallelism.ts'
 import type { LoadPlan } from './plan.ts'
 
-type HandoverDeps = DepsWith<'realm'> & { sharing: Sharing }
+type HandoverDeps = DepsWith<'realm'> & { parallelism: Parallelism }
 
 const CHECKS = doubling(10, 1000)
 
@@ -38,7 +38,10 @@ export async function replacement(plan: LoadPlan, attempt: string, deps: Handove
   const next = withVersionForAll({ ...current, partitions: table.partitions, globalIndexes })
   const places = new Map(partitionIds(next).map(id => [id, { replicas: replicas[id]!, builtBy: attempt }]))
   const at = { key, version: entry!.version }
-  return tableChanges(deps.metadata, deps.sharing.placement, at, next, current, { drop: partitionIds(current), places })
+  return tableChanges(deps.metadata, deps.parallelism.placement, at, next, current, {
+    drop: partitionIds(current),
+    places,
+  })
 }
 
 /** Whether the table has these partitions. The controller may still be writing the records of a large one. */
@@ -49,8 +52,8 @@ async function isHandedOver(table: TableRecord, ids: Set<string>, { metadata, re
 }
 
 /** Resolves when the other replicas have copied the stores. Errors: WorkLost; Aborted; MetadataUnavailable. */
-export async function untilReplicated(job: SharedJob, table: TableRecord, deps: HandoverDeps, signal: Signal) {
-  const { metadata, clock, sharing } = deps
+export async function untilReplicated(job: ParallelJob, table: TableRecord, deps: HandoverDeps, signal: Signal) {
+  const { metadata, clock, parallelism } = deps
   const ids = new Set(partitionIds(table))
   const records = new WatchedMap(PARTITIONS, ({ key, value }) =>
     ids.has(key.slice(PARTITIONS.length)) ? parsePartition(value) : undefined,
@@ -62,7 +65,7 @@ export async function untilReplicated(job: SharedJob, table: TableRecord, deps: 
       throw new WorkLost('a recovery has replaced the partitions of the table')
     }
     const nodes = await listNodes(metadata)
-    const reports = await askForReports(sharing.reporters, nodes, clock)
+    const reports = await askForReports(parallelism.reporters, nodes, clock)
     const running = new Set(nodes.map(({ node }) => node))
     const standings = Array.from(records.values(), ({ id, replicas }) => {
       const expected = replicas.filter(node => running.has(node))

@@ -1,5 +1,5 @@
 /**
- * Fills a new table by building its stores outside the log, as a shared job with these steps:
+ * Fills a new table by building its stores outside the log, as a parallel job with these steps:
  *
  *     the source's step    sends the items to the nodes that build the table's stores
  *     read-table           reads them back, and sends the rows of the global indexes
@@ -10,15 +10,15 @@ import pLimit from 'p-limit'
 import { forEachAtOnce } from '../../../base/concurrency.ts'
 import { poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
-import type { Step } from '../../../cluster/jobs/shared/records.ts'
-import type { SharedJob } from '../../../cluster/jobs/shared/shared-job.ts'
-import type { JobAbout } from '../../../cluster/state/shared-jobs.ts'
+import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
+import type { Step } from '../../../cluster/jobs/parallel/records.ts'
+import type { JobAbout } from '../../../cluster/state/parallel-jobs.ts'
 import { partitionIds } from '../../../cluster/state/table-partitions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { DepsWith } from '../deps.ts'
-import { type Sharing, SMALL_BYTES, sharingFor } from '../sharing/sharing.ts'
+import { type Parallelism, parallelismFor, SMALL_BYTES } from '../parallel/parallelism.ts'
 import { replacement, untilReplicated } from './handover.ts'
 import { type LoadPlan, layOut, type PlanDeps, type Source, spacesFor } from './plan.ts'
 import { indexSlicesOf, READ_INDEXES, READ_TABLE, type ReadState } from './read-back.ts'
@@ -54,14 +54,14 @@ const CALLS_AT_ONCE = 8
 const inPlanningTurn = pLimit(1)
 
 /** Returns undefined if the table is filled through its leaders. `bytes` returns the stored size of its source. */
-export function sharingForLoad(
+export function parallelismForLoad(
   table: TableRecord,
   id: string,
   bytes: () => number | Promise<number>,
-  { sharing, ...deps }: Omit<PlanDeps, 'sharing'> & DepsWith<'sharing'>,
-): Promise<Sharing | undefined> {
-  const canBuild = async () => (await spacesFor(table, { ...deps, sharing: sharing! })) !== undefined
-  return sharingFor({ ...deps, sharing }, id, async () => (await bytes()) <= SMALL_BYTES, canBuild)
+  { parallelism, ...deps }: Omit<PlanDeps, 'parallelism'> & DepsWith<'parallelism'>,
+): Promise<Parallelism | undefined> {
+  const canBuild = async () => (await spacesFor(table, { ...deps, parallelism: parallelism! })) !== undefined
+  return parallelismFor({ ...deps, parallelism }, id, async () => (await bytes()) <= SMALL_BYTES, canBuild)
 }
 
 /**
@@ -70,7 +70,7 @@ export function sharingForLoad(
  */
 export function loadTable<S, O>(request: LoadRequest<S, O>, deps: LoadDeps): Promise<Loaded<O>> {
   const { id, kind, table, isLocal } = request
-  return deps.sharing.jobs.run({ id, kind, table: qualifiedName(table), tableId: table.id }, isLocal, job =>
+  return deps.parallelism.jobs.run({ id, kind, table: qualifiedName(table), tableId: table.id }, isLocal, job =>
     runSteps(job, request, deps).catch(async error => {
       if (error instanceof WorkLost) await job.end()
       throw error
@@ -78,7 +78,7 @@ export function loadTable<S, O>(request: LoadRequest<S, O>, deps: LoadDeps): Pro
   )
 }
 
-async function runSteps<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: LoadDeps): Promise<Loaded<O>> {
+async function runSteps<S, O>(job: ParallelJob, request: LoadRequest<S, O>, deps: LoadDeps): Promise<Loaded<O>> {
   const { signal } = request
   if (!job.step) await job.advance(await firstStep(job, request, deps))
   const planned = () => job.step!.plan as Plan<O>
@@ -102,7 +102,7 @@ async function runSteps<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: 
   return planned() as Loaded<O>
 }
 
-async function firstStep<S, O>(job: SharedJob, request: LoadRequest<S, O>, deps: LoadDeps): Promise<Step<LoadPlan>> {
+async function firstStep<S, O>(job: ParallelJob, request: LoadRequest<S, O>, deps: LoadDeps): Promise<Step<LoadPlan>> {
   const { signal } = request
   const { step: name, sizes, divide } = await request.source()
   async function reserve() {

@@ -1,15 +1,15 @@
 /** Chooses the partitions and the nodes of a table whose stores are built, and checks their space. */
 import { forEachAtOnce } from '../../../base/concurrency.ts'
 import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
+import { listParallelJobs } from '../../../cluster/state/parallel-jobs.ts'
 import { isAllowedNode } from '../../../cluster/state/placement.ts'
 import { listNodes } from '../../../cluster/state/records.ts'
-import { listSharedJobs } from '../../../cluster/state/shared-jobs.ts'
 import { partitionIds, splitBytesOn } from '../../../cluster/state/table-partitions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { DepsWith } from '../deps.ts'
-import type { Sharing } from '../sharing/sharing.ts'
+import type { Parallelism } from '../parallel/parallelism.ts'
 import type { Sizes } from './sizes.ts'
 
 /** Where the items come from. `step` selects the work of its parts, which get `input` with the plan. */
@@ -27,7 +27,7 @@ export type LoadPlan<Input = unknown> = {
   input: Input
 }
 
-export type PlanDeps = DepsWith<'leaders' | 'random'> & { sharing: Sharing }
+export type PlanDeps = DepsWith<'leaders' | 'random'> & { parallelism: Parallelism }
 
 /** `needs` are the bytes that each node gets. `lacksSpace` names a node that has too little. */
 export type Layout = Omit<LoadPlan, 'input'> & { needs: Record<string, number>; lacksSpace?: string }
@@ -42,9 +42,9 @@ const NODES_AT_ONCE = 16
 
 /** Returns undefined if a node of the table's pool keeps no files. Errors: NotLeading; MetadataUnavailable. */
 export async function spacesFor(table: TableRecord, deps: PlanDeps): Promise<Map<string, NodeSpace> | undefined> {
-  const { metadata, leaders, sharing } = deps
+  const { metadata, leaders, parallelism } = deps
   if (!leaders.detachedOn) return undefined
-  const desired = await sharing.placement.desired(qualifiedName(table))
+  const desired = await parallelism.placement.desired(qualifiedName(table))
   const nodes = (await listNodes(metadata)).filter(node => isAllowedNode(node, desired))
   if (nodes.length === 0) throw new NotLeading(`no storage node of the pool ${desired.pool} is running`)
   const spaces = new Map<string, NodeSpace>()
@@ -60,7 +60,7 @@ export async function layOut(
   current: TableRecord,
   sizes: Sizes,
   spaces: Map<string, NodeSpace>,
-  { metadata, random, sharing: { placement, splitBytes } }: PlanDeps,
+  { metadata, random, parallelism: { placement, splitBytes } }: PlanDeps,
 ): Promise<Layout> {
   const desired = await placement.desired(qualifiedName(current))
   const nodes = (await placement.countNodes?.(desired)) ?? 1
@@ -80,7 +80,7 @@ export async function layOut(
   const table = { ...current, partitions, globalIndexes }
 
   const ids = partitionIds(table)
-  const others = await listSharedJobs(metadata)
+  const others = await listParallelJobs(metadata)
   const roomOf = (node: string) => {
     const promised = others.reduce((sum, { needs, progress }) => sum + (needs?.[node] ?? 0) * (1 - progress), 0)
     return Math.max(0, (spaces.get(node)?.room ?? 0) - promised)

@@ -1,5 +1,5 @@
 /** The parts that read a loaded store back and complete it. Those of the table also send the rows of its global indexes. */
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
 import { type PartitionSlice, schemaOf, type TableRecord } from '../../../data/model/table.ts'
 import { globalIndexes } from '../../../engine/partition/schema.ts'

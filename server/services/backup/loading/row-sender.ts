@@ -1,12 +1,12 @@
 /** Sends rows to the nodes that build their stores, with bounded memory. */
 import { forEachAtOnce } from '../../../base/concurrency.ts'
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { Detached, DetachedStores, InSession } from '../../../cluster/state/detached-stores.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import { divide } from '../../../engine/detached/row-batch.ts'
 import { Interrupted } from '../../../engine/replica/errors.ts'
 import type { DepsWith } from '../deps.ts'
-import { whileUnreachable } from '../sharing/sharing.ts'
+import { whileUnreachable } from '../parallel/parallelism.ts'
 import type { LoadPlan } from './plan.ts'
 
 type Waiting = { parts: Uint8Array[]; bytes: number }

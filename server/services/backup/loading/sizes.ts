@@ -5,7 +5,7 @@ import type { TableSchema } from '../../../data/model/schema.ts'
 import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
 import { rowsIn } from '../../../engine/detached/row-batch.ts'
 import { indexRow } from '../../../engine/partition/indexes.ts'
-import type { RunWork } from '../sharing/job-threads.ts'
+import type { RunWork } from '../parallel/job-threads.ts'
 
 /** The bytes on one replica's disk, by the ID of the table or global index. Local indexes count with their table. */
 export type Sizes = Record<string, number>

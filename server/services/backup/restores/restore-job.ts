@@ -11,15 +11,16 @@ import { itemDigest } from '../../../engine/detached/row-batch.ts'
 import { TABLES } from '../../../ports/metadata/keys.ts'
 import { DAY_MS } from '../archives/archives.ts'
 import type { DepsWith } from '../deps.ts'
-import { checkPartitions, loadTable, sharingForLoad } from '../loading/load-table.ts'
-import { countingParts, type Sharing } from '../sharing/sharing.ts'
+import { checkPartitions, loadTable, parallelismForLoad } from '../loading/load-table.ts'
+import { countingParts, type Parallelism } from '../parallel/parallelism.ts'
 import { itemsAt, type Moment, storedBytesOf } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { tableDigest } from './digest.ts'
 import { untilIndexed } from './readiness.ts'
 import { type MomentDeps, momentOf, type RestoreState, restoreSource } from './restore-source.ts'
 
-type RestoreJobDeps = MomentDeps & DepsWith<'tables' | 'items' | 'leaders' | 'sharing' | 'random' | 'realm' | 'logger'>
+type RestoreJobDeps = MomentDeps &
+  DepsWith<'tables' | 'items' | 'leaders' | 'parallelism' | 'random' | 'realm' | 'logger'>
 
 /** `table` has the partitions that were filled. */
 type Restored = { table: TableRecord; matchedSource: boolean }
@@ -48,15 +49,17 @@ export class RestoreJob implements JobSource {
 
   /** If the source is damaged, the table is deleted. */
   async #restore(cached: TableRecord, filling: Restoring, signal: Signal, count: Count): Promise<void> {
-    const { tables, logger, sharing } = this.#deps
+    const { tables, logger, parallelism } = this.#deps
     const table = await tables.latest(qualifiedName(cached))
     // Another process has filled it, and its users may have changed it since.
     if (table?.id !== cached.id || !table.filling) return
     try {
       const moment = await momentOf(filling, this.#deps, signal)
-      const shared = await sharingForLoad(table, jobId(table), () => storedBytesOf(moment), this.#deps)
+      const parallel = await parallelismForLoad(table, jobId(table), () => storedBytesOf(moment), this.#deps)
       await this.#activate(
-        await (shared ? this.#load(table, moment, shared, signal, count) : this.#write(table, moment, signal, count)),
+        await (parallel
+          ? this.#load(table, moment, parallel, signal, count)
+          : this.#write(table, moment, signal, count)),
       )
     } catch (error) {
       if (!(error instanceof Damaged)) throw error
@@ -70,19 +73,25 @@ export class RestoreJob implements JobSource {
         if (!current.filling) throw new Error(`the table ${table.name} was filled meanwhile`)
       })
     }
-    await sharing?.jobs.end(jobId(table))
+    await parallelism?.jobs.end(jobId(table))
   }
 
-  async #load(table: TableRecord, moment: Moment, sharing: Sharing, signal: Signal, count: Count): Promise<Restored> {
+  async #load(
+    table: TableRecord,
+    moment: Moment,
+    parallelism: Parallelism,
+    signal: Signal,
+    count: Count,
+  ): Promise<Restored> {
     const loaded = await loadTable(
       {
         ...{ id: jobId(table), kind: 'restore', table, signal },
-        isLocal: sharing.hasOwnStore,
-        source: () => restoreSource(moment, table, sharing, signal),
+        isLocal: parallelism.hasOwnStore,
+        source: () => restoreSource(moment, table, parallelism, signal),
         onProgress: countingParts(count),
         outcomeOf: (states: RestoreState[]) => String(states.reduce((sum, { digest }) => sum + BigInt(digest), 0n)),
       },
-      { ...this.#deps, sharing },
+      { ...this.#deps, parallelism },
     )
     return { table: loaded.table, matchedSource: loaded.outcome === loaded.digest }
   }

@@ -1,15 +1,15 @@
 /** Reads a backup or an archive in pieces, as the source of a table's stores. */
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { Restoring, TableRecord } from '../../../data/model/table.ts'
 import { momentOfArchive } from '../archives/archives.ts'
 import type { DepsWith } from '../deps.ts'
 import type { LoadPlan, Source } from '../loading/plan.ts'
 import { RowSender } from '../loading/row-sender.ts'
 import { Sample } from '../loading/sizes.ts'
+import type { Parallelism } from '../parallel/parallelism.ts'
 import type { BackupRecord } from '../records.ts'
-import type { Sharing } from '../sharing/sharing.ts'
 import { readManifest, rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
 import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
@@ -46,7 +46,7 @@ export async function momentOf(filling: Restoring, deps: MomentDeps, signal: Sig
 export async function restoreSource(
   moment: Moment,
   table: TableRecord,
-  { onThread }: Sharing,
+  { onThread }: Parallelism,
   signal: Signal,
 ): Promise<Source<RestoreInput>> {
   const { parts, time } = moment.manifest
@@ -71,10 +71,10 @@ export async function restoreSource(
   }
 }
 
-/** The part of a shared restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
+/** The part of a parallel restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
 export async function sendRestoredRows(
   part: Part<LoadPlan<RestoreInput>, RestoreState>,
-  deps: MomentDeps & DepsWith<'leaders'> & { sharing: Sharing },
+  deps: MomentDeps & DepsWith<'leaders'> & { parallelism: Parallelism },
 ): Promise<RestoreState> {
   const { table, input } = part.plan
   const { part: number, from, to } = input.pieces[part.number]!
@@ -92,7 +92,7 @@ export async function sendRestoredRows(
     await sender.sync()
     await part.save({ ...state }, (next - from) / (to - from))
   }
-  await deps.sharing.onThread(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
+  await deps.parallelism.onThread(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
   if (state.next !== to) throw new Damaged(`${state.next - from} of ${to - from} planned objects were read`)
   await sender.sync()
   return state

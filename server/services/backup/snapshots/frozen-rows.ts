@@ -1,10 +1,10 @@
-/** The part of a shared snapshot that relays one partition's rows from a frozen copy to the backup store. */
-import type { Part } from '../../../cluster/jobs/shared/records.ts'
+/** The part of a parallel snapshot that relays one partition's rows from a frozen copy to the backup store. */
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { RowObject } from '../../../engine/detached/frozen.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { DepsWith } from '../deps.ts'
-import { whileUnreachable } from '../sharing/sharing.ts'
+import { whileUnreachable } from '../parallel/parallelism.ts'
 import { PutBatch } from '../store/put-batch.ts'
 import { numbered, type RowIndex, rowObjectsOf, sizeOf } from './manifest.ts'
 import { putJson } from './verified-objects.ts'

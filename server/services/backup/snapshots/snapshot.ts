@@ -1,27 +1,27 @@
-/** Takes a snapshot of a table. That of a large table is a shared job, which reads frozen copies. */
+/** Takes a snapshot of a table. That of a large table is a parallel job, which reads frozen copies. */
 
 import { forEachAtOnce } from '../../../base/concurrency.ts'
 import { poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import type { SharedJob } from '../../../cluster/jobs/shared/shared-job.ts'
+import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
+import type { JobAbout } from '../../../cluster/state/parallel-jobs.ts'
 import { type LeaderRecord, leaderKey, parsePartition, partitionKey } from '../../../cluster/state/records.ts'
-import type { JobAbout } from '../../../cluster/state/shared-jobs.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
-import { countingParts, type Sharing, SMALL_BYTES, sharingFor } from '../sharing/sharing.ts'
+import { countingParts, type Parallelism, parallelismFor, SMALL_BYTES } from '../parallel/parallelism.ts'
 import { type CutDeps, cutTable, otherPartitions } from './cut.ts'
 import { FROZEN_ROWS, type FrozenPart, type FrozenPlan, type FrozenState } from './frozen-rows.ts'
 import { type Manifest, type Snapshot, writeManifest } from './manifest.ts'
 import { leadingPartition } from './partitions.ts'
 import { getJson, type ObjectRef, putJson } from './verified-objects.ts'
 
-export type SnapshotDeps = CutDeps & DepsWith<'sharing' | 'logger'>
+export type SnapshotDeps = CutDeps & DepsWith<'parallelism' | 'logger'>
 
 export type SnapshotRequest = Pick<JobAbout, 'id' | 'kind'> & {
   table: TableRecord
@@ -40,15 +40,15 @@ const FREEZING = { pauseMs: 0, limitMs: 120_000 }
 const PARTITIONS_AT_ONCE = 16
 
 /**
- * Continues or begins the snapshot with this ID. Call `sharing.jobs.end` when its manifest is recorded.
+ * Continues or begins the snapshot with this ID. Call `parallelism.jobs.end` when its manifest is recorded.
  * Errors: WorkLost, after which it begins again; NotLeading, Aborted, and those of the store.
  */
 export async function takeSnapshot(request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
   const { id, kind, table, prefix, signal } = request
-  const sharing = await snapshotSharing(table, id, deps)
-  if (sharing) {
+  const parallelism = await snapshotParallelism(table, id, deps)
+  if (parallelism) {
     const about = { id, kind, table: qualifiedName(table), tableId: table.id }
-    return sharing.jobs.run(about, sharing.hasOwnStore, job => takeShared(job, request, deps))
+    return parallelism.jobs.run(about, parallelism.hasOwnStore, job => takeInParallel(job, request, deps))
   }
   return orRemoved(prefix, deps, signal, async () =>
     writeManifest(deps.objects, prefix, await cutTable(table, deps, request)),
@@ -56,11 +56,15 @@ export async function takeSnapshot(request: SnapshotRequest, deps: SnapshotDeps)
 }
 
 /** Returns undefined if the controller takes the snapshot itself. Errors: NotLeading; MetadataUnavailable. */
-export function snapshotSharing(table: TableRecord, id: string, deps: SnapshotDeps): Promise<Sharing | undefined> {
-  return sharingFor(deps, id, async () => !deps.leaders.detachedOn || isSmall(table, deps))
+export function snapshotParallelism(
+  table: TableRecord,
+  id: string,
+  deps: SnapshotDeps,
+): Promise<Parallelism | undefined> {
+  return parallelismFor(deps, id, async () => !deps.leaders.detachedOn || isSmall(table, deps))
 }
 
-async function takeShared(job: SharedJob, request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
+async function takeInParallel(job: ParallelJob, request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
   const { signal, count = () => {} } = request
   if (!job.step) await job.advance(await orRemoved(request.prefix, deps, signal, () => freezeTable(job, request, deps)))
   const { prefix, cut, parts } = job.step!.plan as Plan
@@ -74,7 +78,7 @@ async function takeShared(job: SharedJob, request: SnapshotRequest, deps: Snapsh
   return writeManifest(deps.objects, prefix, { ...manifest, format: 2 })
 }
 
-async function freezeTable({ attempt }: SharedJob, request: SnapshotRequest, deps: SnapshotDeps) {
+async function freezeTable({ attempt }: ParallelJob, request: SnapshotRequest, deps: SnapshotDeps) {
   const { table, prefix, signal } = request
   const frozen = new Map<string, { nodes: string[]; bytes: number }>()
   async function freeze(partition: string, start: Position): Promise<Position | undefined> {

@@ -13,7 +13,7 @@ import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
 import { type ArchiveRecord, type BackupRecord, storedRecordName } from '../records.ts'
 
-type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'sharing' | 'random' | 'logger'>
+type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'parallelism' | 'random' | 'logger'>
 
 /** A code is valid for one loss, so an option that stays set accepts no later one. */
 export function acceptanceJob(deps: AcceptanceDeps, code: string): JobSource {
@@ -30,7 +30,7 @@ export function acceptanceJob(deps: AcceptanceDeps, code: string): JobSource {
 async function acceptStore(deps: AcceptanceDeps, guard: StoreGuard, code: string): Promise<void> {
   const { metadata, clock, logger } = deps
   // Their checkpoints name objects that the store may lack.
-  await deps.sharing?.jobs.end()
+  await deps.parallelism?.jobs.end()
   await beginNewArchives(deps)
   for (const { key } of await metadata.list(ARCHIVES)) while (!(await cutArchive(deps, guard.unguarded, key)));
   const lost = await forgetMissingBackups(deps, guard.unguarded)

@@ -42,9 +42,9 @@ export function batchGet(
 ): Permission[] {
   return Object.entries(RequestItems).flatMap(([name, entry]) => {
     const table = resources.table(name)
-    const shared = useOf({ ...entry, ReturnConsumedCapacity }, 'read')
+    const common = useOf({ ...entry, ReturnConsumedCapacity }, 'read')
     return (entry.Keys ?? []).map(Key =>
-      permission('dynamodb:BatchGetItem', table, () => ({ ...shared, keyValues: name => keyValues({ Key }, name) })),
+      permission('dynamodb:BatchGetItem', table, () => ({ ...common, keyValues: name => keyValues({ Key }, name) })),
     )
   })
 }

@@ -99,10 +99,10 @@ export class Invoker {
     const text = failureText(records, givenUp, { functionArn, streamArn, shard, requestId, now: clock.now() })
     const about = { functionArn: withoutUrlSecrets(functionArn, { hidesPath: false }), shard }
     const { signing } = settings
-    const shared = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
+    const common = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
     if (target)
       await poll(clock, { pauseMs: NOTIFY_PAUSES, signal: stopping }, async () => {
-        const outcome = await caller.invoke({ ...shared, target, body: text, signal: calls })
+        const outcome = await caller.invoke({ ...common, target, body: text, signal: calls })
         if (outcome.kind === 'answered') return true
         const { reason } = outcome
         logger.warn({ ...about, reason }, 'an on-failure destination did not accept a message; retrying')

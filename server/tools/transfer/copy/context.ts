@@ -81,9 +81,9 @@ export class Context {
     )
     setMaxListeners(0, this.#signal)
     const retrySeconds = options.follow ? FOLLOW_RETRY_SECONDS : undefined
-    const shared = { signal: this.#signal, onRetry: this.progress.onRetry, retrySeconds }
-    this.from = connect({ ...shared, ...options.from })
-    this.to = connect({ ...shared, ...options.to })
+    const common = { signal: this.#signal, onRetry: this.progress.onRetry, retrySeconds }
+    this.from = connect({ ...common, ...options.from })
+    this.to = connect({ ...common, ...options.to })
   }
 
   /** Settles like `work`, unless a background task fails first. Then it ends all tasks. */

@@ -3,7 +3,7 @@ import { PLAIN_SETTINGS } from '../../../data/model/simple-settings.ts'
 import { trackingPolicy } from './auto-scaling.ts'
 import { quoted } from './inputs.ts'
 import type { Property } from './property.ts'
-import { each, indexOf, maximumOf, readShared, warmThroughputOf } from './table-properties.ts'
+import { each, indexOf, maximumOf, readCommon, warmThroughputOf } from './table-properties.ts'
 import type { TableInput, TableProperties, TemplateRegion, TemplateScaling } from './template-table.ts'
 
 /** These settings of a region do not travel. */
@@ -21,7 +21,7 @@ export type Place = { region: string; withRegions?: boolean }
 
 export function readGlobalTable(TableName: string, table: Property, { region, withRegions }: Place): TableProperties {
   const [entry, others] = chooseRegion(table.required('Replicas'), region)
-  const { input, ...rest } = readShared(table, entry)
+  const { input, ...rest } = readCommon(table, entry)
   const scaling: TemplateScaling[] = []
 
   /** Write settings are always global. A region may have its own read settings. */

@@ -17,7 +17,7 @@ const SIMPLE_TYPES = new Map<string, 'S' | 'N' | 'B'>([
 ])
 
 export function readTable(TableName: string, table: Property): TableProperties {
-  const { input, ...rest } = readShared(table, table)
+  const { input, ...rest } = readCommon(table, table)
   return {
     ...rest,
     scaling: [],
@@ -59,7 +59,7 @@ export function readSimpleTable(TableName: string, table: Property, globals: Pro
 }
 
 /** A global table has the properties of `regional` in each region. The API's validation checks the enumerations. */
-export function readShared(table: Property, regional: Property) {
+export function readCommon(table: Property, regional: Property) {
   const policy = regional.get('ResourcePolicy')?.policy()
   const input = {
     AttributeDefinitions: table.required('AttributeDefinitions').list().map(attributeOf),

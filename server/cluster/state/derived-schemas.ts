@@ -1,10 +1,10 @@
 /**
- * A large table *shares* its schemas: storage nodes derive those of its partitions from the table's record. Otherwise
+ * A large table *derives* its schemas: storage nodes compute those of its partitions from the table's record. Otherwise
  * each partition's record would repeat all indexes with their routes, and one commit would have to rewrite them all.
  */
 
-import type { PartitionSlice, SharedSchemas, TableRecord } from '../../data/model/table.ts'
-import { hasSharedRoutes, type PartitionSchema } from '../../engine/partition/schema.ts'
+import type { PartitionSlice, SchemaDerivation, TableRecord } from '../../data/model/table.ts'
+import { hasDerivedRoutes, type PartitionSchema } from '../../engine/partition/schema.ts'
 import { DELETED_TABLES, TABLES } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { PartitionRecord } from './records.ts'
@@ -15,11 +15,11 @@ import { countIndexPartitions, type SchemaMakers, schemaMakers } from './table-p
 const MAX_PARTITIONS = 256
 const MAX_PAIRS = 2048
 
-/** The prefixes of the table records that can share schemas. */
+/** The prefixes of the table records from which schemas can be derived. */
 export const SCHEMA_SOURCES = [TABLES, DELETED_TABLES]
 
-/** Whether the table at `key` should share its schemas. The table of client tokens never changes its own. */
-export function wantsSharing(key: string, table: TableRecord): boolean {
+/** Whether the table at `key` should derive its schemas. The table of client tokens never changes its own. */
+export function wantsDerivedSchemas(key: string, table: TableRecord): boolean {
   if (!key.startsWith(TABLES)) return false
   const [own, others] = [table.partitions.length, countIndexPartitions(table)]
   return table.shared !== undefined || own + others > MAX_PARTITIONS || own * others > MAX_PAIRS
@@ -30,15 +30,15 @@ export function hasBacklog({ shared }: TableRecord): boolean {
   return shared?.unwritten !== undefined || shared?.undeleted !== undefined
 }
 
-/** Tells without parsing whether a change may concern a table that shares its schemas. */
+/** Tells without parsing whether a change may concern a table that derives its schemas. */
 export function mayChangeSchemas({ key, entry }: MetadataChange): boolean {
   return SCHEMA_SOURCES.some(prefix => key.startsWith(prefix)) && (entry?.value.includes('"shared":') ?? true)
 }
 
 type Routes = PartitionSchema['routes']
-type Source = { key: string; version: number; common: number; routes: Routes; makers: SchemaMakers } & SharedSchemas
+type Source = { key: string; version: number; common: number; routes: Routes; makers: SchemaMakers } & SchemaDerivation
 
-/** Follows the tables that share their schemas, and completes the records of their partitions. */
+/** Follows the tables that derive their schemas, and completes the records of their partitions. */
 export class DerivedSchemas {
   /** The sources by table ID. */
   readonly #sources = new Map<string, Source>()
@@ -72,7 +72,7 @@ export class DerivedSchemas {
     if (!source || !make) return record
     const made = make()
     const schema = made && { ...made, version: source.versions[record.id] ?? source.common }
-    if (schema && hasSharedRoutes(schema)) schema.sharedRoutes = source.routes
+    if (schema && hasDerivedRoutes(schema)) schema.sharedRoutes = source.routes
     const isSame = schema?.version === record.schema?.version && schema?.sharedRoutes === record.schema?.sharedRoutes
     return isSame ? record : { ...record, schema }
   }

@@ -1,5 +1,5 @@
 /**
- * Runs the parts of shared jobs on an API server. A part is claimed with a key that is bound to the server's lease, and
+ * Runs the parts of parallel jobs on an API server. A part is claimed with a key that is bound to the server's lease, and
  * its checkpoints are guarded by that claim. The controller takes parts only if no other server can.
  */
 import { type Clock, sleep } from '../../../base/clock.ts'

@@ -1,14 +1,14 @@
-/** The work of the parts of shared jobs, by the name of their step. The names are stored, and must not change. */
-import type { PartWork } from '../../../cluster/jobs/shared/records.ts'
+/** The work of the parts of parallel jobs, by the name of their step. The names are stored, and must not change. */
+import type { PartWork } from '../../../cluster/jobs/parallel/records.ts'
 import type { BackupDeps } from '../deps.ts'
 import { EXPORTED_FILES, writeExportedFiles } from '../exports/export-run.ts'
 import { IMPORTED_ROWS, sendImportedRows } from '../imports/import-source.ts'
 import { READ_INDEXES, READ_TABLE, readIndexStore, readTableStore } from '../loading/read-back.ts'
 import { RESTORED_ROWS, sendRestoredRows } from '../restores/restore-source.ts'
 import { FROZEN_ROWS, relayFrozenRows } from '../snapshots/frozen-rows.ts'
-import type { Sharing } from './sharing.ts'
+import type { Parallelism } from './parallelism.ts'
 
-export function partWork(deps: BackupDeps & { sharing: Sharing }): Map<string, PartWork> {
+export function partWork(deps: BackupDeps & { parallelism: Parallelism }): Map<string, PartWork> {
   return new Map<string, PartWork>([
     [FROZEN_ROWS, part => relayFrozenRows(part, deps)],
     [RESTORED_ROWS, part => sendRestoredRows(part, deps)],

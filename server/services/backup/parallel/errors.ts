@@ -1,6 +1,6 @@
 /** The errors that keep their class between a thread, an API server and the controller. */
 import { Aborted } from '../../../base/signal.ts'
-import type { ErrorClass } from '../../../cluster/jobs/shared/records.ts'
+import type { ErrorClass } from '../../../cluster/jobs/parallel/records.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import { Interrupted, NotLeading } from '../../../engine/replica/errors.ts'
 import { KeyUnavailable, NotAuthentic } from '../../../ports/encryption/errors.ts'

@@ -6,9 +6,9 @@ import type { TableCreationParameters } from '@aws-sdk/client-dynamodb'
 import { marshall } from '@aws-sdk/util-dynamodb'
 import test from 'ava'
 import { eventually, until } from '../../scripts/harness/wait.ts'
-import { listSharedJobs } from '../../server/cluster/state/shared-jobs.ts'
+import { listParallelJobs } from '../../server/cluster/state/parallel-jobs.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
-import { QUOTAS, SHARED_JOBS, TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
+import { PARALLEL_JOBS, QUOTAS, TABLE_KEYS, TABLES } from '../../server/ports/metadata/keys.ts'
 import { FolderObjectStore } from '../../server/ports/objects/folder.ts'
 import { active, connect, fill, makeTable, type Plain, tableRequest } from '../api/api.ts'
 import { backedUp, itemsOf, sorted } from '../api/backups.ts'
@@ -103,12 +103,12 @@ test.serial('a restore begins again if its store is lost, and is on all replicas
 
 test.serial('without space, a restore waits and an import fails, before either has written anything', async t => {
   // Another job has been promised all free space.
-  const key = `${SHARED_JOBS}other`
+  const key = `${PARALLEL_JOBS}other`
   const needs = Object.fromEntries(NODES.map(node => [node, 1e15]))
   const other = { attempt: 'other', id: 'other', kind: 'restore', table: 'other', since: 0, progress: 0, needs }
   await metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(other) }] })
   await db.restoreTableFromBackup({ TargetTableName: 'waiting', BackupArn })
-  const { lacksSpace } = await until(async () => (await listSharedJobs(metadata)).find(job => job.lacksSpace))
+  const { lacksSpace } = await until(async () => (await listParallelJobs(metadata)).find(job => job.lacksSpace))
   t.regex(lacksSpace!, /has 0.0 GB of disk left/)
   const { FailureCode, FailureMessage } = await imported('too-large')
   t.is(FailureCode, 'LimitExceededException')

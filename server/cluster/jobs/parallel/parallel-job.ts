@@ -1,16 +1,16 @@
-/** The controller's side of one attempt at a shared job. It publishes the steps, and waits for their parts. */
+/** The controller's side of one attempt at a parallel job. It publishes the steps, and waits for their parts. */
 import type { Clock } from '../../../base/clock.ts'
 import { doubling, poll } from '../../../base/retry.ts'
 import { TaskProgress } from '../../../base/scheduler/progress.ts'
 import type { Signal } from '../../../base/signal.ts'
-import { JOB_STEPS, SHARED_JOBS } from '../../../ports/metadata/keys.ts'
+import { JOB_STEPS, PARALLEL_JOBS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import type { JobSummary } from '../../state/shared-jobs.ts'
+import type { JobSummary } from '../../state/parallel-jobs.ts'
 import { changeRecord } from '../job-record.ts'
 import { type ErrorClass, errorOf, type PartRecord, partKey, partName, type Step, type StepRecord } from './records.ts'
 
-export type SharedJobDeps = {
+export type ParallelJobDeps = {
   metadata: Metadata
   clock: Clock
   /** The errors of parts keep these classes. A subclass comes before its parent. */
@@ -23,16 +23,16 @@ const CHECKS = doubling(5, 200)
 const REPORT_MS = 2000
 const DELETES_PER_COMMIT = 100
 
-export class SharedJob {
+export class ParallelJob {
   readonly attempt: string
-  readonly #deps: SharedJobDeps
+  readonly #deps: ParallelJobDeps
   readonly #isLocal: boolean
   readonly #estimate: TaskProgress
   /** The version is 0 before the first step. */
   #current: { step?: Step; version: number } = { version: 0 }
   #reportedAt = Number.NEGATIVE_INFINITY
 
-  constructor(deps: SharedJobDeps, { attempt, kind, table }: JobSummary, isLocal: boolean) {
+  constructor(deps: ParallelJobDeps, { attempt, kind, table }: JobSummary, isLocal: boolean) {
     this.attempt = attempt
     this.#deps = deps
     this.#isLocal = isLocal
@@ -54,7 +54,7 @@ export class SharedJob {
   async advance<Plan>(step: Step<Plan>, also: Commit = { guards: [] }): Promise<void> {
     const { metadata } = this.#deps
     const key = JOB_STEPS + this.attempt
-    const summary = await metadata.get(SHARED_JOBS + this.attempt)
+    const summary = await metadata.get(PARALLEL_JOBS + this.attempt)
     const value = JSON.stringify({ ...step, isLocal: this.#isLocal } satisfies StepRecord)
     const guards = summary && [
       { key: summary.key, version: summary.version },
@@ -116,7 +116,7 @@ export class SharedJob {
 
   /** Changes the summary. It throws if the attempt has been ended. */
   async describe(change: (summary: JobSummary) => Partial<JobSummary>): Promise<void> {
-    const key = SHARED_JOBS + this.attempt
+    const key = PARALLEL_JOBS + this.attempt
     if (!(await changeRecord<JobSummary>(this.#deps.metadata, key, summary => ({ ...summary, ...change(summary) }))))
       throw new Error('the attempt at a job was given up, and the job begins again')
   }
@@ -132,5 +132,5 @@ export async function endAttempt(metadata: Metadata, attempt: string): Promise<v
   await metadata.commit({ guards: [], deletes: [JOB_STEPS + attempt] })
   const keys = (await metadata.list(partKey(partName(attempt)))).map(({ key }) => key)
   while (keys.length > 0) await metadata.commit({ guards: [], deletes: keys.splice(0, DELETES_PER_COMMIT) })
-  await metadata.commit({ guards: [], deletes: [SHARED_JOBS + attempt, JOB_STEPS + attempt] })
+  await metadata.commit({ guards: [], deletes: [PARALLEL_JOBS + attempt, JOB_STEPS + attempt] })
 }

@@ -1,13 +1,13 @@
 /** The summaries of the long jobs that the controller shares with other processes. See ../jobs/README.md. */
-import { SHARED_JOBS } from '../../ports/metadata/keys.ts'
+import { PARALLEL_JOBS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
-export type SharedJobKind = 'backup' | 'recovery-base' | 'restore' | 'import' | 'export'
+export type ParallelJobKind = 'backup' | 'recovery-base' | 'restore' | 'import' | 'export'
 
 export type JobAbout = {
   /** All attempts at one job have the same ID. That of a backup, export or import is the metadata key of its record. */
   id: string
-  kind: SharedJobKind
+  kind: ParallelJobKind
   /** The qualified name and the ID of the table. A restore or import names the table that it fills. */
   table: string
   tableId: string
@@ -28,6 +28,6 @@ export type JobSummary = JobAbout & {
 }
 
 /** Errors: MetadataUnavailable. */
-export async function listSharedJobs(metadata: Pick<Metadata, 'list'>): Promise<JobSummary[]> {
-  return (await metadata.list(SHARED_JOBS)).map(({ value }) => JSON.parse(value) as JobSummary)
+export async function listParallelJobs(metadata: Pick<Metadata, 'list'>): Promise<JobSummary[]> {
+  return (await metadata.list(PARALLEL_JOBS)).map(({ value }) => JSON.parse(value) as JobSummary)
 }

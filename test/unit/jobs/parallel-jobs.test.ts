@@ -2,18 +2,18 @@ import test from 'ava'
 import { eventually, until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { Aborted, abortedWhen, NEVER_ABORTED, type Signal } from '../../../server/base/signal.ts'
-import { PARTS_AT_ONCE } from '../../../server/cluster/jobs/shared/part-worker.ts'
-import type { Part } from '../../../server/cluster/jobs/shared/records.ts'
-import { listSharedJobs } from '../../../server/cluster/state/shared-jobs.ts'
+import { PARTS_AT_ONCE } from '../../../server/cluster/jobs/parallel/part-worker.ts'
+import type { Part } from '../../../server/cluster/jobs/parallel/records.ts'
+import { listParallelJobs } from '../../../server/cluster/state/parallel-jobs.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { BucketMissing } from '../../../server/ports/objects/objects.ts'
-import { quickClock, sharedJobs, startServer } from './sharing.ts'
+import { parallelJobs, quickClock, startServer } from './parallelism.ts'
 
 type TestPart = Part<string, string>
 
 function given() {
   const [metadata, clock] = [new LocalMetadata(':memory:', systemRandom), quickClock()]
-  const jobs = sharedJobs(metadata, clock)
+  const jobs = parallelJobs(metadata, clock)
   /** The plan is the job's ID. */
   const run = (
     id: string,
@@ -32,7 +32,7 @@ test('the controller runs parts only if it is alone, or if they need its own fol
   await startServer(t, metadata, async () => 'controller', true)
   t.deepEqual(await run('alone', [1, 1]), ['controller', 'controller'])
   await startServer(t, metadata, async () => 'other')
-  t.deepEqual(new Set(await run('shared', Array(10).fill(1))), new Set(['other']))
+  t.deepEqual(new Set(await run('parallel', Array(10).fill(1))), new Set(['other']))
   t.deepEqual(await run('local', [1], { isLocal: true }), ['controller'])
 })
 
@@ -77,10 +77,10 @@ test('a new controller continues a job, and shows its progress by the weights of
   )
   const deposed = abortedWhen(() => begun.length === 2)
   await t.throwsAsync(run('job', [3, 1], { signal: deposed }), { instanceOf: Aborted })
-  const result = run('job', [3, 1], { controller: sharedJobs(metadata, clock) })
+  const result = run('job', [3, 1], { controller: parallelJobs(metadata, clock) })
   const progress = async () => {
     clock.skipped += 2000
-    return (await listSharedJobs(metadata)).map(({ progress }) => progress)
+    return (await listParallelJobs(metadata)).map(({ progress }) => progress)
   }
   await eventually(progress, [0.375])
   rest.resolve('second')
@@ -114,6 +114,6 @@ test('a job that no task has run for two minutes is removed with all its records
   t.deepEqual(await jobs.tasks(), [])
   clock.skipped += 121_000
   for (const task of await jobs.tasks()) await task.run(NEVER_ABORTED, () => {})
-  await eventually(async () => [...(await metadata.list('job-')), ...(await listSharedJobs(metadata))], [])
+  await eventually(async () => [...(await metadata.list('job-')), ...(await listParallelJobs(metadata))], [])
   t.is(await jobs.find('job'), undefined)
 })

@@ -1,15 +1,15 @@
-/** A controller and API servers that share jobs through one metadata store, with short pauses. */
+/** A controller and API servers that run parallel jobs through one metadata store, with short pauses. */
 import type { ExecutionContext } from 'ava'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { PartWorker } from '../../../server/cluster/jobs/shared/part-worker.ts'
-import type { PartWork } from '../../../server/cluster/jobs/shared/records.ts'
-import { SharedJobs } from '../../../server/cluster/jobs/shared/shared-jobs.ts'
+import { ParallelJobs } from '../../../server/cluster/jobs/parallel/parallel-jobs.ts'
+import { PartWorker } from '../../../server/cluster/jobs/parallel/part-worker.ts'
+import type { PartWork } from '../../../server/cluster/jobs/parallel/records.ts'
 import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { RUNNERS } from '../../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
-import { JOB_ERRORS } from '../../../server/services/backup/sharing/errors.ts'
+import { JOB_ERRORS } from '../../../server/services/backup/parallel/errors.ts'
 
 /** `skipped` is added to the monotonic time. */
 export function quickClock(): Clock & { skipped: number } {
@@ -25,8 +25,8 @@ export function quickClock(): Clock & { skipped: number } {
   return clock
 }
 
-export function sharedJobs(metadata: Metadata, clock: Clock): SharedJobs {
-  return new SharedJobs({
+export function parallelJobs(metadata: Metadata, clock: Clock): ParallelJobs {
+  return new ParallelJobs({
     metadata,
     clock,
     random: systemRandom,

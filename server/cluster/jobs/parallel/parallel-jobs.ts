@@ -1,22 +1,22 @@
-/** Finds, begins and ends the shared jobs on the controller. As a source of tasks, it ends those that nobody wants. */
+/** Finds, begins and ends the parallel jobs on the controller. As a source of tasks, it ends those that nobody wants. */
 import type { Random } from '../../../base/random.ts'
-import { SHARED_JOBS } from '../../../ports/metadata/keys.ts'
-import { type JobAbout, type JobSummary, listSharedJobs } from '../../state/shared-jobs.ts'
+import { PARALLEL_JOBS } from '../../../ports/metadata/keys.ts'
+import { type JobAbout, type JobSummary, listParallelJobs } from '../../state/parallel-jobs.ts'
 import type { JobSource, Task } from '../job-runner.ts'
-import { endAttempt, SharedJob, type SharedJobDeps } from './shared-job.ts'
+import { endAttempt, ParallelJob, type ParallelJobDeps } from './parallel-job.ts'
 
 /** A task that fails is run again within seconds, so a job that none has run for this long has lost its owner. */
 const UNWANTED_MS = 2 * 60_000
 
 /** `runs` counts the tasks that are working on the job. `at` is the monotonic time at which the last one ended. */
-type Use = { job?: SharedJob; runs: number; at: number }
+type Use = { job?: ParallelJob; runs: number; at: number }
 
-export class SharedJobs implements JobSource {
-  readonly watched = [SHARED_JOBS]
-  readonly #deps: SharedJobDeps & { random: Random }
+export class ParallelJobs implements JobSource {
+  readonly watched = [PARALLEL_JOBS]
+  readonly #deps: ParallelJobDeps & { random: Random }
   readonly #uses = new Map<string, Use>()
 
-  constructor(deps: SharedJobDeps & { random: Random }) {
+  constructor(deps: ParallelJobDeps & { random: Random }) {
     this.#deps = deps
   }
 
@@ -26,25 +26,25 @@ export class SharedJobs implements JobSource {
 
   async tasks(): Promise<Task[]> {
     const { metadata, clock } = this.#deps
-    const attempts = new Set((await listSharedJobs(metadata)).map(({ attempt }) => attempt))
+    const attempts = new Set((await listParallelJobs(metadata)).map(({ attempt }) => attempt))
     for (const [attempt, { runs }] of this.#uses) if (runs === 0 && !attempts.has(attempt)) this.#uses.delete(attempt)
     return [...attempts].flatMap(attempt => {
       const { runs, at } = this.#useOf(attempt)
       const isUnwanted = runs === 0 && clock.monotonic() - at > UNWANTED_MS
-      return isUnwanted ? { key: SHARED_JOBS + attempt, run: () => endAttempt(metadata, attempt) } : []
+      return isUnwanted ? { key: PARALLEL_JOBS + attempt, run: () => endAttempt(metadata, attempt) } : []
     })
   }
 
   /** Returns the summary of the job's current attempt. Errors: MetadataUnavailable. */
   async find(id: string): Promise<JobSummary | undefined> {
-    return (await listSharedJobs(this.#deps.metadata)).find(summary => summary.id === id)
+    return (await listParallelJobs(this.#deps.metadata)).find(summary => summary.id === id)
   }
 
   /**
    * Calls `work` with the job's current attempt. One that has not reached its first step is replaced, because nothing
    * records what it has left. Errors: those of `work`; MetadataUnavailable.
    */
-  async run<T>(about: JobAbout, isLocal: boolean, work: (job: SharedJob) => Promise<T>): Promise<T> {
+  async run<T>(about: JobAbout, isLocal: boolean, work: (job: ParallelJob) => Promise<T>): Promise<T> {
     const found = await this.find(about.id)
     let job = found && this.#jobOf(found, isLocal)
     await job?.refresh()
@@ -65,7 +65,7 @@ export class SharedJobs implements JobSource {
   /** Ends the attempts at a job, or at all jobs. Errors: MetadataUnavailable. */
   async end(id?: string): Promise<void> {
     const { metadata } = this.#deps
-    for (const summary of await listSharedJobs(metadata))
+    for (const summary of await listParallelJobs(metadata))
       if (id === undefined || summary.id === id) await endAttempt(metadata, summary.attempt)
   }
 
@@ -74,14 +74,14 @@ export class SharedJobs implements JobSource {
     const summary = { ...about, attempt: random.uuid(), since: clock.now(), progress: 0 }
     await metadata.commit({
       guards: [],
-      puts: [{ key: SHARED_JOBS + summary.attempt, value: JSON.stringify(summary) }],
+      puts: [{ key: PARALLEL_JOBS + summary.attempt, value: JSON.stringify(summary) }],
     })
     return summary
   }
 
   /** The object is kept between runs, because it knows the job's pace. */
-  #jobOf(summary: JobSummary, isLocal: boolean): SharedJob {
-    return (this.#useOf(summary.attempt).job ??= new SharedJob(this.#deps, summary, isLocal))
+  #jobOf(summary: JobSummary, isLocal: boolean): ParallelJob {
+    return (this.#useOf(summary.attempt).job ??= new ParallelJob(this.#deps, summary, isLocal))
   }
 
   #useOf(attempt: string): Use {

@@ -1,9 +1,9 @@
-/** What a job needs to share its work, and the rule for when it does. */
+/** What a job needs to run in parallel, and the rule for when it does. */
 import type { Clock } from '../../../base/clock.ts'
 import { retry } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import type { SharedJobs } from '../../../cluster/jobs/shared/shared-jobs.ts'
+import type { ParallelJobs } from '../../../cluster/jobs/parallel/parallel-jobs.ts'
 import type { Placement } from '../../../cluster/state/placement.ts'
 import { allSupport } from '../../../cluster/state/protocol.ts'
 import type { Reporters } from '../../../cluster/state/replica-reports.ts'
@@ -12,8 +12,8 @@ import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import type { RunWork } from './job-threads.ts'
 
-export type Sharing = {
-  jobs: Pick<SharedJobs, 'run' | 'find' | 'end'>
+export type Parallelism = {
+  jobs: Pick<ParallelJobs, 'run' | 'find' | 'end'>
   onThread: RunWork
   placement: Placement
   reporters: Reporters
@@ -33,17 +33,17 @@ const RETRY_MS = 500
 
 /**
  * Returns undefined if the controller must do the job itself: it is small, an upgrade is in progress, or the nodes
- * cannot take part. A job that is shared already stays so. Errors: MetadataUnavailable; those of the two questions.
+ * cannot take part. A job that is parallel already stays so. Errors: MetadataUnavailable; those of the two questions.
  */
-export async function sharingFor(
-  { sharing, metadata }: { sharing?: Sharing; metadata: Metadata },
+export async function parallelismFor(
+  { parallelism, metadata }: { parallelism?: Parallelism; metadata: Metadata },
   id: string,
   isSmall: () => boolean | Promise<boolean>,
   isPossible = async () => true,
-): Promise<Sharing | undefined> {
-  if (!sharing || (await sharing.jobs.find(id))) return sharing
-  if ((await isSmall()) || !(await allSupport(metadata, 'shared jobs'))) return undefined
-  return (await isPossible()) ? sharing : undefined
+): Promise<Parallelism | undefined> {
+  if (!parallelism || (await parallelism.jobs.find(id))) return parallelism
+  if ((await isSmall()) || !(await allSupport(metadata, 'parallel jobs'))) return undefined
+  return (await isPossible()) ? parallelism : undefined
 }
 
 /** Repeats a call while its node is unreachable. Errors: WorkLost after LOST_MS; Aborted; those of the call. */
