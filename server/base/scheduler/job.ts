@@ -20,8 +20,8 @@ export type JobKind = {
   name: string
   priority: Priority
   /**
-   * The cost of a page in the whole cluster, as a multiple of an ordinary one. A step that keeps another thread busy
-   * costs its `time`.
+   * The cost of a page in the whole cluster, as a multiple of an ordinary one. A step of unknown size costs its
+   * `time`. That includes its waits, so it would starve a job of many small steps on a busy node.
    */
   cost?: number | 'time'
   /** Of all jobs with the same lane, one works on one partition at a time, from its first step to its last. */

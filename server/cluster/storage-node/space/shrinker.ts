@@ -13,6 +13,8 @@ const INTERVAL_MS = 3000
 const RETRY_MS = 60_000
 /** A thread deletes the dead rows, so its pages are this many times as large as those of the request thread. */
 const CLEANUP_PAGES = 32
+/** Deleting a row and compacting it away take a quarter of the work of an ordinary row. */
+const CLEANUP_COST = CLEANUP_PAGES / 4
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
@@ -34,7 +36,7 @@ function cleanup({ level }: ShrinkerDeps): Job<Replica> {
   return {
     name: 'cleanup',
     priority: 'low',
-    cost: 'time',
+    cost: CLEANUP_COST,
     lane: 'cleanup',
     everyMs: INTERVAL_MS,
     retryMs: RETRY_MS,

@@ -5,9 +5,10 @@ import type { Signal } from '../../../base/signal.ts'
 import type { Store } from '../../store/store.ts'
 import type { AppendPipeline } from '../pipeline.ts'
 
-const JOB: JobKind = { name: 'recount', priority: 'high', cost: 'time' }
 /** A thread counts, so its pages are this many times as large as those of the request thread. */
 const PAGES = 128
+/** Counting a row takes a tenth of the work of an ordinary row. */
+const JOB: JobKind = { name: 'recount', priority: 'high', cost: PAGES / 10 }
 
 export type RecountDeps = {
   partition: string
