@@ -10,6 +10,7 @@
 import { cpus } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { waitFor } from '../scripts/harness/wait.ts'
 import { encodeRequest } from './client.ts'
 import { Generator } from './generator/generator.ts'
 import type { Sample } from './generator/sample.ts'
@@ -97,18 +98,25 @@ async function flood(): Promise<void> {
 
 /** Finds the rate of requests at which the cores are 40% busy, including the cost of the idle cluster. */
 async function steadyRate(): Promise<number> {
-  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
-  let rate = 200
+  // The compactions that follow the loading would count as the cost of requests.
+  const idle = await waitFor('the cluster is idle', busyShare, busy => busy < 0.6 * BUSY_SHARE, { limitMs: 180_000 })
+  let rate = 100
   for (let trial = 0; trial < 5; trial++) {
     const generator = await startQuiet(installation, rate)
-    const [before, start] = [idleMs(), performance.now()]
-    await sleep(WINDOW_MS / 2)
-    const busy = 1 - (idleMs() - before) / (performance.now() - start)
+    const busy = await busyShare()
     await generator.stop()
     console.error(`${rate} requests per second keep the cores ${(100 * busy).toFixed(0)}% busy`)
-    rate = Math.round((rate * BUSY_SHARE) / busy)
+    // Half a correction keeps one disturbed trial from deciding the rate.
+    rate = Math.round(rate * Math.sqrt((BUSY_SHARE - idle) / Math.max(0.01, busy - idle)))
   }
   return rate
+}
+
+async function busyShare(): Promise<number> {
+  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
+  const [before, start] = [idleMs(), performance.now()]
+  await sleep(WINDOW_MS / 2)
+  return 1 - (idleMs() - before) / (performance.now() - start)
 }
 
 function p99Of(samples: Sample[]): number {

@@ -33,7 +33,10 @@ export const SPREAD = { WarmThroughput: { WriteUnitsPerSecond: 12_000 } }
 const PORTS = 60
 const PATIENCE_MS = 180_000
 
-/** `more` has the numbers of items of further tables. These have one partition, and the others three. */
+/**
+ * `more` has the numbers of items of further tables, which replace those of the floods `tables` and `indexed`. They have
+ * one partition, and the others three.
+ */
 export async function startInstallation(
   checkout: string | undefined,
   more: Record<string, number> = {},
@@ -56,9 +59,8 @@ export async function startInstallation(
   const cluster = await TavolaCluster.prepare(options, console.error)
   await cluster.start()
   const filled = { ...ITEMS, ...more }
-  await forEachAtOnce([...Object.keys(filled), INDEXED_TABLE, ...WRITTEN_TABLES], 4, name =>
-    create(port, name, hasMore && !(name in more)),
-  )
+  const written = hasMore ? WRITTEN_TABLES.slice(0, 1) : [INDEXED_TABLE, ...WRITTEN_TABLES]
+  await forEachAtOnce([...Object.keys(filled), ...written], 4, name => create(port, name, hasMore && !(name in more)))
   for (const [name, items] of Object.entries(filled)) await fill(port, name, items)
   const metadata = clusterMetadata(cluster.etcd.urls)
   return {
