@@ -20,15 +20,15 @@ function given() {
 
 test('rare entries wake the follower at once', async t => {
   const { woken, send } = given()
-  await send(3, 60)
+  await send(3, 300)
   t.deepEqual(woken, [1, 2, 3])
 })
 
-test('frequent entries wake it once in 100 ms, and the last ones are not forgotten', async t => {
+test('frequent entries wake it once in 500 ms, and the last ones are not forgotten', async t => {
   const { clock, woken, send } = given()
-  await send(13, 20)
+  await send(13, 100)
   t.deepEqual(woken, [1, 6, 11])
-  await clock.advance(100)
+  await clock.advance(500)
   t.deepEqual(woken, [1, 6, 11, 13])
 })
 

@@ -6,7 +6,8 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { NoticedEntry } from './notices.ts'
 
-const DELAY_MS = 100
+/** With a hundred partitions, even a saturated process gets only a few entries per second for each. */
+const DELAY_MS = 500
 /** Entries that are further apart would seldom be applied together. */
 const MAX_GAP_MS = DELAY_MS / 2
 /** These limits keep the follower's step short, because it occupies the request thread. */
