@@ -452,7 +452,7 @@ groups:
           severity: critical
         annotations:
           problem: LogLost
-          summary: The logs of partitions are gone, outdated or forked, so their tables take no writes.
+          summary: The logs of partitions are gone, outdated or diverged, so their tables take no writes.
           action: Do not kill the storage nodes or delete their volumes, because they hold the only copies. Run `tavola
             recover`. The steps are in docs/operate/disaster-recovery.md.
       - alert: TavolaLogHeld

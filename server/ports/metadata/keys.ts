@@ -59,9 +59,13 @@ export const FENCES = key('installation/id/<id>', 'Every call requires this key,
   copied: 'no',
 })
 export const STRANGERS = key('installation/strangers/<process>', 'A process of another installation.', LEASED)
-export const COPY_MARKS = key('copies/<node>', 'Rewritten after changes, so that the node notices an older snapshot.', {
-  copied: 'lazily',
-})
+export const COPY_MARKS = key(
+  'copies/<node>',
+  'Rewritten after changes, so that the node notices an older etcd snapshot.',
+  {
+    copied: 'lazily',
+  },
+)
 export const REMOVED_MARKS = key('copies/removed/version', 'The highest version of the keys of nodes that are gone.', {
   copied: 'lazily',
 })
@@ -162,7 +166,9 @@ export const BULK_OBJECTS = key('bulk-objects/<id>/<object>', 'The result of an 
 export const PARALLEL_JOBS = key('shared-jobs/<attempt>', 'The progress of a long backup, restore, import or export.', {
   copied: 'no',
 })
-export const JOB_STEPS = key('job-steps/<attempt>', 'The plan and the current step of a shared job.', { copied: 'no' })
+export const JOB_STEPS = key('job-steps/<attempt>', 'The plan and the current step of a parallel job.', {
+  copied: 'no',
+})
 export const JOB_PARTS = key('job-parts/<attempt>/<step>/<number>', 'The checkpoint of one part of a step.', {
   copied: 'no',
 })

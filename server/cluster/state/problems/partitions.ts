@@ -54,7 +54,7 @@ export const PARTITION_REASONS = {
       told: 'The log of a partition is lost and must be recovered',
     },
     alert: { severity: 'critical', for: '1m' },
-    summary: 'The logs of partitions are gone, outdated or forked, so their tables take no writes.',
+    summary: 'The logs of partitions are gone, outdated or diverged, so their tables take no writes.',
     action:
       'Do not kill the storage nodes or delete their volumes, because they hold the only copies. Run `tavola ' +
       'recover`. The steps are in docs/operate/disaster-recovery.md.',

@@ -25,7 +25,7 @@ export class IndexSenders {
   readonly #source: string
   /** The routes by index ID. */
   readonly #routes = new Map<string, Route>()
-  /** The indexes whose routes are shared. Each promise resolves when a new leader has got them, or needs them no longer. */
+  /** The indexes whose routes are derived. Each promise resolves when a new leader has got them, or needs them no longer. */
   readonly #derived = new Map<string, PromiseWithResolvers<void>>()
   #derivedRoutes: PartitionSchema['routes'] = {}
   #pushed: Position = 0

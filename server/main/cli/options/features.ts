@@ -53,7 +53,7 @@ const capacityOptions = () => [
     'throttle requests that exceed the capacity of their table, as DynamoDB does',
     flag,
   ).default(undefined, 'no'),
-  option('--fair-queue [yes]', 'share an overloaded server between tables and refuse the excess', flag).default(
+  option('--fair-queue [yes]', 'share the cluster between accounts, and slow down the excess', flag).default(
     undefined,
     'as --enforce-capacity',
   ),
