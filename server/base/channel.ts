@@ -1,5 +1,6 @@
 /** Calls functions of another thread or process. Messages arrive in the order in which they were sent. */
 import type { Socket } from 'node:net'
+import { TransientMap } from './transient-map.ts'
 
 export type Functions = Record<string, (...args: never[]) => unknown>
 export type Request = { id: number; name: string; args: unknown[] }
@@ -28,7 +29,7 @@ export class Channel<Remote extends Functions, Local extends Functions> {
   readonly #endpoint: Endpoint
   readonly #options: ChannelOptions
   readonly #handlers: Functions = {}
-  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
+  readonly #pending = new TransientMap<number, PromiseWithResolvers<unknown>>()
   #lastId = NO_RESPONSE
 
   constructor(endpoint: Endpoint, options: ChannelOptions = {}) {

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Clock } from '../../base/clock.ts'
 import type { Distance } from '../../base/network-timeouts.ts'
 import type { Tracer } from '../../base/tracer.ts'
+import { TransientMap } from '../../base/transient-map.ts'
 import { overloaded } from '../../data/model/throttling.ts'
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { ProbeAnswer } from '../state/leaders.ts'
@@ -40,7 +41,7 @@ export class Connection {
   readonly #splitter: FrameSplitter
   readonly #waits: WaitMeter
   /** The pending calls, oldest first. */
-  readonly #calls = new Map<number, Call>()
+  readonly #calls = new TransientMap<number, Call>()
   #socket: Socket | undefined
   #reset: (() => void) | undefined
   #next = 1

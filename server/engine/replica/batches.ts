@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts'
 import { atEndOfTurn } from '../../base/end-of-turn.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Span } from '../../base/tracer.ts'
+import { TransientMap } from '../../base/transient-map.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
 import { overloaded, type ShortageCause, type Throttled } from '../../data/model/throttling.ts'
 import { oldToUndo } from '../partition/changes.ts'
@@ -58,7 +59,7 @@ export class Batches {
   readonly #clock: Clock
   readonly #lease: LeaderLease
   readonly #pending = new PendingRows()
-  readonly #batches = new Map<number, Batch>()
+  readonly #batches = new TransientMap<number, Batch>()
   /** The batches that are not yet proposed. The last one is being filled. */
   #queue: Batch[] = []
   #schema: PartitionSchema | undefined

@@ -1,10 +1,12 @@
 /** Holds the rows of writes that are evaluated but not applied. Later evaluations see these instead of the store's. */
+
+import { TransientMap } from '../../base/transient-map.ts'
 import type { Image, Stamp } from '../store/rows.ts'
 
 export type PendingRow = { image: Image | undefined; batch: number; stamp?: Stamp }
 
 export class PendingRows {
-  readonly #rows = new Map<string, PendingRow>()
+  readonly #rows = new TransientMap<string, PendingRow>()
   readonly #namesByBatch = new Map<number, string[]>()
   #lastKey: Buffer | undefined
   #lastName = ''

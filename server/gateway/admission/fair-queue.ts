@@ -84,6 +84,8 @@ export class FairQueue {
   }
 
   #start<T>(account: Account, request: Request, work: () => Promise<T>): Promise<T> {
+    // The request becomes the key of a Map, where it must not keep its answer alive (base/transient-map.ts).
+    request.start = request.refuse = undefined
     const finish = (outcome: unknown) => {
       const { clock, leaders } = this.#deps
       account.share.finish(request, clock.monotonic(), !(outcome instanceof Throttled))

@@ -6,6 +6,7 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { untilWoken } from '../../../base/timeout.ts'
+import { TransientMap } from '../../../base/transient-map.ts'
 import type { PreparedRow } from '../../store/rows.ts'
 import { NotLeading } from '../errors.ts'
 
@@ -22,8 +23,8 @@ export type Prepared = PreparedRow & {
 
 export class Locks {
   readonly #clock: Clock
-  readonly #byKey = new Map<string, Prepared>()
-  readonly #byTransaction = new Map<string, Prepared>()
+  readonly #byKey = new TransientMap<string, Prepared>()
+  readonly #byTransaction = new TransientMap<string, Prepared>()
   #isClosed = false
 
   constructor(clock: Clock) {

@@ -3,6 +3,7 @@
  * new, because they will then never be answered, and their senders can try again at once.
  */
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
+import { TransientMap } from '../../../base/transient-map.ts'
 
 type Pending = { stream: string; resolve(answer: Msg): void; reject(error: Error): void }
 
@@ -13,7 +14,7 @@ export class Requests {
   readonly #nats: NatsConnection
   readonly #timeoutMs: number
   readonly #inbox = `${createInbox()}.`
-  readonly #pending = new Map<number, Pending>()
+  readonly #pending = new TransientMap<number, Pending>()
   #count = 0
 
   constructor(nats: NatsConnection, timeoutMs: number) {
