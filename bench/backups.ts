@@ -2,12 +2,12 @@
  * `npm run bench -- backups` times a backup, a restore, a recovery base, an export and an import in a cluster with
  * signatures and encryption, beside 300 requests per second. It needs Linux, and a disk of ten times the largest table.
  * The row `archive` follows the latest restorable time of a table with many busy partitions, and `writers` shows what
- * the guard of the backup store costs many API servers.
+ * the guard of the backup store costs many API servers. `pod` has the speed and memory of the jobs without requests.
  */
 import { parseArgs } from 'node:util'
 import { LAST_RELEASE } from '../scripts/harness/builds.ts'
 import { timeArchive } from './backups/archives.ts'
-import { compareCost } from './backups/cost.ts'
+import { compareCost, costInPod } from './backups/cost.ts'
 import { timeJobs } from './backups/jobs.ts'
 import { timeRotation, timeWriters } from './backups/writers.ts'
 import { atLeast, checkoutOf, choose } from './options.ts'
@@ -35,6 +35,10 @@ async function cost(): Promise<void> {
   console.log(await compareCost({ baseline: await checkoutOf(values.baseline), megabytes, rounds }))
 }
 
+async function pod(): Promise<void> {
+  console.log(await costInPod(atLeast('--megabytes', values.megabytes.split(',')[0]!, 10)))
+}
+
 async function archive(): Promise<void> {
   console.log(await timeArchive(atLeast('--partitions', values.partitions, 1)))
 }
@@ -45,5 +49,5 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, archive, writers })))) await row()
+for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, pod, archive, writers })))) await row()
 process.exit(0)

@@ -1,5 +1,6 @@
-/** Compares what a backup and a restore cost in two idle clusters, of this checkout and another, which take turns. */
+/** Measures what jobs cost in idle clusters. */
 import { join } from 'node:path'
+import { POD_ENVIRONMENT } from '../pod.ts'
 import { CORES, processTree, residentMb } from '../process.ts'
 import { table } from '../report.ts'
 import { type Site, withSite } from '../splits/site.ts'
@@ -8,12 +9,29 @@ import { cpuSecondsOf, datasetOf, fillTable, type Job, jobsOf } from './jobs.ts'
 
 export type CostOptions = { baseline: string; megabytes: number; rounds: number }
 
-/** `storage` and `servers` are CPU seconds, and `peak` is the memory of the largest process in MiB. */
-type Turn = { job: string; site: Site; seconds: number; storage: number; servers: number; peak: number }
+/** `storage` and `servers` are CPU seconds, and `peaks` has the MiB of the largest process of each role. */
+type Turn = { job: string; site: Site; seconds: number; storage: number; servers: number; peaks: number[] }
 
 const JOBS = ['backup', 'restore']
 const SETUP = { storageNodes: 3, servers: 2 }
 
+/** Runs each job once, with the settings of a pod of 1 GiB. */
+export function costInPod(megabytes: number): Promise<string> {
+  const dataset = datasetOf(megabytes)
+  return withSite({ ...SETUP, environment: POD_ENVIRONMENT }, async site => {
+    const lines: string[][] = []
+    for (const job of jobsOf(site, dataset, await fillTable(site, dataset))) {
+      const { seconds, storage, servers, peaks } = await turnOf(site, job)
+      const cpu = storage + servers
+      const figures = [megabytes / seconds, (1e6 * cpu) / dataset.items, cpu / seconds, ...peaks]
+      lines.push([job.name, ...figures.map(figure => figure.toFixed(1))])
+      console.error(lines.at(-1)!.join(', '))
+    }
+    return table(['job', 'MB/s', 'CPU µs per item', `cores of ${CORES}`, 'storage MiB', 'server MiB'], lines)
+  })
+}
+
+/** Clusters of this checkout and another take turns with a backup and a restore. */
 export function compareCost(options: CostOptions): Promise<string> {
   const main = join(options.baseline, 'bin', 'tavola.js')
   return withSite({ ...SETUP, main }, other => withSite(SETUP, own => compare(own, other, options)))
@@ -42,7 +60,7 @@ async function compare(own: Site, other: Site, { megabytes, rounds }: CostOption
         ...[perItem(middle(turn => turn.storage)), perItem(middle(turn => turn.servers))],
         middle(turn => megabytes / turn.seconds).toFixed(1),
         middle(turn => cpuOf(turn) / turn.seconds).toFixed(2),
-        Math.max(...turnsOf(site).map(turn => turn.peak)).toFixed(0),
+        Math.max(...turnsOf(site).flatMap(turn => turn.peaks)).toFixed(0),
       ]
     })
   })
@@ -53,12 +71,14 @@ async function compare(own: Site, other: Site, { megabytes, rounds }: CostOption
 async function turnOf(site: Site, { name, run, after }: Job): Promise<Turn> {
   const roles = [site.cluster.storage, site.cluster.servers].map(role => role.map(({ pid }) => pid!))
   const used = () => roles.map(pids => pids.flatMap(processTree).reduce((sum, pid) => sum + cpuSecondsOf(pid), 0))
-  let peak = 0
-  const sample = setInterval(() => (peak = Math.max(peak, ...roles.flat().map(pid => residentMb(pid)!))), 1000)
+  let peaks = [0, 0]
+  const sample = setInterval(() => {
+    peaks = roles.map((pids, role) => Math.max(peaks[role]!, ...pids.map(pid => residentMb(pid)!)))
+  }, 1000)
   const [before, start] = [used(), performance.now()]
   await run().finally(() => clearInterval(sample))
   const seconds = (performance.now() - start) / 1000
   const [storage, servers] = used().map((total, role) => total - before[role]!) as [number, number]
   await after?.()
-  return { job: name, site, seconds, storage, servers, peak }
+  return { job: name, site, seconds, storage, servers, peaks }
 }
