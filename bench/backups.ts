@@ -49,5 +49,6 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, pod, archive, writers })))) await row()
+for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, pod, archive, writers }))))
+  await row()
 process.exit(0)
