@@ -102,10 +102,11 @@ export function advanceResharding(
   if (table.status === 'CREATING' || table.status === 'DELETING') return undefined
   const { resharding } = table
   if (!resharding) return advanceRetired(table, leaders, now) ?? forgetPositions(table, leaders)
-  const { id, phase, parents, children } = resharding
+  const { id, phase, parents, children, since, forksUntil } = resharding
   // If the stream is enabled during a merge and the parents are sealed already, it begins with the child instead.
   const isForbidden = !isUpgrading && mergesShards(table, resharding)
-  const isOverdue = now > (resharding.forksUntil ?? Number.POSITIVE_INFINITY)
+  // The clock may have stepped back.
+  const isOverdue = forksUntil !== undefined && Math.abs(now - since) > forksUntil - since
   if (phase !== 'sealing' && (isForbidden || isOverdue)) return step(giveUp(table, resharding), leaders)
   // The first schema of a clone has the version 0, and later ones need not reach it.
   const version = isFork(resharding) ? 1 : (table.schemaVersion ?? 0)
