@@ -41,6 +41,8 @@ const READY_MS = 5000
 const READY_CHECK_MS = 5
 /** A stall of this process can use up the time, while the creation needs many turns of the event loop. */
 const READY_CHECKS = 50
+/** A larger `--partitions` would delay the first transaction, and give each claim a log entry of its own. */
+const MAX_DEFAULT_PARTITIONS = 8
 /** A sweep of several pages ends after this many hashes, so a claim is read about three times in its life. */
 const SWEEP_HASHES = 2 ** 32 / 10
 const SWEEP_ROWS = 500
@@ -189,7 +191,8 @@ export class IdempotencyTokens extends Periodic {
     const { metadata, random, clock } = this.#deps
     const desired = await this.#placement.desired(TOKENS_TABLE)
     // The transactions of all tables write to it, so each node leads a part.
-    const partitions = Math.max(desired.partitions, (await this.#placement.countNodes?.(desired)) ?? 0)
+    const nodes = (await this.#placement.countNodes?.(desired)) ?? 0
+    const partitions = Math.max(nodes, Math.min(desired.partitions, MAX_DEFAULT_PARTITIONS))
     const table = newTokenTable(random, clock.now(), partitions)
     const commit = await tableChanges(metadata, this.#placement, { key: this.#recordKey, version: 0 }, table)
     return (await metadata.commit(commit)) ? table : (await this.#find())!

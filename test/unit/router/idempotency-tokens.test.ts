@@ -156,3 +156,9 @@ test('the first claim waits for the new table although the process has stalled m
   })
   t.is(await directory.claim(token('a'), 'home'), undefined)
 })
+
+test('a large default for new tables gives the tokens only eight partitions', async t => {
+  const { directory, town } = await begin(t, 96)
+  await directory.claim(token('a'), 'home')
+  t.is(town.partitions.size, 8)
+})
