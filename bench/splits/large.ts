@@ -58,7 +58,7 @@ export function largePartition(megabytes: number, minutes: number): Promise<stri
       report({ idle, split, cleanup, ...(after && { after }) }),
       `A node's stores took ${sizes[0]} GB before, ${sizes[1]} GB at most, and ${sizes[2]} GB at the end.`,
       ...(after ? [] : [`The cleanup has not ended. The children still have ${(space.linked / 1e9).toFixed(2)} GB.`]),
-      `The table counts ${await itemCount(port)} of ${dataset.items} items.`,
+      `The table counts ${await itemCount(port)} of ${dataset.items} items in ${(await site.table()).partitions.length} partitions.`,
     ].join('\n')
   })
 }

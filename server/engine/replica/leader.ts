@@ -329,6 +329,7 @@ export class Leader {
       ...statisticsOf(applier, store, this.#load, this.leads),
       ...(this.#senders.lags && { indexesLag: true }),
       ...(this.isEstimated && { isEstimated: true }),
+      ...(store.foreign.spans.length > 0 && { hasForeignRows: true }),
       ...(hasClones && this.format >= FORK_FORMAT && { canFork: true }),
       ...(requests && resources && { process: { ...resources(), requests: requests.count } }),
     }

@@ -22,6 +22,8 @@ export type PartitionStatistics = RowStatistics & {
   indexesLag?: true
   /** The totals are a share of the parent's, until the child of a split has counted them. */
   isEstimated?: true
+  /** The leader has not finished the cleanup after a split. */
+  hasForeignRows?: true
   /** All replicas can clone their stores for a split. Versions up to 0.4 report neither this nor `process`. */
   canFork?: true
   /** The leader's process. `requests` counts those of all its replicas. */

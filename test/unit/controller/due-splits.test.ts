@@ -96,6 +96,7 @@ test('capacity asks for partitions, but the default of on-demand tables does not
 
 const big = { bytes: 11 * GIB }
 const saturated = { rate: 500, busy: 0.9, seconds: 40 }
+const cleaning: Given = { ...saturated, statistics: { hasForeignRows: true }, report: { busy: 0.2 } }
 const CASES: [string, Given, string][] = [
   ['a table that announces nothing keeps one partition', { record: warm(12_000, 4000), seconds: 60 }, ''],
   ['demand is bounded by the nodes', { record: warm(90_000, 4000) }, '1 fork into 4'],
@@ -126,6 +127,8 @@ const CASES: [string, Given, string][] = [
   ],
   ['a large volume does not', { statistics: { bytes: 1.3 * GIB }, volumeBytes: 20 * GIB }, ''],
   ['a saturated leader is relieved by all nodes with room', { ...saturated, report: { busy: 0.2 } }, '1 fork into 5'],
+  ['the cleanup after a split causes no further split', cleaning, ''],
+  ['a leader without any idle time splits during its cleanup', { ...cleaning, busy: 0.98 }, '1 fork into 5'],
   ['a short saturation is ignored', { ...saturated, seconds: 20, report: { busy: 0.2 } }, ''],
   [
     'a partition is not blamed for the requests of others',

@@ -25,8 +25,11 @@ export type Sampled = { at: number; isChild: boolean; hasVectors: boolean; isInC
 
 /** The request rate is a moving average over about this time. */
 const RATE_WINDOW_MS = 60_000
-/** Background jobs fill a thread that serves requests only up to 0.6. */
-const SATURATED = 0.75
+/**
+ * The share of the time for which a saturated thread is busy. A cleanup takes the thread's core, which makes it look
+ * busier, and another split would multiply that cleanup.
+ */
+const SATURATED = { usually: 0.75, duringCleanup: 0.95 }
 /** A partition is blamed for that if it has this share of the process's requests, and at least this rate. */
 const BLAMED = { share: 1 / 3, rate: 50 }
 /** Children begin on their parent's nodes. They are not blamed before they could move to others. */
@@ -40,7 +43,7 @@ export function nextSample(
   { at, isChild, hasVectors, isInCluster }: Sampled,
   policy: Pick<SplitPolicy, 'splitBytes' | 'splitRate'>,
 ): Sample {
-  const { heat, hashes, process, isEstimated, canFork = false } = statistics
+  const { heat, hashes, process, isEstimated, hasForeignRows, canFork = false } = statistics
   const { busy = 0, volumeBytes, requests: processRequests = 0 } = process ?? {}
   const weight = (hasVectors ? weightOfVectors : weightOfItems)(statistics, policy)
   const bytes = Math.max(weight, isInCluster ? weightOnVolume(statistics, volumeBytes, policy) : 0)
@@ -60,7 +63,8 @@ export function nextSample(
   const share = latestRate < BLAMED.rate ? 0 : own / Math.max(own, since(processRequests, before.processRequests))
   const hasSettled = !isChild || at - before.firstAt >= SETTLING_MS
   const splitsByTime = isInCluster && policy.splitRate > 0
-  const isSaturated = splitsByTime && hasSettled && busy >= SATURATED && share >= BLAMED.share
+  const limit = hasForeignRows ? SATURATED.duringCleanup : SATURATED.usually
+  const isSaturated = splitsByTime && hasSettled && busy >= limit && share >= BLAMED.share
   const busyMs = isSaturated || isBusy(rate, policy) ? before.busyMs + passed : 0
   const idleMs = isIdle(rate, policy) && !(splitsByTime && busy * share >= NOTICEABLE) ? before.idleMs + passed : 0
   return { ...known, rate, isSaturated, busyMs, idleMs }
