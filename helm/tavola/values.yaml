@@ -1,4 +1,4 @@
-# The defaults run a secure service in three zones, and request 5.3 CPUs and 8 GiB. Unknown values are refused.
+# The defaults run a secure service in three zones, and request 5.3 CPUs and 9.5 GiB. Unknown values are refused.
 # See docs/operate/kubernetes.md. For kind, minikube or k3d, add values-one-node.yaml.
 #
 # Most installations set only some of these values, which come first in this file:
@@ -41,9 +41,10 @@ storage:
   size: 10Gi
   # Defaults to the cluster's default class.
   storageClassName: ''
-  # Applies to all storage pods, unless a Table sets its own resources.
+  # Applies to all storage pods, unless a Table sets its own resources. The memory request covers an import with full
+  # caches. A lower limit lowers it too.
   resources:
-    requests: { cpu: 500m, memory: 1Gi }
+    requests: { cpu: 500m, memory: 1536Mi }
     limits: { memory: 4Gi }
   # Processes per pod: a number, or auto to follow the load, up to one per core and per GiB of the memory limit.
   # Defaults to 1.

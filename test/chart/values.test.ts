@@ -130,6 +130,16 @@ test('the built-in NATS keeps what it acknowledges, in different zones', async t
   t.notDeepEqual(before, after, 'another configuration restarts it')
 })
 
+test('a memory limit below the default request lowers the request', async t => {
+  for (const [limit, memory] of Object.entries({ '1Gi': '1Gi', '2Gi': '1536Mi', null: '1536Mi' })) {
+    const value = `storage.resources.limits.memory=${limit}`
+    const operator = only(await render(value), 'Deployment', 'operator')
+    const pool = podSpec((await render(value, 'operator.enabled=false')).find(isPool)!)
+    for (const { resources } of [JSON.parse(variables(operator).TAVOLA_STORAGE_PODS!), ...pool.containers])
+      t.deepEqual(resources.requests, { cpu: '500m', memory }, value)
+  }
+})
+
 test('changes leave room for the logs, or go to a NATS of their own', async t => {
   const told = async (...set: string[]) => {
     const all = variables((await render('operator.enabled=false', ...set)).find(isPool)!)

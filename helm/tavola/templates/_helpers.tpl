@@ -83,7 +83,7 @@ initContainers:
     image: {{ include "tavola.image" $root }}
     imagePullPolicy: {{ $root.Values.image.pullPolicy }}
     command: [sh, -c, 'until grep -q ^topology.kubernetes.io/zone= /pod/labels; do sleep 1; done']
-    resources: {{ toJson (index $root.Values (index . 1)).resources }}
+    resources: {{ include "tavola.resources" (index $root.Values (index . 1)).resources }}
     {{- include "tavola.containerSecurity" . | nindent 4 }}
     volumeMounts:
       - { name: labels, mountPath: /pod }
@@ -111,6 +111,19 @@ imagePullSecrets: {{ include "tavola.pullSecrets" $root }}
 {{- /* Converts a quantity to MiB. */ -}}
 {{- define "tavola.mebibytes" -}}
 {{- mul (regexFind "^[0-9]+" .) (get (dict "Mi" 1 "Gi" 1024 "Ti" 1048576) (regexFind "..$" .)) }}
+{{- end }}
+
+{{- /* Returns `resources` as JSON. The memory request is at most the limit, so that values can lower the limit alone. */ -}}
+{{- define "tavola.resources" -}}
+{{- $resources := deepCopy (. | default dict) -}}
+{{- $request := ($resources.requests).memory -}}
+{{- $limit := ($resources.limits).memory -}}
+{{- if and $request $limit -}}
+{{- if gt (include "tavola.mebibytes" $request | int) (include "tavola.mebibytes" $limit | int) -}}
+{{- $_ := set $resources.requests "memory" $limit -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $resources }}
 {{- end }}
 
 {{- /*
@@ -163,7 +176,7 @@ and file buffers. The argument is the container's `resources`.
 
 {{- /* The operator's --storage-pods as JSON, escaped against variable expansion by Kubernetes. */ -}}
 {{- define "tavola.storagePods" -}}
-{{- $settings := dict "resources" .Values.storage.resources "env" (include "tavola.storageEnv" . | fromJsonArray) -}}
+{{- $settings := dict "resources" (include "tavola.resources" .Values.storage.resources | fromJson) "env" (include "tavola.storageEnv" . | fromJsonArray) -}}
 {{- with include "tavola.roundTripMs" . }}
 {{- $_ := set $settings "env" (prepend $settings.env (dict "name" "TAVOLA_ROUND_TRIP_MS" "value" .)) }}
 {{- end -}}

@@ -114,8 +114,7 @@ spec:
           startupProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 2, failureThreshold: 150, timeoutSeconds: 5 }
           livenessProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 10 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 10 }
-          resources:
-            {{- toYaml .Values.etcd.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.etcd.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -115,8 +115,7 @@ spec:
           livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           {{- end }}
-          resources:
-            {{- toYaml .Values.nats.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.nats.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -59,8 +59,7 @@ spec:
           ports:
             - { name: status, containerPort: 9090, protocol: TCP }
           {{- include "tavola.probes" "status" | nindent 10 }}
-          resources:
-            {{- toYaml .Values.operator.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.operator.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
           volumeMounts:
             # Without this mount, the image's VOLUME would be writable storage that disappears with the pod.

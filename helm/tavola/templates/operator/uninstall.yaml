@@ -59,7 +59,6 @@ spec:
           image: {{ include "tavola.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: {{ concat (list "node" "operator/uninstall.ts") $namespaces | toJson }}
-          resources:
-            {{- toYaml .Values.operator.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.operator.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
 {{- end }}

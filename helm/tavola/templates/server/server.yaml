@@ -148,8 +148,7 @@ spec:
           {{- include "tavola.probes" (ternary "api" "https" $hasPlainPort) | nindent 10 }}
           # The pod keeps serving until it has been removed from the endpoints.
           lifecycle: { preStop: { sleep: { seconds: 5 } } }
-          resources:
-            {{- toYaml .Values.server.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.server.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
           volumeMounts:
             # Without this mount, the image's VOLUME would be writable storage that disappears with the pod.

@@ -67,8 +67,7 @@ spec:
             - { name: rpc, containerPort: 9101, protocol: TCP }
             - { name: status, containerPort: 9090, protocol: TCP }
           {{- include "tavola.probes" "status" | nindent 10 }}
-          resources:
-            {{- toYaml .Values.storage.resources | nindent 12 }}
+          resources: {{ include "tavola.resources" .Values.storage.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /data }
