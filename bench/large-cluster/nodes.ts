@@ -28,7 +28,7 @@ import { COST, ITEM_BYTES, quantilesOf, type Range, shareOfItems, shareOfRequest
 export const NODES = 'nodes'
 /** The bytes per second for a node's copies, sent and received together: by its disk, and by a scheduler above `busy`. */
 const COPY_RATE = { disk: 125e6, busy: 0.6, yielding: 25e6, urgentAfterMs: 300_000 }
-/** The bytes of a parent that a node cleans up in a second. docs/reference/costs.md has 154 s for 1 GB. */
+/** The bytes of a parent that a node cleans up in a second. Nodes that share two slow cores reach half of it. */
 const CLEANUP_RATE = 1e9 / 154
 /** The time from the end of a copy until the node begins its next one, which is about a round of the rebalancer. */
 const NEXT_COPY_MS = 3000
