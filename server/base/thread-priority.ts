@@ -15,9 +15,17 @@ export function lowerThreadPriority(niceness: number): void {
 export function lowerPriorityOf(name: string, niceness: number): void {
   try {
     for (const id of readdirSync('/proc/self/task'))
-      if (readFileSync(`/proc/self/task/${id}/comm`, 'utf8').includes(name))
-        setPriority(Number(id), Math.min(19, getPriority() + niceness))
+      if (nameOf(id)?.includes(name)) setPriority(Number(id), Math.min(19, getPriority() + niceness))
   } catch {
     // Other systems lack these files, and a sandbox may forbid it. The threads then keep the usual priority.
+  }
+}
+
+/** Returns undefined if the thread has ended. */
+function nameOf(id: string): string | undefined {
+  try {
+    return readFileSync(`/proc/self/task/${id}/comm`, 'utf8')
+  } catch {
+    return undefined
   }
 }

@@ -134,6 +134,7 @@ export async function openStorageBackend(
   tls: Tls | undefined,
 ): Promise<StorageBackend> {
   const engine = new RocksEngine(options.logger)
+  engine.preferRequests()
   const folder = await partitionsFolder(options.dataDir)
   const logs = await openLogs(options, metadata, tls)
   const logService = logServiceOf(options, tls)

@@ -215,8 +215,7 @@ export class Files {
 
   #use(handle: Handle): Handle {
     this.handle = handle
-    this.#threads.handles.add(handle)
-    if (handle.takesWrites) this.#threads.incidents.watch(handle)
+    this.#threads.add(handle)
     this.measure()
     return handle
   }

@@ -71,6 +71,11 @@ export class RocksEngine implements Engine {
     this.#threads.files.start()
   }
 
+  /** Makes the compactions of the whole process yield to its other threads, on Linux. Call it before the first write. */
+  preferRequests(): void {
+    this.#threads.mustLowerPriority = true
+  }
+
   readWaitMs(): number {
     const [{ fetches, ranges }, now] = [this.#threads.waits, performance.now()]
     return Math.max(fetches.msAt(now), ranges.msAt(now))

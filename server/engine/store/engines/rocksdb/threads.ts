@@ -4,6 +4,7 @@ import pLimit from 'p-limit'
 import type { Logger } from '../../../../base/logger.ts'
 import { StandingWait } from '../../../../base/standing-wait.ts'
 import { Thread } from '../../../../base/thread.ts'
+import { lowerPriorityOf } from '../../../../base/thread-priority.ts'
 import type { EngineUsage, Priority } from '../engine.ts'
 import { LayerBudget } from '../layer-budget.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
@@ -24,6 +25,8 @@ import { WritePacing } from './write-pacing.ts'
 const COMMITS_AT_ONCE = 16
 /** The steps of a cleanup follow each other within this time. */
 const COMPACTION_THREAD_MS = 2000
+/** A compaction cannot be paused. With this, it gets a tenth of a core that requests want too. Flushes do not yield. */
+const COMPACTION_NICENESS = 10
 
 export class Threads {
   readonly ranges: Record<Priority, RangeThreads> = {
@@ -37,6 +40,8 @@ export class Threads {
   readonly compactions = new Thread(compactionMethods, openHandle, rangeOf, timedRange, blobFiles, deadRowMethods)
   /** The lookups that are waiting for Node's thread pool. */
   fetches = 0
+  /** Whether the priority of compactions is still to be lowered. Their threads start with the first writable database. */
+  mustLowerPriority = false
   readonly waits = { fetches: new StandingWait(), ranges: new StandingWait() }
   readonly turns = new FileTurns()
   readonly inCommitTurn = pLimit(COMMITS_AT_ONCE)
@@ -64,6 +69,14 @@ export class Threads {
   get writeBufferBytes(): number {
     const [any] = this.handles
     return any?.allWriteBuffers ?? 0
+  }
+
+  add(handle: Handle): void {
+    this.handles.add(handle)
+    if (!handle.takesWrites) return
+    this.incidents.watch(handle)
+    if (this.mustLowerPriority) lowerPriorityOf('rocksdb:low', COMPACTION_NICENESS)
+    this.mustLowerPriority = false
   }
 
   usage(): EngineUsage {
