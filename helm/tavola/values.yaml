@@ -41,8 +41,8 @@ storage:
   size: 10Gi
   # Defaults to the cluster's default class.
   storageClassName: ''
-  # Applies to all storage pods, unless a Table sets its own resources. The memory request covers an import with full
-  # caches. A lower limit lowers it too.
+  # Applies to all storage pods, unless a Table sets its own resources. The memory request leaves room for an import
+  # with one job thread. It never exceeds the limit.
   resources:
     requests: { cpu: 500m, memory: 1536Mi }
     limits: { memory: 4Gi }
