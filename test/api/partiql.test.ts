@@ -174,6 +174,22 @@ test('pages seek named sort keys and end at an inclusive bound', async t => {
   t.deepEqual(await pages(named, encodeToken(select(named), decodeToken(all, NextToken!))), ['P3', ''])
 })
 
+test('the range of begins_with starts exactly at its prefix', async t => {
+  const table = await makeTable(db, { key: 'pk:S | sk:S' })
+  await fill(
+    docs,
+    table,
+    ['a', 'b', 'bb', 'c'].map(sk => ({ pk: 'P', sk })),
+  )
+  const page = async (where: string, Limit?: number) => {
+    const Statement = `SELECT * FROM "${table}" WHERE pk = 'P' AND ${where}`
+    const { Items, NextToken } = await docs.executeStatement({ Statement, Limit })
+    return [Items!.map(({ sk }) => sk).join(), NextToken]
+  }
+  t.deepEqual(await page(`begins_with(sk, 'b') ORDER BY sk DESC`, 2), ['bb,b', undefined])
+  t.deepEqual(await page(`(sk < 'b' OR begins_with(sk, 'b'))`), ['a,b,bb', undefined])
+})
+
 test('conditions test for existence and type', async t => {
   await fill(
     docs,
