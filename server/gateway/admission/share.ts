@@ -2,7 +2,7 @@
  * Decides which requests of one account may start. It has no timers and reads no clock. Work is measured in the cost of
  * one small GetItem (costs.ts).
  *
- * Every queue behind the API server serves in order of arrival. A request therefore waits for the work that others have
+ * Disks, logs and cores know nothing of accounts. A request therefore waits there for the work that others have
  * in progress, and for none that is held back here. The *window* limits an account's work in progress. It follows the
  * measured wait (base/wait-control.ts), so accounts that meet the same queues end with the same window, however many
  * tables and connections they have.

@@ -17,11 +17,9 @@ const MIB = 1024 * 1024
  */
 const WASTED_MS_PER_MIB = 0.5
 const LEAST_WASTED_MS = 10
-/** After the compaction of a span, the next one waits this many times as long as it has taken. */
-const REST_FACTOR = 4
 /** A span that wastes less than this when it is measured was slow for another reason, or has been compacted. */
 const SLOW_SPAN_MS = 1
-/** The rest after such a false alarm, which has cost the start of a thread. */
+/** Slow spans are ignored for this long after such a false alarm, which has cost the start of a thread. */
 const FALSE_ALARM_MS = 60_000
 
 export type CompactionDeps = {
@@ -35,7 +33,7 @@ export type CompactionDeps = {
 
 export class Compactions {
   readonly #deps: CompactionDeps
-  #restsUntil = 0
+  #ignoresUntil = 0
 
   constructor(deps: CompactionDeps) {
     this.#deps = deps
@@ -47,7 +45,7 @@ export class Compactions {
     if (!worst || !files.handle || files.bytes < SLOW_FROM_BYTES) return false
     const rewrittenMib = Math.min(files.bytes, SPAN_COMPACTION_BYTES) / MIB
     const isWorthwhile = worst.wastedMs >= Math.max(LEAST_WASTED_MS, rewrittenMib * WASTED_MS_PER_MIB)
-    return isWorthwhile && performance.now() >= this.#restsUntil
+    return isWorthwhile && performance.now() >= this.#ignoresUntil
   }
 
   whole(isThorough: boolean): Promise<void> {
@@ -67,22 +65,15 @@ export class Compactions {
       const [{ handle }, { worst }] = [files, ranges.slowSpans]
       if (!handle || !worst) return false
       const span = { from: worst.from, to: worst.to }
-      const start = performance.now()
-      let restMs = 0
-      try {
-        const ms = await handle.keepFor(this.#on(handle, target => compactions.call('measure', target, span)))
-        const isSlow = ms >= SLOW_SPAN_MS
-        const slowMs = files.bytes <= SPAN_COMPACTION_BYTES ? SLOW_SPAN_MS : undefined
-        const compact = (target: Target) => compactions.call('compactSpan', target, span, slowMs)
-        if (isSlow) await writing(handle => this.#on(handle, compact))
-        else restMs = FALSE_ALARM_MS
-        ranges.slowSpans.settled(worst)
-        ranges.gaps.compacted(span)
-        return isSlow
-      } finally {
-        const now = performance.now()
-        this.#restsUntil = now + Math.max(restMs, REST_FACTOR * (now - start))
-      }
+      const ms = await handle.keepFor(this.#on(handle, target => compactions.call('measure', target, span)))
+      const isSlow = ms >= SLOW_SPAN_MS
+      const slowMs = files.bytes <= SPAN_COMPACTION_BYTES ? SLOW_SPAN_MS : undefined
+      const compact = (target: Target) => compactions.call('compactSpan', target, span, slowMs)
+      if (isSlow) await writing(handle => this.#on(handle, compact))
+      else this.#ignoresUntil = performance.now() + FALSE_ALARM_MS
+      ranges.slowSpans.settled(worst)
+      ranges.gaps.compacted(span)
+      return isSlow
     })
   }
 
