@@ -2,7 +2,8 @@
  * `npm run bench -- backups` times a backup, a restore, a recovery base, an export and an import in a cluster with
  * signatures and encryption, beside 300 requests per second. It needs Linux, and a disk of ten times the largest table.
  * The row `archive` follows the latest restorable time of a table with many busy partitions, and `writers` shows what
- * the guard of the backup store costs many API servers. `pod` has the speed and memory of the jobs without requests.
+ * the guard of the backup store costs many API servers. `pod` and `large-pod` have the speed and memory of the jobs
+ * without requests.
  */
 import { parseArgs } from 'node:util'
 import { LAST_RELEASE } from '../scripts/harness/builds.ts'
@@ -35,8 +36,8 @@ async function cost(): Promise<void> {
   console.log(await compareCost({ baseline: await checkoutOf(values.baseline), megabytes, rounds }))
 }
 
-async function pod(): Promise<void> {
-  console.log(await costInPod(atLeast('--megabytes', values.megabytes.split(',')[0]!, 10)))
+async function pod(size: 'small' | 'large' = 'small'): Promise<void> {
+  console.log(await costInPod(atLeast('--megabytes', values.megabytes.split(',')[0]!, 10), size))
 }
 
 async function archive(): Promise<void> {
@@ -49,6 +50,6 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-for (const row of choose('--rows', values.rows, new Map(Object.entries({ jobs, cost, pod, archive, writers }))))
-  await row()
+const rows = { jobs, cost, pod, 'large-pod': () => pod('large'), archive, writers }
+for (const row of choose('--rows', values.rows, new Map(Object.entries(rows)))) await row()
 process.exit(0)

@@ -7,10 +7,17 @@ export const POD_MIB = 1024
 /** The block cache and the cache of decrypted items of such a process hold this much together. */
 export const POD_CACHE_MIB = 96
 
-const LIMIT = `data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`
+const limitOf = (mib: number) =>
+  `--max-old-space-size=${mib / 2} --import data:text/javascript,process.constrainedMemory=()=>${mib * 2 ** 20}`
 
 export const POD_ENVIRONMENT = {
-  NODE_OPTIONS: `--max-old-space-size=${POD_MIB / 2} --max-semi-space-size=16 --import ${LIMIT}`,
+  NODE_OPTIONS: `${limitOf(POD_MIB)} --max-semi-space-size=16`,
   MALLOC_ARENA_MAX: '2',
   MALLOC_MMAP_THRESHOLD_: '131072',
 }
+
+const EIGHT_CORES =
+  "data:text/javascript,process.getBuiltinModule('os').availableParallelism=()=>8;process.getBuiltinModule('module').syncBuiltinESMExports()"
+
+/** The chart's default storage pod on a node with eight cores. It has the largest caches and the most job threads. */
+export const LARGE_POD_ENVIRONMENT = { ...POD_ENVIRONMENT, NODE_OPTIONS: `${limitOf(4096)} --import ${EIGHT_CORES}` }

@@ -1,6 +1,6 @@
 /** Measures what jobs cost in idle clusters. */
 import { join } from 'node:path'
-import { POD_ENVIRONMENT } from '../pod.ts'
+import { LARGE_POD_ENVIRONMENT, POD_ENVIRONMENT } from '../pod.ts'
 import { CORES, processTree, residentMb } from '../process.ts'
 import { table } from '../report.ts'
 import { type Site, withSite } from '../splits/site.ts'
@@ -14,11 +14,13 @@ type Turn = { job: string; site: Site; seconds: number; storage: number; servers
 
 const JOBS = ['backup', 'restore']
 const SETUP = { storageNodes: 3, servers: 2 }
+/** With twelve partitions, each thread of a large pod builds a store. */
+const PODS = { small: { environment: POD_ENVIRONMENT }, large: { environment: LARGE_POD_ENVIRONMENT, partitions: 12 } }
 
-/** Runs each job once, with the settings of a pod of 1 GiB. */
-export function costInPod(megabytes: number): Promise<string> {
+/** Runs each job once, with the settings of a pod. */
+export function costInPod(megabytes: number, pod: keyof typeof PODS): Promise<string> {
   const dataset = datasetOf(megabytes)
-  return withSite({ ...SETUP, environment: POD_ENVIRONMENT }, async site => {
+  return withSite({ ...SETUP, ...PODS[pod] }, async site => {
     const lines: string[][] = []
     for (const job of jobsOf(site, dataset, await fillTable(site, dataset))) {
       const { seconds, storage, servers, peaks } = await turnOf(site, job)
