@@ -3,6 +3,7 @@
 import { dynamo } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
+import { recoveryUnavailable } from '../archives/archives.ts'
 import type { BackupCall } from '../services.ts'
 
 export async function describeContinuous(table: TableRecord, call: BackupCall): Promise<object> {
@@ -31,11 +32,7 @@ async function describeRecovery(table: TableRecord, call: BackupCall): Promise<o
 
 /** @throws PointInTimeRecoveryUnavailableException */
 export function checkRecovery(table: TableRecord): void {
-  if (table.pointInTimeRecovery && table.status !== 'DELETING') return
-  throw dynamo(
-    'PointInTimeRecoveryUnavailableException',
-    `Point in time recovery is not enabled for table '${table.name}'`,
-  )
+  if (!table.pointInTimeRecovery || table.status === 'DELETING') throw recoveryUnavailable(table)
 }
 
 /** Refuses a table that is being created or deleted. */

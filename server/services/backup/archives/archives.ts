@@ -1,6 +1,7 @@
 /** Reads archives: the restorable period of a table, and its state at a time within that period. */
 import { sleep } from '../../../base/clock.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
+import { dynamo } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
@@ -40,13 +41,16 @@ export class Archives {
     return this.#window(table, this.#deps.clock.now(), SETTLE_MS)
   }
 
-  /** Works like `window`, but waits longer for the archive to reach `time`. */
+  /** Works like `window`, but waits longer for the archive to reach `time`. @throws `recoveryUnavailable` */
   async windowUpTo(table: TableRecord, time: number): Promise<Window | undefined> {
-    const { clock } = this.#deps
+    const { clock, tables } = this.#deps
     // A new archive reports the next whole second as its latest restorable time. Timers can fire a millisecond early.
     const aheadMs = time - clock.now()
     if (aheadMs > 0 && aheadMs <= SECOND_MS) await sleep(clock, aheadMs + 1)
-    return this.#window(table, Math.min(time, clock.now()), REACH_MS)
+    const window = await this.#window(table, Math.min(time, clock.now()), REACH_MS)
+    // If recovery was disabled during the wait, the archive is being removed.
+    if (!hasSameArchive(tables.find(table.name), table)) throw recoveryUnavailable(table)
+    return window
   }
 
   /** Returns the archive from before a disaster that covers `time`, if there is one. */
@@ -79,6 +83,10 @@ export class Archives {
     const { bases, latest, gaps } = record
     return { earliest: Math.max(bases[0]!.time, clock.now() - days * DAY_MS), latest, ...(gaps && { gaps }) }
   }
+}
+
+export function recoveryUnavailable({ name }: TableRecord): Error {
+  return dynamo('PointInTimeRecoveryUnavailableException', `Point in time recovery is not enabled for table '${name}'`)
 }
 
 export function isArchived({ pointInTimeRecovery, status }: TableRecord): boolean {

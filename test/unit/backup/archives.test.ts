@@ -1,0 +1,22 @@
+import test from 'ava'
+import { systemClock } from '../../../server/base/clock.ts'
+import { systemRandom } from '../../../server/base/random.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { Archives } from '../../../server/services/backup/archives/archives.ts'
+import { archiveKey } from '../../../server/services/backup/records.ts'
+
+test('a request that waits for an archive is refused when recovery is disabled meanwhile', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  t.teardown(() => metadata.close())
+  const latest = Date.now() - 1000
+  const value = JSON.stringify({ bases: [{ time: latest }], latest })
+  await metadata.commit({ guards: [], puts: [{ key: archiveKey('t', 'a'), value }] })
+  const table = { id: 't', name: 'orders', status: 'ACTIVE', pointInTimeRecovery: { id: 'a', days: 1 } }
+  let current: object = table
+  const archive = () => (current = { ...table, pointInTimeRecovery: undefined })
+  const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => current }, archive } as never)
+  t.deepEqual(await archives.windowUpTo(table as never, latest), { earliest: latest, latest })
+  await t.throwsAsync(archives.windowUpTo(table as never, latest + 1), {
+    code: 'PointInTimeRecoveryUnavailableException',
+  })
+})
