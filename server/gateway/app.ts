@@ -82,7 +82,7 @@ function statusReply(request: HttpRequest, path: string, options: AppOptions): R
 }
 
 /** Writes the response directly, because Koa would add a charset to the type and sets headers slowly. */
-function send({ res }: Context, reply: Reply, requestId: string): void {
+function send({ req, res }: Context, reply: Reply, requestId: string): void {
   const { status, type, body, headers = [] } = reply
   if (reply.closes) res.shouldKeepAlive = false
   res.writeHead(status, reasonOf(status), [
@@ -91,5 +91,7 @@ function send({ res }: Context, reply: Reply, requestId: string): void {
     ...(status === 204 ? [] : ['Content-Length', String(Buffer.byteLength(body))]),
     ...headers,
   ])
+  // In a pipeline, node:http would put the head of a binary response before the queued 100 Continue.
+  if (req.headers.expect !== undefined) res.flushHeaders()
   res.end(body, reply.onSent)
 }

@@ -161,3 +161,10 @@ test('requests of low priority start after the others, and slow ones one in each
   await nextTurn()
   t.is(started.at(-1), 'second search')
 })
+
+test('a pipelined request gets 100 Continue before the head of its binary response', async t => {
+  const second = requestText('Echo', '{"Text":"x","Times":5000}', 'Accept-Encoding: gzip\r\nExpect: 100-continue\r\n')
+  const responses = await converse(await start(t, { koaOnly: true }), requestText('Slow') + second + LAST)
+  t.regex(responses, /Content-Encoding: gzip/)
+  t.deepEqual(responses.match(/(?<=HTTP\/1\.1 )\d+/g), ['200', '100', '200', '200'])
+})
