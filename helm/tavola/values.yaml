@@ -1,4 +1,4 @@
-# The defaults run a secure service in three zones, and request 5.3 CPUs and 9.5 GiB. Unknown values are refused.
+# The defaults run a secure service in three zones, and request 5.3 CPUs and 9.9 GiB. Unknown values are refused.
 # See docs/operate/kubernetes.md. For kind, minikube or k3d, add values-one-node.yaml.
 #
 # Most installations set only some of these values, which come first in this file:
@@ -41,8 +41,8 @@ storage:
   size: 10Gi
   # Defaults to the cluster's default class.
   storageClassName: ''
-  # Applies to all storage pods, unless a Table sets its own resources. The memory request leaves room for an import
-  # with one job thread. It never exceeds the limit.
+  # Applies to all storage pods, unless a Table sets its own resources. The memory request leaves room for an import.
+  # It never exceeds the limit.
   resources:
     requests: { cpu: 500m, memory: 1536Mi }
     limits: { memory: 4Gi }
@@ -129,7 +129,7 @@ server:
     # The target utilization, in percent of the CPU request.
     targetCPU: 70
   resources:
-    requests: { cpu: 500m, memory: 512Mi }
+    requests: { cpu: 500m, memory: 640Mi }
     limits: { memory: 2Gi }
   pods: {}
   # Annotate the service account to grant access to buckets through workload identity.
