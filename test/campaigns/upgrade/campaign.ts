@@ -54,6 +54,8 @@ const PULLED_MS = 25_000
 /** The chart gives a pod this long to transfer its leaderships and stop. */
 const GRACE_MS = 60_000
 const RAISED = 'all nodes read the later format'
+/** A partition that is created while a node is down begins with an older format, so it also reports the current one. */
+const RAISED_TO_NEXT = `"format":${FORMAT + 1},"msg":"${RAISED}`
 const CONVERTED = 'a partition file was converted'
 const NOT_CONVERTED = 'the old file is kept'
 const MOVED = 'a log was moved to a shared stream'
@@ -162,10 +164,10 @@ async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
   for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
   await roll.step('two storage nodes to the next build', [third, second], next)
   await sleep(LOOKED_MS)
-  roll.expectNone(RAISED)
+  roll.expectNone(RAISED_TO_NEXT)
   await roll.step('one of them back, and again', [third], now, next)
   await roll.step('the last one to the next build', [first], next)
-  await roll.logged(RAISED)
+  await roll.logged(RAISED_TO_NEXT)
   roll.expectNone(NEWER)
   await roll.step('one back, too late', [second], now)
   await roll.logged(NEWER)
