@@ -130,3 +130,20 @@ test.serial('requests wait at the target of a transfer for a limited time', asyn
   await t.throwsAsync(target.host.succeed(id, { epoch: epoch - 1, applied }))
   t.is(target.host.arrival(id), undefined)
 })
+
+test.serial('a transfer that arrives after an election does not fence the elected leader', async t => {
+  const nodes = await Nodes.start(t, { partitionsPerTable: 1 })
+  const table = await nodes.table('T')
+  await allHold(nodes, table)
+  const { id } = table.partitions[0]!
+  const old = nodes.leading(id)!
+  const late = { epoch: nodes.leader(id)!.epoch, ...old.host.replica(id)!.transferState() }
+  await nodes.stop(old.name)
+  await request(nodes, table, 'a', { kind: 'put', value: 'v' })
+  const [elected, leader] = [nodes.leading(id)!, nodes.leader(id)!]
+  const { host } = [...nodes.running.values()].find(node => node !== elected)!
+  await until(() => host.replica(id)!.progress.applied === elected.host.replica(id)!.progress.applied)
+  await t.throwsAsync(host.succeed(id, late), { message: 'the leader key changed during the transfer' })
+  await request(nodes, table, 'b', { kind: 'put', value: 'v' })
+  t.is(nodes.leader(id)?.epoch, leader.epoch)
+})

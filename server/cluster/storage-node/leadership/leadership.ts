@@ -114,6 +114,8 @@ export class Leadership {
     await replica.prepare(applied, entries, this.#hooks.approveRepair)
     // A replica that lacks acknowledged writes must not lead.
     if (replica.progress.applied < applied.position) throw new NotLeading('the log has lost entries')
+    // Later entries show that the transfer may have been given up. An epoch entry would then fence the elected leader.
+    if (replica.progress.applied > applied.position) await held
     await this.#lead(replica, lease, held)
   }
 
