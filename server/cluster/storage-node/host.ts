@@ -377,7 +377,7 @@ export class PartitionHost {
   expect(partition: string): void {
     const hosted = this.#hosted.get(partition)
     if (!hosted?.isAble || hosted.leader) throw new NotLeading(`partition ${partition} cannot be led here`)
-    hosted.arrival.begin(this.#deps.clock)
+    hosted.expect()
   }
 
   /** Answers `NodeClient.succeed`. */

@@ -205,7 +205,7 @@ export class HostedPartition {
       this.#isDue = false
       return this.#step({ kind: 'reconcile' })
     }
-    void this.#tasks.add(() => this.#deps.turns.run(reconcile))
+    void this.#tasks.add(() => (this.arrival.finished ? reconcile() : this.#deps.turns.run(this, reconcile)))
   }
 
   /** Steps down immediately, without waiting for queued tasks. */
@@ -228,6 +228,12 @@ export class HostedPartition {
   async handOver(): Promise<void> {
     const isGoing = this.#state.ownership === 'dropping' || hasEnded(this.#state)
     if (this.replica && !isGoing) await this.#tasks.add(() => this.#handOver())
+  }
+
+  /** Prepares for a leadership transfer. Requests will wait for it, so its task must not wait for other partitions. */
+  expect(): void {
+    this.arrival.begin(this.#deps.clock)
+    this.#deps.turns.startNow(this)
   }
 
   /** Accepts a leadership transfer and resolves when this node leads. */

@@ -13,27 +13,39 @@ export class Turns {
   readonly #clock: Clock
   /** The oldest comes first. */
   readonly #running = new Set<{ end: number }>()
-  readonly #waiting: (() => void)[] = []
+  /** Starts the waiting work of each partition. The oldest comes first. */
+  readonly #waiting = new Map<object, () => void>()
   #cancel = () => {}
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Starts `work` at once if there is room, and otherwise in the order of the calls. Errors: those of `work`. */
-  run(work: () => Promise<void>): Promise<void> {
-    if (this.#waiting.length === 0 && this.#running.size < AT_ONCE) return this.#start(work)
+  /**
+   * Starts `work` at once if there is room, and otherwise in the order of the calls. A partition makes one call at a
+   * time. Errors: those of `work`.
+   */
+  run(partition: object, work: () => Promise<void>): Promise<void> {
+    if (this.#waiting.size === 0 && this.#running.size < AT_ONCE) return this.#start(work)
     return new Promise(resolve => {
-      this.#waiting.push(() => resolve(this.#start(work)))
-      if (this.#waiting.length === 1) this.#admit()
+      this.#waiting.set(partition, () => resolve(this.#start(work)))
+      if (this.#waiting.size === 1) this.#admit()
     })
+  }
+
+  /** Starts the partition's waiting work now, even if there is no room. */
+  startNow(partition: object): void {
+    const start = this.#waiting.get(partition)
+    this.#waiting.delete(partition)
+    if (this.#waiting.size === 0) this.#cancel()
+    start?.()
   }
 
   #start(work: () => Promise<void>): Promise<void> {
     const turn = { end: this.#clock.monotonic() + TURN_MS }
     this.#running.add(turn)
     const working = work()
-    const leave = () => this.#running.delete(turn) && this.#waiting.length > 0 && this.#admit()
+    const leave = () => this.#running.delete(turn) && this.#waiting.size > 0 && this.#admit()
     working.then(leave, leave)
     return working
   }
@@ -41,9 +53,9 @@ export class Turns {
   #admit(): void {
     const now = this.#clock.monotonic()
     for (const turn of this.#running) if (turn.end <= now) this.#running.delete(turn)
-    while (this.#running.size < AT_ONCE && this.#waiting.length > 0) this.#waiting.shift()!()
+    while (this.#running.size < AT_ONCE && this.#waiting.size > 0) this.startNow(this.#waiting.keys().next().value!)
     this.#cancel()
     const [oldest] = this.#running
-    if (this.#waiting.length > 0) this.#cancel = this.#clock.after(oldest!.end - now, () => this.#admit())
+    if (this.#waiting.size > 0) this.#cancel = this.#clock.after(oldest!.end - now, () => this.#admit())
   }
 }
