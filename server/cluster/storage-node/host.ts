@@ -414,7 +414,7 @@ export class PartitionHost {
 
   /** Transfers all leaderships to other replicas and stops competing for new ones. */
   async leave(): Promise<void> {
-    for (const hosted of this.#hosted) hosted.leave()
+    this.#hosted.leave()
     await handOverAll([...this.#hosted])
   }
 

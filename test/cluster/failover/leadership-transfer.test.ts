@@ -147,3 +147,11 @@ test.serial('a transfer that arrives after an election does not fence the electe
   await request(nodes, table, 'b', { kind: 'put', value: 'v' })
   t.is(nodes.leader(id)?.epoch, leader.epoch)
 })
+
+test.serial('a stopping node does not lead the partitions that are created meanwhile', async t => {
+  const nodes = await Nodes.start(t, { partitionsPerTable: 6 })
+  const [stopping] = nodes.running.values()
+  await stopping!.host.leave()
+  const table = await nodes.table('T')
+  for (const id of ids(table)) t.not(nodes.leading(id)!.name, stopping!.name)
+})

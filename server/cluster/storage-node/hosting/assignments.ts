@@ -46,6 +46,7 @@ export class Assignments implements Iterable<HostedPartition> {
   /** The busy partitions whose record has changed meanwhile. */
   readonly #missed = new Set<string>()
   #taken: Promise<void> = Promise.resolve()
+  #leaving = false
   #closing = false
 
   constructor(deps: HostedDeps) {
@@ -107,6 +108,12 @@ export class Assignments implements Iterable<HostedPartition> {
     }
     await this.#retry(() => this.#deps.stores.removeCopies(new Set(ids)))
     for (const id of ids) await this.#retry(() => this.#adopt(id))
+  }
+
+  /** Keeps all partitions out of elections. That includes later ones, whose leadership would not be transferred. */
+  leave(): void {
+    this.#leaving = true
+    for (const hosted of this) hosted.leave()
   }
 
   async close(): Promise<void> {
@@ -171,6 +178,7 @@ export class Assignments implements Iterable<HostedPartition> {
     const record = this.#schemas.complete(stored)
     let hosted = this.#hosted.get(record.id)
     if (!hosted) this.#hosted.set(record.id, (hosted = new HostedPartition(record, this.#deps)))
+    if (this.#leaving) hosted.leave()
     hosted.assign(record)
   }
 
