@@ -1,5 +1,7 @@
 /** A short fuzz campaign; `npm run campaign -- fuzz` is the long one. */
 import test from 'ava'
+import { OPERATIONS as ROWS } from '../../scripts/docs/operations.ts'
+import { OPERATIONS } from './fuzz/requests.ts'
 import { runSession } from './fuzz/session.ts'
 
 test('malformed requests get valid API responses and do not corrupt data', async t => {
@@ -12,4 +14,9 @@ test('malformed requests get valid API responses and do not corrupt data', async
   })
   t.true(tally.mutated > 2000)
   t.true(items > 0)
+})
+
+test('every working operation has a generator', t => {
+  const missing = ROWS.filter(({ name, state }) => state === 'works' && !Object.hasOwn(OPERATIONS, name))
+  t.deepEqual(missing, [])
 })

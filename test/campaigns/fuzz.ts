@@ -16,6 +16,8 @@ const NEVER_GRANTED = new Set([
   'RestoreTableFromBackup',
   'DescribeExport',
   'DescribeImport',
+  'DescribeBulkOperation',
+  'CancelBulkOperation',
   'DescribeTableReplicaAutoScaling',
   'UpdateTableReplicaAutoScaling',
 ])

@@ -1,4 +1,4 @@
-/** Valid requests for copies of tables: backups, points in time, exports and imports. */
+/** Valid requests for copies of tables: backups, points in time, exports, imports and bulk puts. */
 import { arnOf, type Make, maybe, target } from './parts.ts'
 import { create } from './table-requests.ts'
 import type { JsonObject } from './values.ts'
@@ -88,3 +88,20 @@ export const importTable: Make = (random, table) => {
     },
   }
 }
+
+export const bulkOperation: Make = () => ({
+  BulkOperationArn: `arn:aws:dynamodb:us-east-1:123456789012:bulk-operation/${JOB}`,
+})
+
+export const startBulkPut: Make = (random, table) => ({
+  ...target(random, table),
+  ClientToken: `token-${random.below(1000)}`,
+  InputS3Configuration: {
+    S3Bucket: random.pick(BUCKETS),
+    InputFormat: random.pick(['DYNAMODB_JSON', 'ION']),
+    ...maybe(random, 0.5, () => ({ S3KeyPrefix: random.pick(['a/b', '../a', '__proto__']) })),
+  },
+  OutputS3Configuration: { S3Bucket: random.pick(BUCKETS), OutputType: ['ERROR'] },
+  ...maybe(random, 0.3, () => ({ MaxWriteRequestUnits: 1024 + random.below(1000) })),
+  ...maybe(random, 0.3, () => ({ PerformanceTier: random.pick(['STANDARD', 'ACCELERATED']) })),
+})

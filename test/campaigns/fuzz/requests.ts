@@ -3,6 +3,7 @@
 import type { Random } from '../../../scripts/harness/random.ts'
 import {
   backup,
+  bulkOperation,
   createBackup,
   exported,
   exportTable,
@@ -14,6 +15,7 @@ import {
   recovery,
   restoreBackup,
   restoreToTime,
+  startBulkPut,
 } from './backup-requests.ts'
 import { batchGet, batchWrite, change, get, put, query, remove, scan } from './item-requests.ts'
 import { type Make, maybe, target } from './parts.ts'
@@ -79,6 +81,10 @@ export const OPERATIONS: { [operation: string]: readonly [weight: number, make: 
   ImportTable: [0.4, importTable],
   DescribeImport: [0.2, imported],
   ListImports: [0.3, listImports],
+  StartBulkPutItems: [0.4, startBulkPut],
+  DescribeBulkOperation: [0.2, bulkOperation],
+  CancelBulkOperation: [0.2, bulkOperation],
+  ListBulkOperations: [0.3, random => maybe(random, 0.5, () => ({ MaxResults: 1 + random.below(25) }))],
   DescribeLimits: [0.5, () => ({})],
   DescribeEndpoints: [0.5, () => ({})],
   TagResource: [1.5, tag],
@@ -100,7 +106,7 @@ export const OPERATIONS: { [operation: string]: readonly [weight: number, make: 
   DescribeTableReplicaAutoScaling: [0.2, target],
   UpdateTableReplicaAutoScaling: [0.2, replicaScaling],
   DescribeGlobalTable: [0.2, globalTable],
-  SearchVectors: [0.2, searchVectors],
+  SearchVectors: [2, searchVectors],
 }
 
 const CHOICES = Object.entries(OPERATIONS).map(

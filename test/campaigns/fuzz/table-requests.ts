@@ -33,6 +33,16 @@ function indexRequest(random: Random, { provisioned }: Table, { name, key, proje
   }
 }
 
+function vectorIndex(random: Random): JsonObject {
+  return {
+    IndexName: 'vectors',
+    VectorAttribute: { AttributeName: 'vector' },
+    Dimensions: 2,
+    DistanceFunction: random.pick(['COSINE', 'EUCLIDEAN', 'DOT_PRODUCT']),
+    Projection: { ProjectionType: 'ALL' },
+  }
+}
+
 export const create: Make = (random, table) => {
   const { name, key, local, global } = table
   return {
@@ -41,6 +51,7 @@ export const create: Make = (random, table) => {
     KeySchema: keySchema(key),
     ...(local.length > 0 && { LocalSecondaryIndexes: local.map(index => indexRequest(random, table, index, false)) }),
     ...(global.length > 0 && { GlobalSecondaryIndexes: global.map(index => indexRequest(random, table, index, true)) }),
+    ...maybe(random, table.provisioned ? 0 : 0.5, () => ({ VectorIndexes: [vectorIndex(random)] })),
     ...billing(random, table),
     ...maybe(random, 0.2, () => ({ Tags: tagsOf(random) })),
     ...maybe(random, 0.1, () => ({ TableClass: 'STANDARD_INFREQUENT_ACCESS' })),

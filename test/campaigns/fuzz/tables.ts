@@ -105,6 +105,7 @@ export function typedAttributes(random: Random): { [name: string]: Value } {
     text: { S: `text ${random.below(100)}` },
     list: { L: random.some(0, 3, () => ordinaryValue(random, 2)) },
     map: { M: Object.fromEntries(random.some(0, 3, () => [name(random), ordinaryValue(random, 2)])) },
+    vector: { L: random.some(2, 2, () => ({ N: `${random.below(9) - 4}` })) },
     strings: { SS: ['a', 'b', `${random.below(9)}`] },
     numbers: { NS: ['100', '1e3', `${random.below(9)}`] },
   }
