@@ -8,7 +8,7 @@ import type { StoreMethods } from '../../server/engine/detached/open-stores.ts'
 import { BatchWriter } from '../../server/engine/detached/row-batch.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
-const PROGRAM = new URL('../../server/main/storage/detached-thread.ts', import.meta.url)
+const PROGRAM = new URL('../../server/main/storage/detached-main.ts', import.meta.url)
 
 test('a store that one thread has begun is continued by another, and yields each row once', async t => {
   const folder = await tempFolder(t)

@@ -16,9 +16,7 @@ function prioritiesOf(name: string) {
 }
 
 test.serial('flushes and compactions keep their priority when a job is the first to write', async t => {
-  const thread = new ModuleThread<StoreMethods>(
-    new URL('../../server/main/storage/detached-thread.ts', import.meta.url),
-  )
+  const thread = new ModuleThread<StoreMethods>(new URL('../../server/main/storage/detached-main.ts', import.meta.url))
   const store = { path: join(await tempFolder(t), 'store'), partition: 'p' }
   await thread.call('begin', store)
   await thread.call('sync', store)

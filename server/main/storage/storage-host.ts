@@ -80,7 +80,7 @@ export type StorageHostOptions = VectorSettings &
   }
 
 const SWEEP_MS = 5000
-const DETACHED_THREAD = new URL('./detached-thread.ts', import.meta.url)
+const DETACHED_THREAD = new URL('./detached-main.ts', import.meta.url)
 
 function delayed(indexes: IndexPartitions, clock: Clock, ms: number): IndexPartitions {
   return { ...indexes, feed: (...args) => sleep(clock, ms).then(() => indexes.feed(...args)) }
