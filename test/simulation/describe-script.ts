@@ -20,6 +20,10 @@ export function say({ seed, setup, steps, faults }: Script): string {
   if (setup.consumers) lines.push(`Consumers read the streams every ${seconds(setup.consumers.pauseMs)}.`)
   if (setup.sealMs !== undefined) lines.push(`Merges are given up after ${seconds(setup.sealMs)} of sealing.`)
   if (setup.backupAt !== undefined) lines.push(`After ${seconds(setup.backupAt)} a backup is taken, and then restored.`)
+  if (setup.disaster) {
+    const { at, loses, crashes } = setup.disaster
+    lines.push(`After ${seconds(at)} the cluster loses its ${loses.join(' and ')}${crashes ? ', and crashes' : ''}.`)
+  }
   const upgradedAt = setup.consumers?.upgradedAt
   if (upgradedAt !== undefined) lines.push(`After ${seconds(upgradedAt)} an upgrade is complete.`)
   for (const [client, own] of Map.groupBy(steps, ({ client }) => client))

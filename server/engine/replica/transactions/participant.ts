@@ -10,6 +10,7 @@ import type { LockRow, PreparedRow, TransactionResult } from '../../store/rows.t
 import type { TransactionReader } from '../../store/transactions.ts'
 import type { Applier } from '../applier.ts'
 import type { Batches } from '../batches.ts'
+import { RECOVERY } from './decider.ts'
 import type { ActionsEvaluation, Evaluator } from './evaluator.ts'
 import type { Locks, Prepared } from './locks.ts'
 import type { Held, Peers } from './peers.ts'
@@ -66,8 +67,20 @@ export class Participant {
     return batches.after(batch, () => ({ verdicts, ticket }))
   }
 
-  /** Resolves when the outcome is applied. An unknown ticket was resolved earlier. Errors: NotLeading. */
-  resolve({ transaction, ticket }: Held, ending: TransactionResult): Promise<void> {
+  /**
+   * Takes the outcome from the coordinator. A delayed call can name a commit that a recovery has undone, so the deciding
+   * partition is asked about the prepares from before one. Errors: NotLeading; those of `Peers.outcome`.
+   */
+  resolve(held: Held, ending: TransactionResult): Promise<void> {
+    const { locks, epoch, store } = this.#deps
+    const prepared = locks.find(held.transaction)
+    const isInherited = prepared?.ticket === held.ticket && !held.ticket.startsWith(`${epoch}.`)
+    if (isInherited && store.decision(RECOVERY)) return prepared.resolution ?? this.#settle(prepared)
+    return this.#apply(held, ending)
+  }
+
+  /** Resolves when the outcome is applied. An unknown ticket was resolved earlier. */
+  #apply({ transaction, ticket }: Held, ending: TransactionResult): Promise<void> {
     const prepared = this.#deps.locks.find(transaction)
     if (!prepared || prepared.ticket !== ticket) return this.#deps.batches.afterRead(undefined, () => {})
     prepared.resolution ??= this.#resolve(prepared, ending)
@@ -124,7 +137,7 @@ export class Participant {
     const { peers, partition } = this.#deps
     const { home, transaction, ticket } = prepared
     const ending = await peers.outcome(home, transaction, { partition, ticket })
-    if (ending !== 'running' && !this.#stopped) await this.resolve(prepared, ending)
+    if (ending !== 'running' && !this.#stopped) await this.#apply(prepared, ending)
   }
 
   #unanswered({ transaction, home, since }: Prepared, error: Error): void {
