@@ -19,6 +19,8 @@ const TABLE = 'Triggered'
 const KEYS = 25
 const WRITERS = 5
 const SETTLE_MS = 180_000
+/** A poisoned record holds up its shard for the pauses between its attempts. Faster machines write more of them. */
+const POISON_MS = 2000
 /** No write is the last for long: there are not to be too many. */
 const PAUSE_MS = 15
 
@@ -128,17 +130,17 @@ async function settle(api: Api, arn: string, deployment: Deployment, functions: 
     const left = ['/patient', '/poisoned'].map(path => truth.length - follow(path, functions.of(path), truth).size)
     return { atFunctions: left, onNats: truth.length - messages.length }
   }
+  const poison = truth.filter(change => change.poison)
   await waitFor(
     `none of ${truth.length} changes is missing`,
     countMissing,
     ({ atFunctions, onNats }) => atFunctions.every(count => count === 0) && onNats <= 0,
-    { limitMs: SETTLE_MS, pauseMs: 500 },
+    { limitMs: SETTLE_MS + poison.length * POISON_MS, pauseMs: 500 },
   )
   checkPublished(messages, truth)
   await reader.close()
   const all = [...functions.sights.values()].flat()
   const dead = all.filter(({ kind }) => kind === 'given up')
-  const poison = truth.filter(change => change.poison)
   const taken = new Set(functions.of('/poisoned').flatMap(sight => (sight.kind === 'taken' ? [sight.id] : [])))
   for (const { id } of poison) if (taken.has(id)) throw new Error(`${id} was taken, though it is poison`)
   const shards = new Set(truth.map(({ shard }) => shard)).size
