@@ -64,13 +64,19 @@ export class Thread<M extends Functions, H extends Functions[string][] = []> {
   }
 }
 
-/** The thread's end of the channel. A call that returns a promise ends before the next one begins. */
+/**
+ * The thread's end of the channel. A call that returns a promise ends before the next one begins. If a result is a plain
+ * object, its members that are ArrayBuffers are transferred, and the thread can no longer use them.
+ */
 function serve(methods: Functions, afterCall: () => void): void {
   const port = process.getBuiltinModule('node:worker_threads').parentPort!
   const answer = async (call: Request | 'close') => {
     if (call === 'close') return port.close()
     try {
-      port.postMessage({ id: call.id, result: await methods[call.name]!(...(call.args as never[])) })
+      const result = await methods[call.name]!(...(call.args as never[]))
+      const members = result?.constructor === Object ? Object.values(result) : []
+      const transferred = members.filter(member => member instanceof ArrayBuffer)
+      port.postMessage({ id: call.id, result }, transferred)
     } catch (error) {
       const { message, code, errcode } = error as NodeJS.ErrnoException & { errcode?: number }
       port.postMessage({ id: call.id, error: { fields: { message, code, errcode } } })

@@ -69,4 +69,16 @@ export function engineContract(name: string, open: (t: ExecutionContext) => Prom
     t.deepEqual((await read({ ...ALL, reverse: true }, 100, 4500)) ?? [5, false], [5, false])
     t.deepEqual((await read({ from: 'b4998', to: 'c' }, 100, 1e9)) ?? [2, true], [2, true])
   })
+
+  test(`${name}: rows that were read ahead keep their values, whatever their size`, async t => {
+    const { database } = await open(t)
+    const sizes = [1, 2, 1500, 65_536, 65_537, 3, 3_000_000, 3_000_000, 20]
+    const rows = sizes.map((size, at): Row => [`b${at}`, Buffer.alloc(size, `value ${at}`)])
+    await database.write(rows)
+    const read = async (span: Span) =>
+      (await database.readAhead({ ...span, rows: 99, bytes: 1e9 }, 'background'))?.rows ?? [...database.range(span)]
+    const pages = [await read({ from: 'b', to: 'b3' }), await read(ALL), await read({ from: 'b8', to: 'c' })]
+    const texts = (page: Row[]) => page.map(([key, value]) => [key, value.toString('latin1')])
+    equalLarge(t, pages.map(texts), [rows.slice(0, 3), rows, rows.slice(8)].map(texts))
+  })
 }

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { Thread } from '../../../server/base/thread.ts'
 
 const urlOf = (path: string) => JSON.stringify(new URL(`../../../server/${path}`, import.meta.url))
 
@@ -39,4 +40,14 @@ test('a thread with a small heap frees the buffers that have survived minor coll
 test('a thread also frees buffers that accumulate slowly', async t => {
   const peak = await peakOf(programOf(1 / 8, 10_000))
   t.true(peak > 0.25 && peak < 5, `${peak} of 12.5 MiB remained`)
+})
+
+test('the ArrayBuffers in a result leave the thread', async t => {
+  const thread = new Thread(() => {
+    const [moved, copied] = [Uint8Array.of(1, 2).buffer, Uint8Array.of(3)]
+    return { take: () => ({ moved, copied }), left: () => [moved.byteLength, copied.length] }
+  })
+  t.teardown(() => thread.close())
+  t.deepEqual(await thread.call('take'), { moved: Uint8Array.of(1, 2).buffer, copied: Uint8Array.of(3) })
+  t.deepEqual(await thread.call('left'), [0, 1])
 })

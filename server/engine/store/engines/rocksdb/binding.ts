@@ -7,11 +7,19 @@ import type { Row, Span } from '../engine.ts'
 
 export type RocksDatabase = Binding.RocksDatabase
 
-/** `binding` is the path of the library. A database without `writeBufferBytes` is opened read-only. */
-export type Opening = { binding: string; folder: string; writeBufferBytes?: number; threads: number }
+export type Opening = {
+  /** The path of the library. */
+  binding: string
+  folder: string
+  /** Without it, the database is opened read-only. */
+  writeBufferBytes?: number
+  threads: number
+  /** Values are not copied, so each is valid only until the thread's next read of any database. */
+  lendsValues?: boolean
+}
 
 export function openHandle(opening: Opening, mayRepair = true): RocksDatabase {
-  const { binding, folder, writeBufferBytes, threads } = opening
+  const { binding, folder, writeBufferBytes, threads, lendsValues } = opening
   const { RocksDatabase, Store } = process.getBuiltinModule('node:module').createRequire(binding)(
     binding,
   ) as typeof Binding
@@ -34,6 +42,7 @@ export function openHandle(opening: Opening, mayRepair = true): RocksDatabase {
       encode: (value: Buffer) => value,
       // The binding reuses its buffer for the next read.
       decode(value: Buffer & { end?: number }) {
+        if (lendsValues) return value.subarray(0, value.end)
         const copy = Buffer.allocUnsafe(value.end ?? value.length)
         value.copy(copy)
         return copy

@@ -7,8 +7,8 @@ import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 /** `parts` are those of the extent that may have rows. */
 export type RangeRequest = { extent: Extent; parts: Span[]; options: RangeOptions; findsGap?: boolean }
 
-/** Each row is the length of its key, that of its value, the key and the value. One buffer is the cheapest to send. */
-export type PackedRows = { rows: Uint8Array; isComplete: boolean; cost: Cost; waitedMs: number; gap?: Gap }
+/** Each row is the length of its key, that of its value, the key and the value. The buffer is sent without a copy. */
+export type PackedRows = { rows: ArrayBuffer; isComplete: boolean; cost: Cost; waitedMs: number; gap?: Gap }
 
 export function threadMethods(
   open: typeof openHandle,
@@ -24,39 +24,53 @@ export function threadMethods(
   const RELEASING = '.releasing'
   /** A shorter step that coincides with a read of a device has most likely waited for it. */
   const DEVICE_MS = 5
+  /** A page of 1 MB fits, with its keys and the JSON of most items. */
+  const MAX_SCRATCH_BYTES = 4 * 1024 * 1024
+  let scratch = Buffer.allocUnsafeSlow(0)
 
   function handleOf(id: number, opening: Opening): RocksDatabase {
-    if (!handles.has(id)) handles.set(id, open(opening))
+    if (!handles.has(id)) handles.set(id, open({ ...opening, lendsValues: true }))
     return handles.get(id)!
   }
 
-  function pack(rows: Row[]): Uint8Array {
-    const packed = Buffer.allocUnsafeSlow(rows.reduce((sum, [key, value]) => sum + 8 + key.length + value.length, 0))
-    let at = 0
+  /**
+   * Copies rows into one buffer, until `isLast` says so. Buffers for single rows would survive minor collections during
+   * a long page, and only a full collection would free them.
+   */
+  function pack(rows: Iterable<Row>, isLast?: (value: Buffer) => boolean): Pick<PackedRows, 'rows' | 'isComplete'> {
+    let [packed, at, isComplete] = [scratch, 0, true]
     for (const [key, value] of rows) {
+      const end = at + 8 + key.length + value.length
+      if (end > packed.length) packed = enlarged(packed, end)
       at = packed.writeUInt32LE(value.length, packed.writeUInt32LE(key.length, at))
       at += packed.write(key, at, 'latin1')
-      at += value.copy(packed, at)
+      packed.set(value, at)
+      at = end
+      isComplete = !isLast?.(value)
+      if (!isComplete) break
     }
-    return packed
+    return { rows: packed.buffer.slice(0, at), isComplete }
+  }
+
+  function enlarged(packed: Buffer<ArrayBuffer>, bytes: number): Buffer<ArrayBuffer> {
+    const larger = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(bytes)))
+    packed.copy(larger)
+    if (larger.length <= MAX_SCRATCH_BYTES) scratch = larger
+    return larger
   }
 
   /** ../../tables/item-table.ts describes the values of items. Read forwards, an item ends with its last piece. */
-  function take(rows: Iterable<Row>, extent: Extent): { taken: Row[]; isComplete: boolean } {
-    const taken: Row[] = []
+  function endOf(extent: Extent): (value: Buffer) => boolean {
     let [count, bytes, piecesLeft] = [0, 0, 0]
-    for (const row of rows) {
-      const [, value] = row
-      taken.push(row)
+    return value => {
       if (extent.hasItems && value[0] === 0) piecesLeft -= 1
       else {
         count += 1
         bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
         piecesLeft = extent.hasItems && !extent.reverse ? value[0]! - 1 : 0
       }
-      if (piecesLeft <= 0 && (count >= extent.rows || bytes >= extent.bytes)) return { taken, isComplete: false }
+      return piecesLeft <= 0 && (count >= extent.rows || bytes >= extent.bytes)
     }
-    return { taken, isComplete: true }
   }
 
   /**
@@ -94,11 +108,11 @@ export function threadMethods(
     },
 
     /** Opens a database, and returns the rows of the spans. */
-    open(id: number, opening: Opening, spans: Span[]): Uint8Array[] {
+    open(id: number, opening: Opening, spans: Span[]): ArrayBuffer[] {
       const earlier = opening.writeBufferBytes === undefined ? [] : blobs.namesIn(opening.folder)
       const database = handleOf(id, opening)
       if (earlier.length > 0) blobs.deleteUnfinished(opening.folder, earlier, blobs.live(database))
-      return spans.map(span => pack([...range(database, span, { fillCache: false })]))
+      return spans.map(span => pack(range(database, span, { fillCache: false })).rows)
     },
 
     /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless the process read a device. */
@@ -106,13 +120,13 @@ export function threadMethods(
       const database = handleOf(id, opening)
       const cost: Cost = { ms: 0, wastedMs: 0 }
       const blocks = process.resourceUsage().fsRead
-      const { taken, isComplete } = take(timed(range, database, parts, options, cost), extent)
+      const { rows, isComplete } = pack(timed(range, database, parts, options, cost), endOf(extent))
       const waitedMs = process.resourceUsage().fsRead > blocks ? cost.ms : 0
       const { slowest } = cost
       const hasGaps = slowest?.part.from !== extent.from || slowest.part.to !== extent.to
       const mayBeGap = findsGap && slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
       const gap = mayBeGap ? findGap(range, database, slowest) : undefined
-      return { rows: pack(taken), isComplete, cost, waitedMs, gap }
+      return { rows, isComplete, cost, waitedMs, gap }
     },
 
     /** Closes a handle that is not the last one of its database. */
@@ -154,8 +168,8 @@ export function threadMethods(
   }
 }
 
-export function unpackRows(bytes: Uint8Array): Row[] {
-  const packed = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+export function unpackRows(bytes: ArrayBuffer): Row[] {
+  const packed = Buffer.from(bytes)
   const rows: Row[] = []
   for (let at = 0; at < packed.length; ) {
     const valueAt = at + 8 + packed.readUInt32LE(at)
