@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit'
 import type { FileSystem } from '../../base/filesystem.ts'
-import { Periodic } from '../../base/periodic.ts'
+import type { Periodic } from '../../base/periodic.ts'
 import { retryUntilAborted } from '../../base/retry.ts'
 import type { Job } from '../../base/scheduler/job.ts'
 import { Scheduler } from '../../base/scheduler/scheduler.ts'
@@ -51,14 +51,12 @@ import { Forks } from './stores/forks.ts'
 import { type IdleLimits, IdleStores } from './stores/idle-stores.ts'
 import { removeOrphans } from './stores/orphan-cleanup.ts'
 import { PartitionStores } from './stores/partition-stores.ts'
+import { diskUsage } from './tasks/disk-usage.ts'
 import { FormatUpgrade } from './tasks/format-upgrade.ts'
 import { logEndRecorder } from './tasks/log-end-recorder.ts'
 import { logWatch } from './tasks/log-watch.ts'
 
 const CONCURRENT_TRANSFERS = 2
-const DISK_USAGE_MS = 2000
-/** A node with many open stores measures them less often. */
-const USAGE_MS_PER_STORE = 20
 
 type OwnDeps =
   | 'scheduler'
@@ -108,7 +106,6 @@ export class PartitionHost {
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
   readonly conversion: Conversion
-  /** Measures stores and free space in the background, so that `report` needs no disk access. */
   readonly diskUsage: Periodic
   readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
@@ -187,7 +184,7 @@ export class PartitionHost {
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
-    this.diskUsage = new Periodic(clock, DISK_USAGE_MS, () => this.#measureStores())
+    this.diskUsage = diskUsage(hosted, { clock, stores })
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
     for (const job of shrinkerJobs({ ...this.#deps, level: () => this.space.diskLevel })) this.addJob(job)
@@ -423,14 +420,6 @@ export class PartitionHost {
     this.#deps.disk.stop()
     this.#idleStores?.stop()
     await this.#hosted.close()
-  }
-
-  /** The store of an idle replica was measured when it was closed. */
-  async #measureStores(): Promise<void> {
-    const open: string[] = []
-    for (const { id, replica } of this.#hosted) if (!replica?.suspension.isSuspended) open.push(id)
-    await this.#deps.stores.measure(open)
-    this.diskUsage.runAfter(Math.max(DISK_USAGE_MS, open.length * USAGE_MS_PER_STORE))
   }
 
   /** Logs a failure, unless `start` is going to throw it. */
