@@ -1,38 +1,53 @@
 /**
- * Gathers the reads and writes of a batch, and sends those for one partition in one call. Each keeps a promise of its own,
- * so its capacity, its errors and its retries are handled like those of a single request.
+ * Gathers the reads and writes of a batch. The reads of one partition are sent in one call, and so are the writes to one
+ * table in one storage process. Each keeps a promise of its own, so its capacity, its errors and its retries are handled
+ * like those of a single request.
  */
+import type { TableRecord } from '../../data/model/table.ts'
 import type { WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Image } from '../../engine/store/rows.ts'
-import type { PartitionLeader, PartitionReader } from '../state/leaders.ts'
+import type { LeaderHost, Leaders, PartitionLeader, PartitionReader } from '../state/leaders.ts'
+import { sliceOf } from './leader-client.ts'
 
 type Waiting<Q, R> = { request: Q; resolve(result: R | Promise<R>): void; reject(error: unknown): void }
 type Read = Waiting<Buffer, Image | undefined>
 type Write = Waiting<WriteCommand, WriteOutcome>
 
-export class Gathering {
-  readonly #reads = new Map<PartitionReader, Read[]>()
-  readonly #writes = new Map<PartitionLeader, Write[]>()
+/** The writes to one partition. */
+type Part = { leader: PartitionLeader; table: string; partition: string; writes: Write[] }
 
-  get(reader: PartitionReader, key: Buffer): Promise<Image | undefined> {
-    return join(this.#reads, reader, key)
+export class Gathering {
+  readonly #leaders: Pick<Leaders, 'hostOf'>
+  readonly #reads = new Map<PartitionReader, Read[]>()
+  readonly #parts = new Map<string, Part>()
+
+  constructor(leaders: Pick<Leaders, 'hostOf'>) {
+    this.#leaders = leaders
   }
 
-  write(leader: PartitionLeader, command: WriteCommand): Promise<WriteOutcome> {
-    return join(this.#writes, leader, command)
+  get(reader: PartitionReader, key: Buffer): Promise<Image | undefined> {
+    if (!this.#reads.has(reader)) this.#reads.set(reader, [])
+    return join(this.#reads.get(reader)!, key)
+  }
+
+  /** `leader` leads the partition that `table` names for the key. */
+  write(leader: PartitionLeader, table: TableRecord, command: WriteCommand): Promise<WriteOutcome> {
+    const partition = sliceOf(table.partitions, command.key).id
+    if (!this.#parts.has(partition)) this.#parts.set(partition, { leader, table: table.id, partition, writes: [] })
+    return join(this.#parts.get(partition)!.writes, command)
   }
 
   send(): void {
     for (const [reader, reads] of this.#reads) sendReads(reader, reads).catch(error => rejectAll(reads, error))
-    for (const [leader, writes] of this.#writes) sendWrites(leader, writes).catch(error => rejectAll(writes, error))
+    // A storage process gives each table turns of its own, so tables do not share a call.
+    for (const ofTable of Map.groupBy(this.#parts.values(), ({ table }) => table).values())
+      for (const [host, parts] of Map.groupBy(ofTable, ({ partition }) => this.#leaders.hostOf?.(partition)))
+        sendWrites(host, parts)
   }
 }
 
-function join<K, Q, R>(groups: Map<K, Waiting<Q, R>[]>, key: K, request: Q): Promise<R> {
-  return new Promise((resolve, reject) => {
-    const waiting = { request, resolve, reject }
-    if (!groups.get(key)?.push(waiting)) groups.set(key, [waiting])
-  })
+function join<Q, R>(group: Waiting<Q, R>[], request: Q): Promise<R> {
+  return new Promise((resolve, reject) => void group.push({ request, resolve, reject }))
 }
 
 async function sendReads(reader: PartitionReader, reads: Read[]): Promise<void> {
@@ -43,12 +58,25 @@ async function sendReads(reader: PartitionReader, reads: Read[]): Promise<void> 
   }
 }
 
-async function sendWrites(leader: PartitionLeader, writes: Write[]): Promise<void> {
-  const results = await leader.writeMany(writes.map(({ request }) => request))
-  for (const [i, { resolve, reject }] of writes.entries()) {
-    const result = results[i]!
-    if (result.status === 'fulfilled') resolve(result.value)
-    else reject(result.reason)
+function sendWrites(host: LeaderHost | undefined, parts: Part[]): void {
+  const commandsOf = ({ writes }: Part) => writes.map(({ request }) => request)
+  if (host?.writeAcross && parts.length > 1) {
+    const writes = parts.flatMap(part => part.writes)
+    const joint = parts.map(part => ({ partition: part.partition, commands: commandsOf(part) }))
+    void settle(writes, () => host.writeAcross!(joint))
+  } else for (const part of parts) void settle(part.writes, () => part.leader.writeMany(commandsOf(part)))
+}
+
+async function settle(writes: Write[], call: () => Promise<PromiseSettledResult<WriteOutcome>[]>): Promise<void> {
+  try {
+    const results = await call()
+    for (const [i, { resolve, reject }] of writes.entries()) {
+      const result = results[i]!
+      if (result.status === 'fulfilled') resolve(result.value)
+      else reject(result.reason)
+    }
+  } catch (error) {
+    rejectAll(writes, error)
   }
 }
 

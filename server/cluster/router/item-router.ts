@@ -49,13 +49,13 @@ export class ItemRouter implements Items {
     return this.#routes.callOwnerOf(
       command.key,
       table,
-      leader => this.#gathering?.write(leader, command) ?? leader.write(command),
+      leader => this.#gathering?.write(leader, table, command) ?? leader.write(command),
     )
   }
 
   together<T>(start: () => T): T {
     if (this.#gathering || this.#leaders.lacksBatches) return start()
-    const gathering = (this.#gathering = new Gathering())
+    const gathering = (this.#gathering = new Gathering(this.#leaders))
     try {
       return start()
     } finally {

@@ -93,7 +93,11 @@ export class PartitionDirectory implements Leaders {
   hostOf(partition: string): LeaderHost | undefined {
     const address = this.#leaderAddress(partition)
     if (address === undefined) return undefined
-    if (!this.#hosts.has(address)) this.#hosts.set(address, remoteHost(this.#deps.client, address))
+    if (!this.#hosts.has(address)) {
+      const host = remoteHost(this.#deps.client, address)
+      const isCurrent = supports(this.#nodes.get(this.#leaderOf(partition)!)!, 'writes across partitions')
+      this.#hosts.set(address, isCurrent ? host : { ...host, writeAcross: undefined })
+    }
     return this.#hosts.get(address)
   }
 

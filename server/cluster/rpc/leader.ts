@@ -64,6 +64,7 @@ export function remoteHost(client: RpcCaller, address: string): LeaderHost {
   return {
     ends: since => client.ask(address, replicas.ends, '', since),
     active: () => client.ask(address, replicas.active, '', undefined),
+    writeAcross: parts => client.ask(address, items.writeAcross, parts[0]!.partition, parts),
   }
 }
 

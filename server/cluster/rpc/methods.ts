@@ -21,7 +21,8 @@ export const METHODS: ReadonlyMap<string, AnyMethod> = new Map(
 /** The names of the methods that wait for their account's turn. Others may be waiting for a transaction's locks. */
 export const QUEUED = new Set(
   [
-    ...[items.get, items.getMany, items.range, items.search, items.write, items.writeMany, items.bulkPut],
+    ...[items.get, items.getMany, items.range, items.search],
+    ...[items.write, items.writeMany, items.writeAcross, items.bulkPut],
     ...[replicas.replicaGet, replicas.replicaGetMany, replicas.replicaRange, replicas.replicaSearch],
     transactions.read,
   ].map(({ name }) => name),

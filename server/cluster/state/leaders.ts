@@ -96,11 +96,18 @@ export type LedPartition = [id: string, end: Position | null, isInUse?: boolean]
 /** The state at `time`. Unless the answer `isComplete`, it has only what has changed since the version in the question. */
 export type EndsAnswer = { version: number; time: number; isComplete: boolean; ends: LedPartition[] }
 
+export type PartitionWrites = { partition: string; commands: WriteCommand[] }
+
 /** A process that leads partitions. */
 export interface LeaderHost {
   ends(since: number): EndsAnswer | Promise<EndsAnswer>
   /** Returns the partitions that are in use. It is called only if the answers of `ends` lack `isInUse`. */
   active?(): Promise<string[]>
+  /**
+   * Works like `writeMany` for several partitions of one table, and returns the results of all commands in their order.
+   * Only other processes have it, if their version does.
+   */
+  writeAcross?(parts: PartitionWrites[]): Promise<PromiseSettledResult<WriteOutcome>[]>
 }
 
 export interface Leaders {

@@ -39,6 +39,8 @@ const REVISIONS = {
   'accounted imports': 12,
   /** The sealed parents of a merge serve again if it is given up. */
   'reopened parents': 12,
+  /** A storage process takes the writes of a batch to several partitions in one call. */
+  'writes across partitions': 13,
 }
 
 export const PROTOCOL = Math.max(...Object.values(REVISIONS))

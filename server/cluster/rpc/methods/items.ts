@@ -1,7 +1,8 @@
 /** The methods that read and write rows. */
 import type { BulkAnswer, BulkPut, BulkRequest, PutCommand } from '../../../engine/partition/bulk-put.ts'
-import type { WriteCommand } from '../../../engine/partition/command.ts'
+import type { WriteCommand, WriteOutcome } from '../../../engine/partition/command.ts'
 import type { PartitionStatistics } from '../../../engine/replica/statistics.ts'
+import type { PartitionWrites } from '../../state/leaders.ts'
 import {
   batchImages,
   bytes,
@@ -18,13 +19,15 @@ import {
   searchRequest,
   settled,
   struct,
+  text,
   utf8Image,
   writeOutcome,
 } from '../codecs.ts'
 import { isAnswer } from '../errors.ts'
-import { method, onceOnly } from '../method.ts'
+import { type Answering, type Method, method, onceOnly } from '../method.ts'
 
 const writeCommands = list(command<WriteCommand>())
+const writeResults = list(settled(writeOutcome))
 const bulkPuts = list(struct<BulkPut>({ number, command: command<PutCommand>() }))
 const bulkRequest = jsonWith<BulkRequest, 'puts'>('puts', bulkPuts)
 
@@ -36,11 +39,19 @@ export const write = onceOnly('write', command<WriteCommand>(), writeOutcome, (l
   leader.write(request),
 )
 /** An unexpected error fails the whole call, so that the node logs it. The outcome of each write is then unknown. */
-export const writeMany = onceOnly('writeMany', writeCommands, list(settled(writeOutcome)), async (leader, commands) => {
+export const writeMany = onceOnly('writeMany', writeCommands, writeResults, async (leader, commands) => {
   const results = await leader.writeMany(commands)
   for (const result of results) if (result.status === 'rejected' && !isAnswer(result.reason)) throw result.reason
   return results
 })
+/** The parts start in one turn, so their entries share a group of appends. The call names the first partition. */
+export const writeAcross: Method<PartitionWrites[], PromiseSettledResult<WriteOutcome>[]> = {
+  name: 'writeAcross',
+  repeatable: false,
+  ask: list(struct<PartitionWrites>({ partition: text, commands: writeCommands })),
+  answer: writeResults,
+  call: async (there, _, parts) => (await Promise.all(parts.map(part => writePart(there, part)))).flat(),
+}
 export const bulkPut = onceOnly('bulkPut', bulkRequest, json<BulkAnswer>(), (leader, request) =>
   leader.bulkPut(request),
 )
@@ -51,3 +62,13 @@ export const indexCaughtUp = method(
   nothing,
   async (leader, index) => void (await leader.indexCaughtUp(index)),
 )
+
+/** A refusal concerns only this part, because the others may have begun. */
+async function writePart(there: Answering, { partition, commands }: PartitionWrites) {
+  try {
+    return await writeMany.call(there, partition, commands)
+  } catch (reason) {
+    if (!isAnswer(reason)) throw reason
+    return commands.map(() => ({ status: 'rejected' as const, reason }))
+  }
+}
