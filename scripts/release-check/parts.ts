@@ -8,7 +8,8 @@ export type Parts = Record<string, string>
 /** A part that takes longer fails. Divide it instead of raising this limit. */
 export const PART_MINUTES = 30
 
-const FAULTS_OF_NODES = '--kinds nodes,resharding,network'
+const FAULTS_OF_NODES = '--kinds nodes,network'
+const FAULTS_OF_RESHARDING = '--kinds resharding'
 const FAULTS_OF_STORES = '--kinds quorums,machines,damage'
 
 /** A campaign runs once for each of its entries here, and otherwise once with its defaults. */
@@ -18,8 +19,10 @@ const VARIANTS: Record<string, Record<string, string>> = {
   bulk: { alone: '', cluster: '--cluster' },
   faults: {
     nodes: FAULTS_OF_NODES,
+    resharding: FAULTS_OF_RESHARDING,
     stores: FAULTS_OF_STORES,
     'etcd-log-nodes': `--log etcd ${FAULTS_OF_NODES}`,
+    'etcd-log-resharding': `--log etcd ${FAULTS_OF_RESHARDING}`,
     'etcd-log-stores': `--log etcd ${FAULTS_OF_STORES}`,
     'no-fence': '--plant no-fence',
     'early-answer': '--plant early-answer',

@@ -93,7 +93,7 @@ test('the release check has all suites, campaigns, kinds of faults and injected 
     'etcd --kinds': FAULT_KINDS,
     '--plant': BUGS,
   }))
-    t.deepEqual(after(words), new Set(Object.keys(choices)), words)
+    t.deepEqual([...after(words)].sort(), Object.keys(choices).sort(), words)
   t.is(commands.length, Object.keys(CI_PARTS).length + Object.keys(LONG_PARTS).length)
 })
 
