@@ -79,6 +79,7 @@ const PARTS: Choices = {
     'Part of clients: the installed npm package.',
   ],
   operator: [onKubernetes(folders('operator')), 'Part of kubernetes: only the operator.'],
+  chart: [onKubernetes(folders('chart', 'long/chart')), "The chart's part of kubernetes, and long-chart."],
 }
 
 /** These suites run before a release, and not in CI. */
@@ -91,7 +92,7 @@ export const LONG_SUITES: Choices = {
     fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
     'The resources and the chart on the oldest supported Kubernetes.',
   ],
-  chart: [onKubernetes(folders('chart', 'long/chart')), 'The chart, also with upgrades and accidents.'],
+  'long-chart': [onKubernetes(folders('long/chart')), 'The chart with an old upgrade, accidents and other setups.'],
   'nats-sets': [
     fetching('kubernetes', `unshare --map-root-user --mount ${ava('--timeout=10m test/long/nats-sets.test.ts')}`),
     "Sets of the chart's NATS are added, emptied and removed in awkward orders.",

@@ -1,4 +1,4 @@
-/** Tests that accidents neither widen access nor delete data. Run it with `npm run suite -- chart`. */
+/** Tests that accidents neither widen access nor delete data. Run it with `npm run suite -- long-chart`. */
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'

@@ -1,4 +1,4 @@
-/** Installs the chart with an external etcd and NATS that require mutual TLS. Run it with `npm run suite -- chart`. */
+/** Installs the chart with an external etcd and NATS that require mutual TLS. */
 
 import { readFile } from 'node:fs/promises'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'

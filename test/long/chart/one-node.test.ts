@@ -1,4 +1,4 @@
-/** Tests the chart's advice for a cluster with one node. Run it with `npm run suite -- chart`. */
+/** Tests the chart's advice for a cluster with one node. Run it with `npm run suite -- long-chart`. */
 import { join } from 'node:path'
 import test from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'

@@ -1,4 +1,4 @@
-/** Moves an installation to a release with another name. Run it with `npm run suite -- chart`. */
+/** Moves an installation to a release with another name. Run it with `npm run suite -- long-chart`. */
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'

@@ -1,6 +1,6 @@
 /**
  * Upgrades the chart and image of 0.1, then turns on each protection under load. Run it with
- * `npm run suite -- chart`.
+ * `npm run suite -- long-chart`.
  */
 
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
