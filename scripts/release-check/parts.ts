@@ -12,6 +12,8 @@ const FAULTS_OF_NODES = '--kinds nodes,network'
 const FAULTS_OF_RESHARDING = '--kinds resharding'
 const FAULTS_OF_STORES = '--kinds quorums,machines,damage'
 
+const rollbacks = (names: string) => `--rollbacks --only ${names.split(/\s+/).join()}`
+
 /** A campaign runs once for each of its entries here, and otherwise once with its defaults. */
 const VARIANTS: Record<string, Record<string, string>> = {
   triggers: { alone: '', cluster: '--cluster' },
@@ -28,7 +30,13 @@ const VARIANTS: Record<string, Record<string, string>> = {
     'early-answer': '--plant early-answer',
     'no-lease': '--plant no-lease',
   },
-  disasters: { losses: '', rollbacks: '--rollbacks' },
+  disasters: {
+    losses: '',
+    'nats-rollbacks': rollbacks(`nats-empty-and-back nats-recovered-and-back nats-recent-and-back nats-old-and-back
+      nats-older-and-crash nats-older-and-away nats-and-volumes`),
+    'other-rollbacks': rollbacks(`etcd-older-at-start etcd-empty-and-back etcd-older-and-back etcd-recovered-and-back
+      volumes divergence`),
+  },
   upgrade: {
     last: '',
     '0.4': `--from ${VERSION_0_4}`,

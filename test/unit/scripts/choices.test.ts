@@ -11,6 +11,7 @@ import { LONG_SUITES, MAIN_SUITES, SUITES } from '../../../scripts/choices/suite
 import { run } from '../../../scripts/process.ts'
 import { CI_PARTS, LONG_PARTS, PARTS } from '../../../scripts/release-check/parts.ts'
 import { PLANS } from '../../../scripts/suites/plans.ts'
+import { ROLLBACKS } from '../../campaigns/disasters/rollbacks.ts'
 import { FAULT_KINDS } from '../../campaigns/faults/faults.ts'
 import { BUGS } from '../../campaigns/faults/planted.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -82,7 +83,7 @@ test('CI runs every test file outside test/long, and a long suite runs each of t
     )
 })
 
-test('the release check has all suites, campaigns, kinds of faults and injected bugs', t => {
+test('the release check has all suites, campaigns, kinds of faults, rollbacks and injected bugs', t => {
   const commands = Object.values(PARTS)
   const after = (words: string) =>
     new Set(commands.flatMap(command => command.split(`${words} `)[1]?.split(' ')[0]?.split(',') ?? []))
@@ -91,6 +92,7 @@ test('the release check has all suites, campaigns, kinds of faults and injected 
     'campaign --': CAMPAIGNS,
     'faults --kinds': FAULT_KINDS,
     'etcd --kinds': FAULT_KINDS,
+    '--rollbacks --only': ROLLBACKS,
     '--plant': BUGS,
   }))
     t.deepEqual([...after(words)].sort(), Object.keys(choices).sort(), words)
