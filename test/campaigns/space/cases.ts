@@ -16,7 +16,8 @@ const TableName = 'Hog'
 
 export const CASES: Record<string, { setup: Setup; play(site: Site): Promise<void> }> = {
   'single-process': { setup: { isSingle: true, diskMb: 200 }, play: fillDisks },
-  disks: { setup: { diskMb: 64 }, play: fillDisks },
+  // Each open store preallocates over 5 MiB, so a smaller disk would be full without any items.
+  disks: { setup: { diskMb: 200 }, play: fillDisks },
   'foreign-files': { setup: { diskMb: 200 }, play: useUpReserves },
   'stuck-archive': { setup: { limits: { storeMb: 100 } }, play: breakBackupStore },
   'lost-followers': { setup: { limits: { storeMb: 100 } }, play: stopFollowers },
