@@ -16,7 +16,7 @@ const TableName = 'Hog'
 
 export const CASES: Record<string, { setup: Setup; play(site: Site): Promise<void> }> = {
   'single-process': { setup: { isSingle: true, diskMb: 200 }, play: fillDisks },
-  // Each open store preallocates over 5 MiB, so a smaller disk would be full without any items.
+  // The disks need room for about ten open stores, each of which preallocates over 5 MiB.
   disks: { setup: { diskMb: 200 }, play: fillDisks },
   'foreign-files': { setup: { diskMb: 200 }, play: useUpReserves },
   'stuck-archive': { setup: { limits: { storeMb: 100 } }, play: breakBackupStore },
