@@ -6,7 +6,8 @@ import { PARTITIONS } from '../../server/ports/metadata/keys.ts'
 import type { World } from './world.ts'
 
 /** Lists leaderless or moving partitions, tables in transition, and processes that are down. */
-export function unmetRecoveryConditions({ metadata, nodes, servers, options, loggedErrors }: World): string[] {
+export function unmetRecoveryConditions(world: World): string[] {
+  const { metadata, nodes, servers, options, loggedErrors, reshardRequests } = world
   const partitions = metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))
   const isLed = (id: string) => {
     const leader = metadata.entries.get(leaderKey(id))
@@ -24,6 +25,7 @@ export function unmetRecoveryConditions({ metadata, nodes, servers, options, log
       .list('tables/')
       .filter(({ value }) => !isSettled(JSON.parse(value)))
       .map(({ key, value }) => `${key}: ${value}`),
+    ...[...reshardRequests].flatMap(({ process }) => (process.isDead ? [] : `${process.name} begins a resharding`)),
     ...names.filter(node => !nodes.get(node)?.isUp()).map(node => `${node} is not there`),
     ...[...servers].filter(([, { isUp }]) => !isUp()).map(([server]) => `${server} is not there`),
   ]

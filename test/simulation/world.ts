@@ -98,6 +98,8 @@ export class World {
   readonly options: WorldOptions
   readonly time: VirtualTime
   readonly trace: Trace
+  /** The unanswered calls of `reshard`, which the metadata may not show yet. */
+  readonly reshardRequests = new Set<{ process: Process }>()
   readonly network: Network
   readonly metadata: TrueMetadata
   readonly keys: SimKeys | undefined
@@ -261,9 +263,16 @@ export class World {
   reshard(table: string, choose: (table: TableRecord) => Cuts | undefined): Promise<void> {
     const [server] = [...this.servers.values()].filter(({ process, isUp }) => isUp() && !process.isFrozen)
     // Faults may keep the change from being committed, which only leaves the table as it is.
-    return new Promise(resolve =>
-      server?.process.event(() => void server.reshard(table, choose).then(resolve, resolve)),
-    )
+    return new Promise(resolve => {
+      if (!server) return
+      const request = { process: server.process }
+      const end = () => {
+        this.reshardRequests.delete(request)
+        resolve()
+      }
+      this.reshardRequests.add(request)
+      server.process.event(() => void server.reshard(table, choose).then(end, end))
+    })
   }
 
   /** Drains or undrains a node. */
