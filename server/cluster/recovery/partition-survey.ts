@@ -4,6 +4,7 @@ import { forEachAtOnce } from '../../base/concurrency.ts'
 import { poll } from '../../base/retry.ts'
 import { inspect } from '../rpc/methods/recovery.ts'
 import { recordedEnd } from '../state/log-ends.ts'
+import { partitionKey } from '../state/records.ts'
 import type { ReplicaFacts } from '../state/recovery-calls.ts'
 import { chooseHistory, type OpenReplica } from './histories.ts'
 import type { RecordedPartition } from './lost-logs.ts'
@@ -28,11 +29,19 @@ export type PartitionSurvey = RecordedPartition & {
 /** With `hold`, the replicas of lost logs stay out of elections afterwards, so that their positions are final. */
 export type SurveyMode = 'look' | 'hold'
 
+/** The controller keeps working during a recovery. It may, for example, give up a merge and remove its child. */
+export class PartitionRemoved extends Error {
+  override name = 'PartitionRemoved'
+}
+
 export const CALLS_AT_ONCE = 16
 const OPENING_CHECK_MS = 250
 const OPENING_MS = 120_000
 
-/** Returns the surveys in the order of the partitions. Errors: those of the metadata and of `chooseHistory`. */
+/**
+ * Returns the surveys in the order of the partitions.
+ * Errors: PartitionRemoved; those of the metadata and of `chooseHistory`.
+ */
 export async function surveyPartitions(
   partitions: RecordedPartition[],
   mode: SurveyMode,
@@ -54,7 +63,7 @@ async function askReplicas(
   mode: SurveyMode,
   deadline: number,
   survivors: Survivors,
-  { client, clock }: RecoveryDeps,
+  { client, clock, metadata }: RecoveryDeps,
 ): Promise<Map<string, ReplicaFacts>> {
   const replicas = new Map<string, ReplicaFacts>()
   const ask = async (node: string) => {
@@ -63,6 +72,8 @@ async function askReplicas(
     await poll(clock, { pauseMs: OPENING_CHECK_MS, limitMs: deadline - clock.monotonic() }, async () => {
       const answer = client.ask(survivor.address, inspect, record.id, mode === 'hold' && isLost)
       const facts = await answer.catch((): ReplicaFacts => ({ state: 'opening' }))
+      if (isLost && facts.state !== 'open' && !(await metadata.get(partitionKey(record.id))))
+        throw new PartitionRemoved(`the partition ${record.id} has been removed`)
       replicas.set(node, facts)
       return facts.state !== 'opening' || !isLost
     })

@@ -7,12 +7,14 @@ import { TABLES, UNDONE } from '../../ports/metadata/keys.ts'
 import { allSupport } from '../state/protocol.ts'
 import { partitionIds } from '../state/table-partitions.ts'
 import { type Damage, findDamage } from './lost-logs.ts'
-import { type PartitionSurvey, surveyPartitions } from './partition-survey.ts'
+import { PartitionRemoved, type PartitionSurvey, surveyPartitions } from './partition-survey.ts'
 import { NOTHING, type Plan, type PlannedTable } from './plan.ts'
 import { renewTable } from './renew-table.ts'
 import type { RecoveryDeps, RecoveryOptions } from './survey.ts'
 import { fateOf, hasAllEntries, type SurveyedTable } from './table-fate.ts'
 import { type FrozenPartition, planRepairs, type Repairs } from './torn-transactions.ts'
+
+type Assessment = { damage: Damage; tables: SurveyedTable[]; repairs: Repairs }
 
 const TABLES_AT_ONCE = 8
 const ROUNDS = 5
@@ -23,9 +25,9 @@ const DIVERGED =
 
 /** Returns undefined if no log is lost. Errors: FatalError; MetadataUnavailable. */
 export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Promise<Plan | undefined> {
-  const damage = await findDamage(deps, options)
-  if (!damage) return undefined
-  const { tables, repairs } = await assess(damage, deps)
+  const assessment = await examine(deps, options)
+  if (!assessment) return undefined
+  const { damage, tables, repairs } = assessment
   const lost = tables.flatMap(({ partitions }) => partitions).filter(({ isLost }) => isLost)
   return {
     finding: `The logs of ${lost.length} partitions are lost or unusable. Each continues from its most advanced replica.`,
@@ -39,8 +41,20 @@ export async function planLogs(deps: RecoveryDeps, options: RecoveryOptions): Pr
   }
 }
 
+/** Returns undefined if no log is lost. The loop ends, because each repetition has fewer lost partitions. */
+async function examine(deps: RecoveryDeps, options: RecoveryOptions): Promise<Assessment | undefined> {
+  for (;;) {
+    const damage = await findDamage(deps, options)
+    try {
+      return damage && (await assess(damage, deps))
+    } catch (error) {
+      if (!(error instanceof PartitionRemoved)) throw error
+    }
+  }
+}
+
 /** Surveys the damaged tables and plans the repair of their transactions. It changes nothing. */
-async function assess(damage: Damage, deps: RecoveryDeps): Promise<{ tables: SurveyedTable[]; repairs: Repairs }> {
+async function assess(damage: Damage, deps: RecoveryDeps): Promise<Assessment> {
   const all = damage.tables.flatMap(({ partitions }) => partitions)
   const surveys = await surveyPartitions(all, 'look', damage.survivors, deps)
   const tables = damage.tables.map(table => ({ ...table, partitions: surveys.splice(0, table.partitions.length) }))
@@ -48,7 +62,7 @@ async function assess(damage: Damage, deps: RecoveryDeps): Promise<{ tables: Sur
     .filter(table => fateOf(table).kind !== 'blocked')
     .flatMap(({ partitions }) => partitions)
     .filter((survey): survey is FrozenPartition => survey.isLost && survey.best !== undefined)
-  return { tables, repairs: await planRepairs({ ...damage, tables }, frozen, deps) }
+  return { damage, tables, repairs: await planRepairs({ ...damage, tables }, frozen, deps) }
 }
 
 function notesOn(lost: PartitionSurvey[]): string[] {
@@ -83,11 +97,11 @@ async function renewAll(first: Damage, planned: Repairs, deps: RecoveryDeps, opt
   for (let round = 2; failure; round++) {
     const giveUp = new FatalError(`Not all logs were renewed: ${failure.message}. Run the command again.`)
     if (round > ROUNDS) throw giveUp
-    const damage = await findDamage(deps, options)
-    if (!damage) break
+    const assessment = await examine(deps, options)
+    if (!assessment) break
+    const { damage, repairs } = assessment
     // Only the administrator may give up a node.
     if (damage.silent.some(node => !options.without.includes(node))) throw giveUp
-    const { repairs } = await assess(damage, deps)
     failure = await renewTables(damage, repairs, deps)
   }
   await metadata.commit({ guards: [], deletes: [UNDONE] })
