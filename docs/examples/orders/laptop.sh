@@ -11,5 +11,6 @@ stream=$(aws "$endpoint" dynamodb create-table --table-name orders --billing-mod
   --stream-specification StreamEnabled=true,StreamViewType=NEW_IMAGE \
   --query TableDescription.LatestStreamArn --output text)
 aws "$endpoint" dynamodb wait table-exists --table-name orders
+# Version 1 of the AWS CLI would download a URL in --function-name.
 aws "$endpoint" lambda create-event-source-mapping --event-source-arn "$stream" --starting-position TRIM_HORIZON \
-  --function-name "http://127.0.0.1:${PORT:-8001}/changes" >/dev/null
+  --cli-input-json "{\"FunctionName\":\"http://127.0.0.1:${PORT:-8001}/changes\"}" >/dev/null
