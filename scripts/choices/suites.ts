@@ -51,7 +51,7 @@ export const MAIN_SUITES: Choices = {
     'A fault of each kind, the loss of etcd and of NATS, and a rolling upgrade.',
   ],
   // Simulated time does not depend on the machine, so this suite yields the cores to those that run beside it.
-  simulation: [`nice ${ava(`--timeout=45m --concurrency=1 ${SIMULATION}`)}`, 'About 250 seeds, and all planted bugs.'],
+  simulation: [`nice ${ava(`--timeout=45m --concurrency=1 ${SIMULATION}`)}`, 'Regressions, seeds and planted bugs.'],
 }
 
 const PARTS: Choices = {

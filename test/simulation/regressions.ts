@@ -1,4 +1,4 @@
-/** Scripts that failed once: every run of the tests plays them again. */
+/** Scripts that failed once. The suite `simulation` replays them. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Script } from './script.ts'

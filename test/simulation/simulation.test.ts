@@ -2,7 +2,6 @@
 
 import test from 'ava'
 import { drawScript } from './draw.ts'
-import { readRegressions } from './regressions.ts'
 import { runSoon } from './run.ts'
 import type { Step } from './script.ts'
 
@@ -14,12 +13,6 @@ test.serial('the same seed is the same run, event by event', async t => {
   t.is((await runSoon(script)).hash, first.hash)
   t.not((await runSoon({ ...script, seed: 8 })).hash, first.hash)
 })
-
-for (const [file, { story, script }] of readRegressions())
-  test.serial(`regression: ${file}`, async t => {
-    const { failures } = await runSoon(script)
-    t.deepEqual(failures, [], story)
-  })
 
 test.serial('searches stay correct during faults', async t => {
   let searches = 0
