@@ -37,6 +37,12 @@ const VARIANTS: Record<string, Record<string, string>> = {
     'other-rollbacks': rollbacks(`etcd-older-at-start etcd-empty-and-back etcd-older-and-back etcd-recovered-and-back
       volumes divergence`),
   },
+  leaks: {
+    requests: '--only requests',
+    tables: '--only moves,tables',
+    // Without earlier phases, the heap needs more rounds to warm up.
+    backups: '--only backups,keys,certificates --rounds 18',
+  },
   upgrade: {
     last: '',
     '0.4': `--from ${VERSION_0_4}`,
