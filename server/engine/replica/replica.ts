@@ -390,7 +390,9 @@ export class Replica {
   trim(): void {
     const { followers = () => Number.POSITIVE_INFINITY } = this.#options
     if (this.#damage) return
-    if (this.#leader) this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
+    // The last entry of a shortened log has yet to be compared with the store.
+    if (this.#leader && !this.log.isShort)
+      this.#log.trim(Math.min(this.progress.durable, this.#leader.acknowledged(), followers()))
     const upTo = this.checkpoints.releaseTail(this.#log)
     if (!this.closed) this.#store.tail?.trim(upTo)
   }

@@ -102,8 +102,10 @@ export abstract class RemoteLog {
   /** Records the extent that the log reported. */
   found(first: Position, end: Position): void {
     this.isSilent = this.isMissing = false
+    // A shorter log may have another history. An earlier trim must not hide the entries that show this (INV-R10).
+    if (end < this.#end) this.#trimmed = 0
     this.#end = end
-    this.#first = Math.max(first, Math.min(this.#trimmed, end) + 1)
+    this.#first = Math.max(first, this.#trimmed + 1)
     this.sizes.trim(this.#first - 1)
     this.waiters.wake(end)
   }

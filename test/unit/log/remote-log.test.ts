@@ -42,6 +42,16 @@ test('trimmed entries stay hidden until the log deletes them', async t => {
   finish()
 })
 
+test('a log that has become shorter shows the entries that were trimmed before', t => {
+  const known = new BareLog(async () => {})
+  known.found(1, 10)
+  known.trim(8)
+  known.found(2, 5)
+  t.deepEqual([known.start(), known.end()], [2, 5])
+  known.found(2, 10)
+  t.is(known.start(), 2)
+})
+
 test('notices only raise the end, and queries set it', t => {
   const known = new BareLog(async () => {})
   known.found(1, 10)

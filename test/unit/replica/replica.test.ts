@@ -94,6 +94,22 @@ test('an outdated or missing file is replayed to the end of the log', async t =>
   }
 })
 
+test('a leader does not trim a log that ends before its applied entries', async t => {
+  const node = await makeNode(t)
+  const replica = await node.open()
+  const { leader } = await lead(replica)
+  await leader.write(put(item('a', 1)))
+  const log = await node.log()
+  const end = log.end()
+  log.end = () => end - 1
+  await replica.checkpoint()
+  t.is(log.start(), 1)
+  log.end = () => end
+  replica.trim()
+  t.is(log.start(), end + 1)
+  await replica.close('done')
+})
+
 test('a log that ends before the file is refused, and named (INV-R5)', async t => {
   const node = await makeNode(t)
   const replica = await node.open()

@@ -57,6 +57,22 @@ test('an entry is not appended to another history of the same length', async t =
   t.is(await other.storedEnd(), 1)
 })
 
+test('a trim does not hide the entries of another, shorter history', async t => {
+  const prefix = randomUUID()
+  const log = await openLog(t, prefix, 'shortened')
+  for (const position of [0, 1, 2]) await log.append(Buffer.from('own'), position)
+  log.trim(2)
+  await until(() => !log.isTrimming)
+  await (await open(t, { prefix })).drop('shortened')
+  await (await openLog(t, prefix, 'shortened')).append(Buffer.from('other'), 0)
+  await log.refresh()
+  const entries = await log.read(0, 1024)
+  t.deepEqual(
+    entries.map(({ bytes }) => Buffer.from(bytes).toString()),
+    ['other'],
+  )
+})
+
 test('only a recovery creates a log in a NATS that has none of the existing ones', async t => {
   const prefix = randomUUID()
   let existing = 'old'
