@@ -15,6 +15,12 @@ const CLIENT = -2
 /** The moments at which the backup was requested, and was seen to be available. */
 export type Taken = { called: number; returned: number }
 
+/** A table with a vector index cannot be restored while a server of an earlier version runs. */
+function isTemporary(error: Error): boolean {
+  const awaitsUpgrade = error.message.endsWith('Try again when the upgrade is complete.')
+  return awaitsUpgrade || isTrouble(error) || (error as Json).code === 'InternalServerError'
+}
+
 /** Resolves when the restore has ended. */
 export async function backUpAndRestore(world: World, history: History, at: number): Promise<Taken> {
   const sleep = (ms: number) => new Promise<void>(resolve => world.time.after(ms, resolve))
@@ -25,7 +31,7 @@ export async function backUpAndRestore(world: World, history: History, at: numbe
         const answer = await world.ask('s0', operation, input)
         if (isFinal(answer)) return answer
       } catch (error) {
-        if (!isTrouble(error as Error) && (error as Json).code !== 'InternalServerError') throw error
+        if (!isTemporary(error as Error)) throw error
       }
     }
   }
