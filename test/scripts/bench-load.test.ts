@@ -4,8 +4,11 @@ import type { AddressInfo } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
+import { startArrivals } from '../../bench/generator/arrivals.ts'
+import { now } from '../../bench/generator/sample.ts'
 import type { LoadResult, RunTask } from '../../bench/load.ts'
 import { tableOf } from '../../bench/workload.ts'
+import { until } from '../../scripts/harness/wait.ts'
 
 const LOAD = fileURLToPath(new URL('../../bench/load.ts', import.meta.url))
 
@@ -44,8 +47,22 @@ test('answers are counted and timed', async t => {
 })
 
 test('a fixed rate is not exceeded', async t => {
-  const { requests, seconds } = await loadOn(t, [[200, '{}']], { rate: 50, seconds: 1 })
-  t.true(requests > 5 && requests <= 50 * seconds + 1)
+  const began = performance.now()
+  const { requests } = await loadOn(t, [[200, '{}']], { rate: 50, seconds: 1 })
+  // After a pause, the generator catches up, so the measured second can include requests that were due before it.
+  const seconds = (performance.now() - began) / 1000
+  t.true(requests > 5 && requests <= 50 * seconds + 1, `${requests} requests in ${seconds} s`)
+})
+
+test('requests of a fixed rate are due at even intervals', async t => {
+  const dueTimes: number[] = []
+  const before = now()
+  t.teardown(startArrivals({ rate: 125 }, times => dueTimes.push(...times)))
+  const after = now()
+  await until(() => dueTimes.length >= 20)
+  // A request is due at the timer's next tick, which is at most one millisecond after its turn.
+  const isOffSchedule = (due: number, index: number) => due < before + 8 * index || due > after + 8 * index + 1
+  t.deepEqual(dueTimes.filter(isOffSchedule), [])
 })
 
 test('refusals for overload are counted apart', async t => {
