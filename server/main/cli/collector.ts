@@ -33,3 +33,12 @@ export function preferRequestThread(): void {
   for (const phase of ['scavenge', 'compaction', 'pointer-update', 'weak-ref-clearing'])
     setFlagsFromString(`--no-parallel-${phase}`)
 }
+
+/**
+ * If the objects of one code location survive a burst, V8 allocates its later objects in the old generation. Those of
+ * finished requests then cause frequent full collections. Benchmarks show this only where one process has all roles.
+ * A cluster gains nothing from this flag, and needs slightly more CPU with it.
+ */
+export function disablePretenuring(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring')
+}

@@ -7,7 +7,7 @@ import { withTimeout } from '../../base/timeout.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
 import type { AdminConfig, RecoverConfig, RemoveNatsConfig, UsageConfig } from './admin-commands.ts'
-import { preferRequestThread, tuneCollector } from './collector.ts'
+import { disablePretenuring, preferRequestThread, tuneCollector } from './collector.ts'
 import { type Config, readConfig } from './config.ts'
 import { consoleGreeting, firstRequest } from './first-request.ts'
 import { createLogger, logProcessEvents } from './logger.ts'
@@ -36,6 +36,7 @@ export async function run(argv: string[]): Promise<void> {
     if (isAdmin(config)) return await runAdminCommand(config, logger)
     tuneCollector()
     if (config.role === 'server' || config.role === 'storage') preferRequestThread()
+    if (config.role === 'embedded') disablePretenuring()
     let node: RunningNode | undefined
     endOnSignals(() => node, logger)
     if (config.role === 'embedded' && config.forTests)
