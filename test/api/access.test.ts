@@ -438,16 +438,14 @@ test('the audit log has one line per decision and no item data', async t => {
   await own.close()
   const text = await readFile(auditLog, 'utf8')
   t.notRegex(text, /hush/)
-  t.like(
-    text
-      .trim()
-      .split('\n')
-      .map(line => JSON.parse(line)),
-    [
-      { result: 'unverified', operation: 'CreateTable', accessKeyId: 'unknown' },
-      { result: 'allowed', action: 'dynamodb:PartiQLInsert', policy: 'identity', statement: '#1' },
-      { result: 'denied', resource: arnOf(TableName), account: SHOP },
-      { result: 'unauthenticated', sourceIp: '127.0.0.1' },
-    ],
-  )
+  const lines = text.trim().split('\n')
+  // Each process of a server writes its own batches, so the entries are in no particular order.
+  const entries = lines.map(line => JSON.parse(line)).sort((a, b) => a.result.localeCompare(b.result))
+  t.is(entries.length, 4)
+  t.like(entries, [
+    { result: 'allowed', action: 'dynamodb:PartiQLInsert', policy: 'identity', statement: '#1' },
+    { result: 'denied', resource: arnOf(TableName), account: SHOP },
+    { result: 'unauthenticated', sourceIp: '127.0.0.1' },
+    { result: 'unverified', operation: 'CreateTable', accessKeyId: 'unknown' },
+  ])
 })
