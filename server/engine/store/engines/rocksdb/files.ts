@@ -256,7 +256,7 @@ export class Files {
       const rows = (await files.call('open', id, opening, spans)).map(unpackRows)
       return { handle: new Handle(id, opening), rows }
     } catch (error) {
-      await files.call('close', id, true)
+      await files.call('close', id, opening, true)
       throw classified(error, opening.writeBufferBytes === undefined)
     }
   }

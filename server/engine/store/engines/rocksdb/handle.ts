@@ -5,7 +5,7 @@ import { type Opening, openHandle, type RocksDatabase } from './binding.ts'
 type Owner = {
   handles: Set<Handle>
   release(id: number): Promise<void>
-  files: { call(method: 'close', id: number, keepsLogs: boolean): Promise<void> }
+  files: { call(method: 'close', id: number, opening: Opening, keepsLogs: boolean): Promise<void> }
 }
 
 export class Handle {
@@ -69,6 +69,6 @@ export class Handle {
     await threads.release(this.id)
     threads.handles.delete(this)
     this.rocks.close()
-    await threads.files.call('close', this.id, this.hasFailed)
+    await threads.files.call('close', this.id, this.opening, this.hasFailed)
   }
 }

@@ -5,6 +5,7 @@
 import { Thread } from '../../../../base/thread.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
+import { closeLast, registryOf } from './last-handle.ts'
 import { SLOW_MS } from './slow-reads.ts'
 import { type PackedRows, type RangeRequest, threadMethods } from './thread-methods.ts'
 import { gapOf, timedRange } from './timed-range.ts'
@@ -13,7 +14,7 @@ import { gapOf, timedRange } from './timed-range.ts'
 const IDLE_MS = 30_000
 
 export function newThread() {
-  return new Thread(threadMethods, openHandle, rangeOf, timedRange, gapOf, blobFiles)
+  return new Thread(threadMethods, openHandle, rangeOf, timedRange, gapOf, blobFiles, closeLast, registryOf)
 }
 
 /** `handles` are the IDs of the databases that the thread has open. */

@@ -2,6 +2,7 @@
 import type { Extent, Row, Span } from '../engine.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
+import type { closeLast, registryOf } from './last-handle.ts'
 import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 
 /** `parts` are those of the extent that may have rows. */
@@ -18,6 +19,8 @@ export function threadMethods(
   timed: typeof timedRange,
   findGap: typeof gapOf,
   blobsOf: typeof blobFiles,
+  closeFully: typeof closeLast,
+  registry: typeof registryOf,
 ) {
   const blobs = blobsOf()
   const fs = process.getBuiltinModule('node:fs')
@@ -139,7 +142,7 @@ export function threadMethods(
     },
 
     /** Closes the last handle. RocksDB's own logs take more space than a small table, and are kept only after errors. */
-    close(id: number, keepsLogs: boolean): void {
+    close(id: number, { binding }: Opening, keepsLogs: boolean): void {
       const database = handles.get(id)
       handles.delete(id)
       if (!database) return
@@ -148,7 +151,7 @@ export function threadMethods(
       const live = blobs.live(database)
       let isReleased = false
       try {
-        database.close()
+        closeFully(database, live, () => registry(binding))
       } catch {
         release(database, path)
         isReleased = true
