@@ -14,7 +14,7 @@ import { anyPlace, below, type Dataset, itemText, TABLE } from './disk/dataset.t
 import { fill } from './disk/tavola.ts'
 import { atLeast, choose } from './options.ts'
 import { cpuMicroseconds, processTree, readProc, unpin } from './process.ts'
-import { type Site, withSite } from './splits/site.ts'
+import { type Site, withSite } from './site.ts'
 import { mixed, Traffic, type Window } from './splits/traffic.ts'
 import { percentile } from './statistics.ts'
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { LARGE_POD_ENVIRONMENT, POD_ENVIRONMENT } from '../pod.ts'
 import { CORES, processTree, residentMb } from '../process.ts'
 import { table } from '../report.ts'
-import { type Site, withSite } from '../splits/site.ts'
+import { type Site, withSite } from '../site.ts'
 import { median, medianRatio } from '../statistics.ts'
 import { cpuSecondsOf, datasetOf, fillTable, type Job, jobsOf } from './jobs.ts'
 

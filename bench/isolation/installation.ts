@@ -4,7 +4,7 @@ import { until } from '../../scripts/harness/wait.ts'
 import { forEachAtOnce } from '../../server/base/concurrency.ts'
 import { askJson, NEIGHBOUR_KEY } from '../client.ts'
 import { POD_ENVIRONMENT } from '../pod.ts'
-import { PORTS, startSite } from '../splits/site.ts'
+import { PORTS, startSite } from '../site.ts'
 import { BATCH, definitionOf, indexesOn } from '../workload.ts'
 import { INDEXED_TABLE, ITEMS, itemOf, QUIET_TABLE, STREAMED_TABLE, WRITTEN_TABLES } from './floods.ts'
 

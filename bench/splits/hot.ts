@@ -4,7 +4,7 @@ import { type LeaderRecord, leaderKey } from '../../server/cluster/state/records
 import { askJson, type Request } from '../client.ts'
 import { anyPlace, below, type Dataset, KEY_PREFIX, TABLE } from '../disk/dataset.ts'
 import { fill } from '../disk/tavola.ts'
-import { type Site, withSite } from './site.ts'
+import { type Site, withSite } from '../site.ts'
 import { mixed, Traffic } from './traffic.ts'
 
 const NODES = 6

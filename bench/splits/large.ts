@@ -6,10 +6,10 @@ import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
 import { ask, askJson } from '../client.ts'
 import { type Dataset, QUERY_ITEMS, TABLE } from '../disk/dataset.ts'
 import { table } from '../report.ts'
+import { type Site, withSite } from '../site.ts'
 import { areActive } from '../table-status.ts'
 import { createTable } from '../workload.ts'
 import { preload, storesOf } from './preload.ts'
-import { type Site, withSite } from './site.ts'
 import { mixed, Traffic, type Window } from './traffic.ts'
 
 const RATE = 300

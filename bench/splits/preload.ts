@@ -11,7 +11,7 @@ import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.t
 import { Store } from '../../server/engine/store/store.ts'
 import { openTableKeys } from '../../server/main/adapters/encryption.ts'
 import { type Dataset, itemText, KEY_PREFIX } from '../disk/dataset.ts'
-import type { Site } from './site.ts'
+import type { Site } from '../site.ts'
 
 const COLLECTIONS_PER_COMMIT = 50
 
