@@ -249,6 +249,28 @@ test('an index with many partitions gets the rows of several pages in one call',
   t.deepEqual([fedRows(indexes), [...indexes.feeds.values()].flat().length], [1000, 16])
 })
 
+test('the rows of writes wait for the next page, but only until the backfill ends', async t => {
+  const scheduler = besideRequests()
+  const partition = await lead({ schema: WITHOUT, scheduler, clock: { ...clock, after: () => () => {} } })
+  const { leader, indexes } = partition
+  await Promise.all(Array.from({ length: 2 * PAGE_ROWS }, (_, i) => leader.write(spread(i))))
+  await leader.adopt(WITH)
+  const run = scheduler.run.bind(scheduler)
+  scheduler.run = (kind, task) =>
+    run(kind, {
+      ...task,
+      async step(page) {
+        const result = await task.step(page)
+        for (let s = 0; s < 10; s++) await leader.write(put(owned(s)))
+        return result
+      },
+    })
+  await leader.build()
+  t.is(indexes.feeds.get('all')!.length, 1)
+  await leader.write(put(owned(11)))
+  await until(() => isEqual(partition))
+})
+
 test('a parent pauses its backfill, and a child continues at the hash that it has reached', async t => {
   const parent = await stalledBuild(3000)
   const { leader, indexes } = parent

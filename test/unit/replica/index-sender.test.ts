@@ -111,6 +111,32 @@ test('a sender asks seldom and does not warn while no row waits, and at once whe
   t.is(opened.acknowledged, 1)
 })
 
+test('rows that may wait do so for a second, also behind a call, and delay nobody who needs earlier rows', async t => {
+  const clock = new ManualClock()
+  const indexes = new NotedIndexes()
+  const { log } = await lead()
+  const deps = { log, indexes, clock, logger: silent, maxFormat: FORMAT, pushed: () => 9 }
+  const sender = new IndexSender(deps, 'source', { id: 'all', ...ALL_HASHES }, () => [], { since: 0, start: 0 })
+  const row = { key: Buffer.from('0123'), image: undefined }
+  const call = Promise.withResolvers<void>()
+  indexes.slow = call.promise
+  sender.push(1, [row], true)
+  const reached = sender.reached(2)
+  await clock.advance(1)
+  sender.push(5, [row], true)
+  sender.push(6, [row], true)
+  call.resolve()
+  await reached
+  await clock.advance(900)
+  t.is(sender.acknowledged, 4)
+  await clock.advance(200)
+  t.is(sender.acknowledged, 9)
+  t.deepEqual(
+    indexes.feeds.get('all')!.map(({ position }) => position),
+    [1, 6],
+  )
+})
+
 test('entries without index rows are acknowledged too', async t => {
   const { leader, log } = await lead({ schema: whole })
   await leader.write(put(item('a', 1)))

@@ -14,8 +14,8 @@ import { bytesOfRows, FEED_BYTES, type FeedItem, type FeedRow, type IndexPartiti
 
 const CATCH_UP_BYTES = 1024 * 1024
 /**
- * A page is divided among all receivers, so each gets few rows. They wait up to `ms` until they amount to `bytes`,
- * which is worth a log entry in the receiver.
+ * Rows that nobody can read yet wait up to `ms` until they amount to `bytes`, which is worth a log entry in the
+ * receiver.
  */
 const GATHER = { ms: 1000, bytes: 64 * 1024 }
 /**
@@ -59,7 +59,10 @@ export class IndexSender {
   readonly #isHeld: boolean
   #queue: QueuedItem[] = []
   #queued = 0
-  #sent: Position = 0
+  /** Whether the entries up to `#start` are delivered. */
+  #isCaughtUp = false
+  /** The queued rows up to this position do not wait for others. */
+  #due: Position = 0
   #stopped = false
   #isGathering = false
   /** Ends a wait for rows, or a pause after a failure while nothing was waiting. */
@@ -94,7 +97,8 @@ export class IndexSender {
 
   /** The position up to which all rows are durable in the index partition. */
   get acknowledged(): Position {
-    return this.#queue.length === 0 && this.#sent >= this.#start ? this.#deps.pushed() : this.#sent
+    if (!this.#isCaughtUp) return 0
+    return this.#queue[0] ? this.#queue[0].position - 1 : this.#deps.pushed()
   }
 
   /** The number of entries after `acknowledged`. */
@@ -108,7 +112,13 @@ export class IndexSender {
     this.#queue.push({ position, rows, bytes })
     this.#queued += bytes
     if (mayWait && this.#queued < GATHER.bytes) this.#gather()
-    else this.#wake?.()
+    else this.#release()
+  }
+
+  /** Ends the wait of all queued rows. */
+  #release(): void {
+    this.#due = this.#queue.at(-1)?.position ?? this.#due
+    this.#wake?.()
   }
 
   #gather(): void {
@@ -116,14 +126,14 @@ export class IndexSender {
     this.#isGathering = true
     this.#deps.clock.after(GATHER.ms, () => {
       this.#isGathering = false
-      this.#wake?.()
+      this.#release()
     })
   }
 
   /** Resolves when `position` is acknowledged or the sender stops. Returns undefined if that is already so. */
   reached(position: Position): Promise<void> | undefined {
     if (this.#stopped || this.acknowledged >= position) return undefined
-    this.#wake?.()
+    this.#release()
     return new Promise(resolve => this.#waiting.push({ position, resolve }))
   }
 
@@ -136,8 +146,9 @@ export class IndexSender {
   async #run(): Promise<void> {
     await this.#untilDone(() => this.#catchUp())
     while (!this.#stopped) {
-      if (this.#queue.length === 0) await new Promise<void>(resolve => (this.#wake = resolve))
-      else await this.#untilDone(() => this.#sendQueue())
+      const first = this.#queue[0]
+      if (first && first.position <= this.#due) await this.#untilDone(() => this.#sendQueue())
+      else await new Promise<void>(resolve => (this.#wake = resolve))
     }
   }
 
@@ -157,7 +168,7 @@ export class IndexSender {
       await this.#send(items)
       after = entries.at(-1)?.position ?? this.#start
     }
-    this.#sent = Math.max(this.#sent, this.#start)
+    this.#isCaughtUp = true
     this.#wakeWaiting()
   }
 
@@ -169,7 +180,6 @@ export class IndexSender {
     await this.#send(items)
     this.#queue.splice(0, count)
     this.#queued -= bytes
-    this.#sent = items.at(-1)!.position
     this.#wakeWaiting()
   }
 

@@ -37,6 +37,11 @@ export class IndexSenders {
    * those rows from the log.
    */
   readonly #pages = new Map<Position, PageEntry>()
+  /**
+   * The routes whose backfill has further pages. Their receivers are not read yet, so the rows of writes wait for a page
+   * instead of costing a log entry each.
+   */
+  readonly #filling = new Set<string>()
   #derivedRoutes: PartitionSchema['routes'] = {}
   #pushed: Position = 0
   #handing: string | undefined
@@ -111,14 +116,14 @@ export class IndexSenders {
     this.#routes.delete(index)
     this.#derived.get(index)?.resolve()
     this.#derived.delete(index)
+    this.#filling.delete(index)
     this.releasePages(index, this.#pushed)
   }
 
   /** Call this for every applied entry, in order. */
   push(position: Position, entry: EntryBody): void {
     this.#pushed = position
-    const isPage = entry.kind === 'backfill'
-    if (isPage && entry.unlogged && this.#indexes().includes(entry.index)) this.#pages.set(position, entry)
+    if (entry.kind === 'backfill' && this.#indexes().includes(entry.index)) this.#notePage(position, entry)
     if (this.#routes.size === 0) return
     for (const [index, rows] of rowsOfEntry(entry, this.#handing)) {
       const route = this.#routes.get(index)
@@ -126,10 +131,16 @@ export class IndexSenders {
       const places = Map.groupBy(rows, ({ key }) => placeOfHash(route.slices, hashOfRow(key)))
       for (const place of isForAll(entry, index) ? route.senders.keys() : places.keys()) {
         const sender = route.senders[place]
-        sender?.push(position, places.get(place) ?? [], isPage)
+        sender?.push(position, places.get(place) ?? [], this.#filling.has(index))
         if (sender && sender.queued >= MAX_QUEUED_BYTES) this.#mayBeFull = true
       }
     }
+  }
+
+  #notePage(position: Position, page: PageEntry): void {
+    if (page.unlogged) this.#pages.set(position, page)
+    if (page.cursor) this.#filling.add(page.index)
+    else this.#filling.delete(page.index)
   }
 
   /** Forgets the pages of an index up to a position, which all its partitions must have received. */
