@@ -117,13 +117,12 @@ export class TableLifecycle {
       (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs)) ??
       (await this.#reopenParents(record, leaders, now))
     if (!step) return
+    if (step.timeFloor) await this.#floor.raise(step.timeFloor)
     const at = { key: entry.key, version: entry.version }
-    const changes: Required<Commit> | Promise<Required<Commit>> =
+    const commit: Required<Commit> =
       step.record === 'gone'
         ? { guards: [at], puts: [], deletes: [entry.key, ...step.drop.map(partitionKey)] }
-        : tableChanges(this.#metadata, this.#placement, at, step.record, record, step)
-    // Requests wait for a switch, so its reads overlap with raising the floor.
-    const [commit] = await Promise.all([changes, step.timeFloor && this.#floor.raise(step.timeFloor)])
+        : await tableChanges(this.#metadata, this.#placement, at, step.record, record, step)
     if (step.remains)
       commit.puts.push({ key: deletedTableKey(entry.key, record.id), value: JSON.stringify(step.remains) })
     await this.#metadata.commit(commit)

@@ -16,10 +16,6 @@ import { isSealing } from '../state/table-partitions.ts'
 /** By default, a request waits this long for a partition that has no leader. */
 const LEADER_WAIT_MS = networkTimeouts({}).leaderWaitMs
 const LEADER_CHECK_MS = 20
-/** During a seal, a request looks for the switch in the cached table at this interval, which costs no call. */
-const SWITCH_CHECK_MS = 5
-/** It still calls the parent at this interval, because the refusal may have had another cause than the seal. */
-const SEALED_CALL_MS = 100
 
 export const NO_LEADER = 'A partition has no leader. Its storage nodes may be starting or down; retry the request.'
 const NOT_REPLACED = 'A partition is being split or merged; retry the request.'
@@ -88,7 +84,6 @@ export class LeaderClient {
     return {
       gone: () => this.gone(table, target),
       moved: () => this.moved(partition, table, target),
-      isSealing: () => this.isSealing(partition, table),
       outlivesTable: table.group !== undefined,
     }
   }
@@ -127,7 +122,6 @@ export class LeaderClient {
 type Loss = {
   gone(): Error | undefined
   moved(): Error | undefined
-  isSealing?(): boolean
   /** An interrupted write to a global table may survive in other regions, so it must not be reported as refused. */
   outlivesTable?: boolean
 }
@@ -157,14 +151,11 @@ export async function callLeader<T>(
       if (!(error instanceof NotLeading))
         throw (error instanceof Interrupted && !loss.outlivesTable && loss.gone()) || error
       retries ??= new Retries(clock, { pauseMs: LEADER_CHECK_MS, limitMs: leaders.waitMs ?? LEADER_WAIT_MS })
-      const awaitsSwitch = error.leader === undefined && loss.isSealing?.()
-      if (awaitsSwitch)
-        await poll(clock, { pauseMs: SWITCH_CHECK_MS, limitMs: SEALED_CALL_MS }, () => !loss.isSealing!())
       const lost = loss.gone() ?? loss.moved()
       if (lost || !retries.allowAnother()) throw lost ?? error
       leaders.hint?.(partition, error.leader)
       // A new redirect is followed immediately.
-      if (!awaitsSwitch && (error.leader === undefined || error.leader === redirect)) await retries.pause()
+      if (error.leader === undefined || error.leader === redirect) await retries.pause()
       redirect = error.leader
     }
   }

@@ -362,9 +362,7 @@ export class Leader {
   recount(): Promise<void> {
     // The totals of a sealed partition are of no use, and it may give up its items at any time.
     const signal = abortedWhen(() => this.#stopped || this.#batches.isSealed)
-    this.#recounting ??= recount({ ...this.#buildDeps, requests: this.#deps.requests, signal }).finally(
-      () => (this.#recounting = undefined),
-    )
+    this.#recounting ??= recount({ ...this.#buildDeps, signal }).finally(() => (this.#recounting = undefined))
     return this.#recounting
   }
 

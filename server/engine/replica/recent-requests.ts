@@ -15,11 +15,6 @@ export class RecentRequests {
 
   note(): void {
     this.count += 1
-    this.expect()
-  }
-
-  /** Makes background work yield although no request has arrived yet, because this process is about to serve some. */
-  expect(): void {
     this.#lastAt = this.#clock.monotonic()
   }
 

@@ -98,21 +98,3 @@ test('an interrupted write to a deleted table counts as refused, unless other re
   await t.throwsAsync(write(false), { message: 'not found' })
   await t.throwsAsync(write(true), { instanceOf: Interrupted })
 })
-
-test('a request waits for the switch without calling the sealed parent, and follows it at once', async t => {
-  const manual = new ManualClock()
-  const calls: number[] = []
-  const call = () => {
-    calls.push(manual.monotonic())
-    throw new NotLeading('other partitions have taken over')
-  }
-  const isSealing = () => manual.monotonic() < 152
-  const loss = { gone: () => undefined, moved: () => (isSealing() ? undefined : new Error('moved')), isSealing }
-  const ended = callLeader({ find: () => ({}) as PartitionLeader }, manual, 'p', call, loss).catch(error => [
-    error.message,
-    manual.monotonic(),
-  ])
-  await manual.advance(200)
-  t.deepEqual(await ended, ['moved', 155])
-  t.deepEqual(calls, [0, 100])
-})

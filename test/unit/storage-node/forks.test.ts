@@ -5,16 +5,14 @@ import { sleep, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import type { PartitionRecord } from '../../../server/cluster/state/records.ts'
-import { AwaitsClone, Forks } from '../../../server/cluster/storage-node/stores/forks.ts'
+import { Forks } from '../../../server/cluster/storage-node/stores/forks.ts'
 import { PartitionStores } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
-import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
-const recordOf = (id: string, replicas = ['n1', 'n2']) =>
-  ({ id, replicas, schema: { filling: true, sources: ['parent'] } }) as PartitionRecord
+const recordOf = (id: string) => ({ id, schema: { filling: true, sources: ['parent'] } }) as PartitionRecord
 const { signal } = new AbortController()
 
 test('a child whose clone is deleted at the last moment copies another replica', async t => {
@@ -22,16 +20,16 @@ test('a child whose clone is deleted at the last moment copies another replica',
   const clone = stores.clone('parent', 'child')
   mkdirSync(clone)
   stores.begin = async () => rmSync(clone, { recursive: true })
-  const deps = { node: 'n1', clock: systemClock, logger: silent }
+  const deps = { clock: systemClock, logger: silent }
   t.false(await new Forks({ stores, scheduler: new Scheduler(deps), ...deps }).inherit(recordOf('child'), signal))
 })
 
 /** Taking a clone lasts 200 ms. */
 function busyNode() {
   const manual = new ManualClock()
-  // Every timer is late, as it is beside other work. This node has no requests of its own.
+  // Every timer is late, as it is beside other work.
   const clock = { ...manual, after: (ms: number, task: () => void) => manual.after(ms + 3, task), busyMs: () => 0 }
-  const deps = { node: 'n1', clock, logger: silent, requests: new RecentRequests(clock) }
+  const deps = { clock, logger: silent, requests: { exist: true } }
   const starts: number[] = []
   const done = async () => {}
   async function change() {
@@ -53,21 +51,6 @@ test('children take their clones one at a time on a busy node, and stop resting 
   const gaps = starts.slice(1).map((start, i) => Math.round((start - starts[i]!) / 200))
   t.deepEqual(gaps.slice(0, 4), [5, 5, 5, 5])
   t.deepEqual(gaps.slice(5), [1, 1, 1])
-})
-
-test('the child that this node should lead takes its clone first', async t => {
-  const { manual, starts, forks } = busyNode()
-  const follow = () => forks.inherit(recordOf('followed', ['n2', 'n1']), signal)
-  await t.throwsAsync(follow(), { instanceOf: AwaitsClone })
-  await manual.advance(100)
-  await t.throwsAsync(follow(), { instanceOf: AwaitsClone })
-  const led = forks.inherit(recordOf('led'), signal)
-  await manual.advance(300)
-  t.true(await led)
-  t.is(starts.length, 1)
-  const followed = follow()
-  await manual.advance(2000)
-  t.true(await followed)
 })
 
 test('a closing node finishes the clone that it has begun, and waits for no other', async t => {

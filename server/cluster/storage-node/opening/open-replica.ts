@@ -62,8 +62,6 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
   const { node, stores, logs, followers, encryption } = deps
   const path = stores.path(id)
   const isAlone = holdersOf(record).length === 1
-  // A child looks for its clone ten times per second. It would otherwise read its key from the metadata each time.
-  if (record.isFork && !record.halted && (await stores.isAbsent(id))) await deps.forks.checkWait(record)
   // Without the key, no store is created, copied or opened (INV-E4).
   const keyring = encryption && (await encryption.keyring(record.tableId))
   // Recovery removes the mark of a store that the new log may not continue.

@@ -10,7 +10,6 @@ import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import { abortable } from '../../../base/signal.ts'
 import { inherit, WrongClone } from '../../../engine/replica/forks/child.ts'
 import type { Clones } from '../../../engine/replica/forks/parent.ts'
-import type { RecentRequests } from '../../../engine/replica/recent-requests.ts'
 import { isDamage } from '../../../engine/store/failure.ts'
 import type { PartitionRecord } from '../../state/records.ts'
 import type { PartitionStores } from './partition-stores.ts'
@@ -28,17 +27,10 @@ const PATIENCE_MS = 10_000
 const JOB: JobKind = { name: 'clone', priority: 'high', cost: 'time', mutex: 'clone' }
 /** Children that have waited this long no longer rest, because the controller gives up a split that takes too long. */
 const URGENT_MS = 5000
-/**
- * The child that prefers this node as its leader goes first by this much, which is longer than the pause between two
- * looks for a clone. Otherwise another node would win its election and hand it over, and both would count its rows.
- */
-const HEAD_START_MS = 250
 
 export type ForkDeps = {
-  node: string
   stores: PartitionStores
   scheduler: Scheduler
-  requests?: RecentRequests
   clock: Clock
   logger: Logger
 }
@@ -47,8 +39,8 @@ export class Forks {
   readonly #deps: ForkDeps
   /** The clones of each parent, which are its children's IDs. The work on them runs in order. */
   readonly #parents = new Map<string, { children: string[]; made: Promise<unknown> }>()
-  /** The monotonic times at which each child began to wait, and first found its clone. */
-  readonly #waiting = new Map<string, { since: number; foundAt?: number }>()
+  /** The monotonic time since which each child has waited. */
+  readonly #waiting = new Map<string, number>()
 
   constructor(deps: ForkDeps) {
     this.#deps = deps
@@ -90,30 +82,19 @@ export class Forks {
     if (this.#parents.get(parent) === clones) this.#parents.delete(parent)
   }
 
-  /** Throws AwaitsClone while a child without a store should wait. It reads only the data folder, so it may be polled. */
-  async checkWait(record: PartitionRecord): Promise<void> {
-    const { node, stores, clock } = this.#deps
-    const { id, replicas } = record
-    const parent = parentOf(record)
-    if (parent === undefined) return
-    const wait = this.#waiting.get(id) ?? { since: clock.monotonic() }
-    this.#waiting.set(id, wait)
-    if (await stores.fileSystem.exists(stores.clone(parent, id))) {
-      wait.foundAt ??= clock.monotonic()
-      if (replicas[0] !== node && clock.monotonic() - wait.foundAt < HEAD_START_MS) throw new AwaitsClone()
-    } else if (clock.monotonic() - wait.since < PATIENCE_MS && !(await stores.isAbsent(parent))) throw new AwaitsClone()
-  }
-
   /**
    * Gives a child without a store the clone of its parent. Returns false if it must copy another replica's store.
    * Errors: AwaitsClone; the signal's reason; those of the disk.
    */
-  async inherit(record: PartitionRecord, signal: AbortSignal): Promise<boolean> {
-    const { stores } = this.#deps
-    const parent = parentOf(record)
-    await this.checkWait(record)
-    if (parent === undefined || !(await stores.fileSystem.exists(stores.clone(parent, record.id)))) return false
-    return this.#takeInTurn(parent, record.id, signal)
+  async inherit({ id, schema }: PartitionRecord, signal: AbortSignal): Promise<boolean> {
+    const { stores, clock } = this.#deps
+    const parent = schema?.filling ? schema.sources?.[0] : undefined
+    if (parent === undefined) return false
+    if (await stores.fileSystem.exists(stores.clone(parent, id))) return this.#takeInTurn(parent, id, signal)
+    const since = this.#waiting.get(id) ?? clock.monotonic()
+    this.#waiting.set(id, since)
+    if (clock.monotonic() - since < PATIENCE_MS && !(await stores.isAbsent(parent))) throw new AwaitsClone()
+    return false
   }
 
   /** Call this when the child has a store, or has left the node. */
@@ -123,18 +104,15 @@ export class Forks {
 
   /** The signal ends the wait for the turn. Work that has begun is awaited, so that nothing else touches its files. */
   async #takeInTurn(parent: string, child: string, signal: AbortSignal): Promise<boolean> {
-    const { scheduler, requests, clock } = this.#deps
+    const { scheduler, clock } = this.#deps
     const urgentAt = clock.monotonic() + URGENT_MS
     let taking: Promise<boolean> | undefined
-    // Only the parent's leader has requests so far.
-    requests?.expect()
     const job = scheduler.run(JOB, {
       partition: child,
       isUrgent: () => clock.monotonic() >= urgentAt,
       step: async () => {
         if (!signal.aborted) taking = this.#take(parent, child)
         await taking
-        requests?.expect()
         return { more: false }
       },
     })
@@ -168,9 +146,4 @@ export class Forks {
       await stores.deleteStore(incoming)
     }
   }
-}
-
-/** Returns undefined if the child has taken over already, because the parent's clones are then gone. */
-function parentOf({ schema }: PartitionRecord): string | undefined {
-  return schema?.filling ? schema.sources?.[0] : undefined
 }

@@ -4,7 +4,6 @@ import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { Store } from '../../store/store.ts'
 import type { AppendPipeline } from '../pipeline.ts'
-import type { RecentRequests } from '../recent-requests.ts'
 
 /** A thread counts, so its pages are this many times as large as those of the request thread. */
 const PAGES = 128
@@ -16,12 +15,11 @@ export type RecountDeps = {
   store: Store
   pipeline: AppendPipeline
   scheduler: Scheduler
-  requests?: RecentRequests
   signal: Signal
 }
 
 /** Resolves when the totals are exact, or the signal is aborted. Errors: NotLeading; those of the disk. */
-export async function recount({ partition, store, pipeline, scheduler, requests, signal }: RecountDeps): Promise<void> {
+export async function recount({ partition, store, pipeline, scheduler, signal }: RecountDeps): Promise<void> {
   const { foreign } = store
   if (!foreign.uncounted) return
   const correction = structuredClone(foreign.uncounted.surplus)
@@ -34,8 +32,6 @@ export async function recount({ partition, store, pipeline, scheduler, requests,
   async function step({ limit }: PageSize): Promise<StepResult> {
     const [first] = left
     if (!first || isOver()) return { more: false }
-    // Until the switch, the child's requests go to its parent, which may be led by another node.
-    requests?.expect()
     const { span, total } = first
     const { items, bytes, next } = await store.afterCommit(database => database.count(span, PAGES * limit))
     total.items -= items
