@@ -107,6 +107,8 @@ export type PartitionRecord = {
   isFork?: true
   /** It began with a store that this attempt at a restore or import has built. Its log lacks those rows too. */
   builtBy?: string
+  /** It was created for an index that is added to an existing table. */
+  isAdded?: true
   move?: Move
   /**
    * Requests a leadership transfer to this replica. `since` is in epoch milliseconds. After an urgent request, the leader

@@ -146,7 +146,10 @@ async function placeAll(
   const places = new Map([...(await placeForks(metadata, placement, table, ids)), ...(chosen ?? [])])
   const others = ids.filter(id => !places.has(id))
   const placed = others.length === 0 ? [] : await placeNew(metadata, placement, table, others)
-  for (const [i, id] of others.entries()) places.set(id, { replicas: placed[i]! })
+  const building = table.globalIndexes.filter(({ backfilling }) => backfilling !== undefined)
+  const added = new Set(building.flatMap(({ partitions }) => partitions.map(({ id }) => id)))
+  for (const [i, id] of others.entries())
+    places.set(id, { replicas: placed[i]!, ...(added.has(id) && { isAdded: true }) })
   return places
 }
 

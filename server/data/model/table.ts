@@ -126,7 +126,7 @@ export type SchemaDerivation = {
   /** The versions of the schemas that have changed since the table's common version, by partition. */
   versions: Record<string, number>
   /** One commit cannot write or delete the records of all partitions. The controller does what is left. */
-  unwritten?: { id: string; replicas: string[]; builtBy?: string }[]
+  unwritten?: { id: string; replicas: string[]; builtBy?: string; isAdded?: true }[]
   undeleted?: string[]
 }
 

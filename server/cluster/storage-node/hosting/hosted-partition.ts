@@ -21,6 +21,7 @@ import { approveRepair, haltUnlessConfirmed } from '../leadership/log-history.ts
 import { LogState } from '../leadership/log-state.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { openReplica } from '../opening/open-replica.ts'
+import { stagger } from '../opening/stagger.ts'
 import { AwaitsClone } from '../stores/forks.ts'
 import { removePartition } from '../stores/orphan-cleanup.ts'
 import { classify } from './partition-failure.ts'
@@ -82,6 +83,8 @@ export class HostedPartition {
       served: () => this.#step({ kind: 'served' }),
     }
     this.#election = new Election(this.#leadership, candidate, deps)
+    // This wait takes no turn, because it would delay the elections of other partitions.
+    if (record.isAdded) void this.#tasks.add(() => stagger(record, deps, this.#leaving.signal))
   }
 
   get replica(): Replica | undefined {

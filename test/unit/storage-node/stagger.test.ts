@@ -1,0 +1,59 @@
+/** The replicas of an added index create their stores one after another. */
+import test from 'ava'
+import { systemRandom } from '../../../server/base/random.ts'
+import { onOneNode } from '../../../server/cluster/state/placement.ts'
+import { parsePartition } from '../../../server/cluster/state/records.ts'
+import { withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
+import { tableChanges } from '../../../server/cluster/state/table-changes.ts'
+import { FIRST_MS, RANK_MS, stagger } from '../../../server/cluster/storage-node/opening/stagger.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
+import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
+import { cut, globalIndex, table } from '../cluster/fixtures.ts'
+
+/** Returns how long the node waits. */
+async function waitOf(node: string, replicas: string[], { isAbsent = true, leavesAt = 60_000 } = {}) {
+  const clock = new ManualClock()
+  const leaving = new AbortController()
+  clock.after(leavesAt, () => leaving.abort())
+  const deps = { node, clock, stores: { isAbsent: async () => isAbsent } }
+  const ended = stagger({ id: 'p', tableId: 't', replicas }, deps, leaving.signal).then(clock.monotonic)
+  await clock.advance(leavesAt)
+  return ended
+}
+
+const THREE = ['a', 'b', 'c']
+
+test('the preferred leader begins, and the others follow in their order', async t => {
+  const waits = await Promise.all(THREE.map(node => waitOf(node, THREE)))
+  t.deepEqual(waits, [FIRST_MS, FIRST_MS + RANK_MS, FIRST_MS + 2 * RANK_MS])
+})
+
+test('a sole replica, a joining one and one that has its store do not wait', async t => {
+  t.is(await waitOf('a', ['a']), 0)
+  t.is(await waitOf('d', THREE), 0)
+  t.is(await waitOf('c', THREE, { isAbsent: false }), 0)
+})
+
+test('the wait ends when the node gives up the partition', async t => {
+  t.is(await waitOf('c', THREE, { leavesAt: 10 }), 10)
+})
+
+for (const shared of [undefined, { versions: {} }])
+  test(`only the partitions of an added index are marked, in a ${shared ? 'large' : 'small'} table`, async t => {
+    const metadata = new LocalMetadata(':memory:', systemRandom)
+    const key = 'tables/account/region/Table'
+    async function store(next: TableRecord, before?: TableRecord) {
+      const at = { key, version: (await metadata.get(key))?.version ?? 0 }
+      await metadata.commit(await tableChanges(metadata, onOneNode('n', 1), at, next, before))
+    }
+    const before = table({ shared, globalIndexes: [globalIndex('first', { partitions: cut(2) })] })
+    await store(before, shared && { ...before, partitions: [], globalIndexes: [] })
+    const added = globalIndex('added', { partitions: cut(2), status: 'CREATING', backfilling: false })
+    await store(withVersionForAll({ ...before, globalIndexes: [...before.globalIndexes, added] }), before)
+    const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
+    const marked = records.filter(({ isAdded }) => isAdded).map(({ id }) => id)
+    t.is(records.length, before.partitions.length + 4)
+    t.deepEqual(marked.sort(), added.partitions.map(({ id }) => id).sort())
+  })
