@@ -1,8 +1,9 @@
 /** The replicas of an added index create their stores one after another. */
 import test from 'ava'
+import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
-import { parsePartition } from '../../../server/cluster/state/records.ts'
+import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import { withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
 import { tableChanges } from '../../../server/cluster/state/table-changes.ts'
 import { FIRST_MS, RANK_MS, stagger } from '../../../server/cluster/storage-node/opening/stagger.ts'
@@ -10,7 +11,9 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
+import { ID, startHost } from './host.ts'
 
 /** Returns how long the node waits. */
 async function waitOf(node: string, replicas: string[], { isAbsent = true, leavesAt = 60_000 } = {}) {
@@ -38,6 +41,18 @@ test('a sole replica, a joining one and one that has its store do not wait', asy
 
 test('the wait ends when the node gives up the partition', async t => {
   t.is(await waitOf('c', THREE, { leavesAt: 10 }), 10)
+})
+
+test('a node opens the replica of an added index only in its turn', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const { host, close } = await startHost(await tempFolder(t), metadata)
+  const value = JSON.stringify({ id: ID, tableId: ID, replicas: ['other', 'local'], isAdded: true })
+  const begin = performance.now()
+  await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
+  await until(() => host.replica(ID))
+  // A slow machine only lengthens this time.
+  t.true(performance.now() - begin > RANK_MS)
+  await close()
 })
 
 for (const shared of [undefined, { versions: {} }])
