@@ -21,7 +21,7 @@ import type { Applier } from './applier.ts'
 import { Batches, type Shortage } from './batches.ts'
 import { BulkPuts } from './bulk-puts.ts'
 import { NotLeading } from './errors.ts'
-import { recount } from './forks/recount.ts'
+import { isCountDue, recount } from './forks/recount.ts'
 import { History } from './history.ts'
 import { build, type IndexBuildDeps } from './indexes/index-build.ts'
 import { IndexReceiver } from './indexes/receiver.ts'
@@ -346,16 +346,16 @@ export class Leader {
     return {
       ...statisticsOf(applier, store, this.#load, this.leads),
       ...(this.#senders.lags && { indexesLag: true }),
-      ...(this.isEstimated && { isEstimated: true }),
+      ...(store.foreign.uncounted && { isEstimated: true }),
       ...(store.foreign.spans.length > 0 && { hasForeignRows: true }),
       ...(hasClones && this.format >= FORK_FORMAT && { canFork: true }),
       ...(requests && resources && { process: { ...resources(), requests: requests.count } }),
     }
   }
 
-  /** Whether this is the child of a split, and its totals are not counted yet. */
-  get isEstimated(): boolean {
-    return this.#deps.store.foreign.uncounted !== undefined
+  /** Whether this is the child of a split, and should count its totals now. */
+  get isCountDue(): boolean {
+    return isCountDue(this.#deps.store, this.#deps.applier.schema?.filling === true)
   }
 
   /** Resolves when the totals are exact, or this leader has stopped. Errors: NotLeading; those of the disk. */

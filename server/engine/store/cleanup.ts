@@ -26,8 +26,9 @@ export class Cleanup {
     return this.#store.foreign.spans.length > 0 || this.#clearedTable !== undefined
   }
 
+  /** The cleared tables of a split's child wait for its count too, so that no thread starts during the switch. */
   get isDue(): boolean {
-    return this.#foreignSpan !== undefined || this.#clearedTable !== undefined
+    return !this.#store.foreign.uncounted && this.hasDeadRows
   }
 
   get #foreignSpan(): ForeignSpan | undefined {

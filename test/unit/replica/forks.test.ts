@@ -1,6 +1,7 @@
 /** The stores of a split's children: what they inherit, serve, count and delete. */
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
@@ -12,10 +13,11 @@ import type { PartitionSchema } from '../../../server/engine/partition/schema.ts
 import { Applier, BrokenChain } from '../../../server/engine/replica/applier.ts'
 import { inherit, WrongClone } from '../../../server/engine/replica/forks/child.ts'
 import { ForkParent } from '../../../server/engine/replica/forks/parent.ts'
-import { recount } from '../../../server/engine/replica/forks/recount.ts'
+import { isCountDue, QUICK_ITEMS, recount, SETTLE_MS } from '../../../server/engine/replica/forks/recount.ts'
 import type { AppendPipeline } from '../../../server/engine/replica/pipeline.ts'
 import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
 import { Cleanup } from '../../../server/engine/store/cleanup.ts'
+import { addTotals } from '../../../server/engine/store/foreign-rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
@@ -93,10 +95,10 @@ async function site(t: ExecutionContext) {
       await store.commit()
       await Promise.all(clones)
     }
-    async function count(): Promise<void> {
+    async function count(time = clock): Promise<void> {
       const pipeline = { propose: async (body: EntryBody) => apply(body) } as unknown as AppendPipeline
       const scheduler = new Scheduler({ clock, logger: silent, requests: new RecentRequests(clock) })
-      await recount({ partition, store, pipeline, scheduler, signal: new AbortController().signal })
+      await recount({ partition, store, pipeline, scheduler, clock: time, signal: new AbortController().signal })
     }
     async function cleanUp(steps = Number.POSITIVE_INFINITY): Promise<void> {
       for (const cleanup = new Cleanup(store); cleanup.isDue && steps-- > 0; ) await cleanup.step(64)
@@ -163,6 +165,31 @@ test('a child shares the files of its parent, serves only its own rows, and dele
     const rows = [...store.keyspace.range(EVERYTHING)].filter(([key]) => !key.startsWith('gt'))
     t.is(rows.length, 6 * own.length + 4 * own.filter(n => n % 10 === 0).length)
   }
+})
+
+test('a long count waits for the switch and a little longer, and the cleanup waits for the count', async t => {
+  const { parent, child } = await site(t)
+  const children = slices('c', 0, 0.5, 1)
+  await parent.fork(children)
+  const { store, applier, count } = await child('parent', children[0]!)
+  t.true(isCountDue(store, true), 'a quick count precedes the switch')
+
+  // This pretends that there are more foreign items. The count finds fewer, and gives the difference to the child.
+  const { surplus, hashes } = store.foreign.uncounted!
+  const error = surplus.map(() => ({ items: QUICK_ITEMS, bytes: 0 }))
+  store.writer.transaction(() => {
+    store.foreign.uncounted = { surplus: addTotals(surplus, error), hashes }
+  })
+  t.deepEqual([isCountDue(store, true), isCountDue(store, false), new Cleanup(store).isDue], [false, true, false])
+
+  const time = new ManualClock()
+  const counted = count(time)
+  await time.advance(SETTLE_MS - 1)
+  t.is(await Promise.race([counted, sleep(100, 'waiting')]), 'waiting')
+  await time.advance(1)
+  await counted
+  t.is(applier.state.items, within(children[0]!).length + QUICK_ITEMS)
+  t.deepEqual([isCountDue(store, false), new Cleanup(store).isDue], [false, true])
 })
 
 test('a clone has exactly the entries up to its fork, also if later ones are applied with it', async t => {

@@ -10,7 +10,7 @@ import type { PartitionRecord } from '../../state/records.ts'
 import { type AskingDeps, standingsOf } from '../peers/furthest-replica.ts'
 
 const CHECK_MS = 100
-/** A large child takes over with estimated totals after this time. */
+/** A child whose count is slower than expected takes over with estimated totals after this time. */
 const RECOUNT_MS = 3000
 
 /** Resolves with true when the child is ready, or with false when this leader has stopped. */
@@ -19,7 +19,7 @@ export async function untilReady(record: () => PartitionRecord, replica: Replica
   const { leader } = replica
   const countsUntil = clock.monotonic() + RECOUNT_MS
   for (; leader?.leads; await sleep(clock, CHECK_MS)) {
-    if (replica.isLoadingVectors || (leader.isEstimated && clock.monotonic() < countsUntil)) continue
+    if (replica.isLoadingVectors || (leader.isCountDue && clock.monotonic() < countsUntil)) continue
     if (await hasEnoughStores(record(), deps)) return true
   }
   return false

@@ -46,7 +46,7 @@ export class SchemaAdoption {
     if (!schema?.sealed) this.#sealed = undefined
     // Requests wait during sealing, so one report covers both the schema and the sealed position.
     if (!isSealed(schema) || this.#sealed) await this.#report()
-    if (this.#leader.isEstimated) this.#leader.recount().catch(error => this.#interrupted(error))
+    if (this.#leader.isCountDue) this.#leader.recount().catch(error => this.#interrupted(error))
     const version = schema?.version ?? 0
     if (this.#version === version) return
     this.#version = version
