@@ -6,7 +6,10 @@ import test, { type ExecutionContext } from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
+import { LARGE_BYTES, RANK_MS } from '../../server/cluster/storage-node/opening/stagger.ts'
+import { hashOfRow } from '../../server/data/codec/key.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
+import { QUICK_ITEMS } from '../../server/engine/replica/forks/recount.ts'
 import { Clients, rowsOf } from '../cluster/failover/clients.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { tempFolder } from '../helpers/temp.ts'
@@ -16,11 +19,13 @@ import { item, put, S } from '../unit/partition/fixtures.ts'
 const PATIENCE_MS = 30_000
 const FILLERS = 200
 
+function started(t: ExecutionContext, folder: string): Promise<Nodes> {
+  return Nodes.start(t, { folder: name => mkdirSync(join(folder, name), { recursive: true }) ?? join(folder, name) })
+}
+
 async function filled(t: ExecutionContext) {
   const folder = await tempFolder(t)
-  const nodes = await Nodes.start(t, {
-    folder: name => mkdirSync(join(folder, name), { recursive: true }) ?? join(folder, name),
-  })
+  const nodes = await started(t, folder)
   const index = { keySchema: [{ AttributeName: 'owner', KeyType: 'HASH' as const }], partitions: [] }
   const table = await nodes.table('T', [globalIndex('byOwner', { ...index, status: 'CREATING' })])
   const filler = (i: number) => put(item(`filler ${i}`, i, { owner: S(`o${i % 7}`), v: S('x'.repeat(i)) }))
@@ -66,6 +71,38 @@ test.serial('several partitions of a table and of its index fork at once, and no
   t.deepEqual(clients.errors, [])
   for (const name of nodes.running.keys())
     await until(async () => (await readdir(join(folder, name))).every(name => !name.includes('.clone')))
+})
+
+test.serial('the children of a large partition open in turn, take over with estimates, and count later', async t => {
+  const nodes = await started(t, await tempFolder(t))
+  const table = await nodes.table('T')
+  const current = () => nodes.catalog.find('T')!
+  const [parent] = table.partitions
+  const v = S('x'.repeat(Math.ceil(LARGE_BYTES / (2 * QUICK_ITEMS))))
+  const own = Array.from({ length: 4.5 * QUICK_ITEMS }, (_, i) => put(item(`large ${i}`, i, { v }))).filter(
+    ({ key }) => hashOfRow(key) < parent!.to,
+  )
+  for (let at = 0; at < own.length; at += 500)
+    await Promise.all(own.slice(at, at + 500).map(write => nodes.router.write(table, write)))
+
+  const clients = new Clients(t, nodes, table, 4)
+  const begin = performance.now()
+  const { children } = (await fork(nodes)).resharding!
+  await until(() => current().resharding?.phase !== 'making' && current().resharding?.phase !== 'filling', PATIENCE_MS)
+  // Two children have six turns. A slow machine only lengthens this time.
+  t.true(performance.now() - begin > 5 * RANK_MS)
+  t.true(children.every(({ id }) => nodes.leader(id)!.statistics().isEstimated))
+  await until(() => !current().resharding, PATIENCE_MS)
+  await clients.verify(t)
+  t.deepEqual(clients.errors, [])
+  const rows = await rowsOf(nodes, current(), false)
+  t.is(rows.filter(({ p }) => p!.S!.startsWith('large')).length, own.length)
+  const totals = () => current().partitions.map(({ id }) => nodes.leader(id)!.statistics())
+  await until(() => totals().every(({ isEstimated, hasForeignRows }) => !isEstimated && !hasForeignRows), PATIENCE_MS)
+  t.is(
+    totals().reduce((sum, { items }) => sum + items, 0),
+    rows.length,
+  )
 })
 
 for (const victim of ['leader', 'follower'] as const)

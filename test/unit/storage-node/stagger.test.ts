@@ -1,12 +1,12 @@
-/** The replicas of an added index create their stores one after another. */
+/** The replicas of an added index, and the children of a large split, create their stores one after another. */
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { onOneNode } from '../../../server/cluster/state/placement.ts'
-import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
+import { type PartitionRecord, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import { withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
 import { tableChanges } from '../../../server/cluster/state/table-changes.ts'
-import { FIRST_MS, RANK_MS, stagger } from '../../../server/cluster/storage-node/opening/stagger.ts'
+import { FIRST_MS, LARGE_BYTES, RANK_MS, stagger } from '../../../server/cluster/storage-node/opening/stagger.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -15,13 +15,17 @@ import { tempFolder } from '../../helpers/temp.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 import { ID, startHost } from './host.ts'
 
-/** Returns how long the node waits. */
-async function waitOf(node: string, replicas: string[], { isAbsent = true, leavesAt = 60_000 } = {}) {
+const CHILD = { isFork: true, schema: { filling: true, sources: ['parent'] } } as PartitionRecord
+
+/** Returns how long the node waits. With `parentBytes`, the partition is the child of a split. */
+async function waitOf(node: string, replicas: string[], { isAbsent = true, leavesAt = 60_000, parentBytes = 0 } = {}) {
   const clock = new ManualClock()
   const leaving = new AbortController()
   clock.after(leavesAt, () => leaving.abort())
-  const deps = { node, clock, stores: { isAbsent: async () => isAbsent } }
-  const ended = stagger({ id: 'p', tableId: 't', replicas }, deps, leaving.signal).then(clock.monotonic)
+  const bytesOf = async (id: string) => (id === 'parent' ? parentBytes : undefined)
+  const deps = { node, clock, stores: { isAbsent: async () => isAbsent, bytesOf } }
+  const kind = parentBytes > 0 ? CHILD : { isAdded: true as const }
+  const ended = stagger({ ...kind, id: 'p', tableId: 't', replicas }, deps, leaving.signal).then(clock.monotonic)
   await clock.advance(leavesAt)
   return ended
 }
@@ -31,6 +35,19 @@ const THREE = ['a', 'b', 'c']
 test('the preferred leader begins, and the others follow in their order', async t => {
   const waits = await Promise.all(THREE.map(node => waitOf(node, THREE)))
   t.deepEqual(waits, [FIRST_MS, FIRST_MS + RANK_MS, FIRST_MS + 2 * RANK_MS])
+})
+
+test('each replica of each child of a large partition has a turn of its own', async t => {
+  const children = THREE.map((_, i) => [...THREE.slice(i), ...THREE.slice(0, i)])
+  const waits = children.flatMap(replicas => replicas.map(node => waitOf(node, replicas, { parentBytes: LARGE_BYTES })))
+  t.deepEqual(
+    await Promise.all(waits),
+    waits.map((_, turn) => FIRST_MS + turn * RANK_MS),
+  )
+})
+
+test('the children of a small partition do not wait', async t => {
+  t.is(await waitOf('a', ['c', 'b', 'a'], { parentBytes: LARGE_BYTES - 1 }), 0)
 })
 
 test('a sole replica, a joining one and one that has its store do not wait', async t => {

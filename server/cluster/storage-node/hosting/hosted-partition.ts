@@ -84,7 +84,8 @@ export class HostedPartition {
     }
     this.#election = new Election(this.#leadership, candidate, deps)
     // This wait takes no turn, because it would delay the elections of other partitions.
-    if (record.isAdded) void this.#tasks.add(() => stagger(record, deps, this.#leaving.signal))
+    if (record.isAdded || (record.isFork && record.schema?.filling))
+      void this.#tasks.add(() => stagger(record, deps, this.#leaving.signal))
   }
 
   get replica(): Replica | undefined {

@@ -179,10 +179,15 @@ export class PartitionStores {
     if (this.#folder === undefined) return
     await this.#measureRoom().catch(() => {})
     for (const partition of partitions) {
-      const sizeOf = (path: string) => this.fileSystem.size(path).catch(() => undefined)
-      const bytes = (await sizeOf(this.path(partition))) ?? (await sizeOf(this.sqlitePath(partition)))
+      const bytes = await this.bytesOf(partition)
       if (bytes !== undefined) this.#bytes.set(partition, bytes)
     }
+  }
+
+  /** Measures the partition's store, which any process of the node may host. Returns undefined if that fails. */
+  async bytesOf(partition: string): Promise<number | undefined> {
+    const sizeOf = (path: string) => this.fileSystem.size(path).catch(() => undefined)
+    return (await sizeOf(this.path(partition))) ?? sizeOf(this.sqlitePath(partition))
   }
 
   async #measureRoom(): Promise<void> {
