@@ -1,9 +1,10 @@
+import { randomBytes } from 'node:crypto'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { hashOfRow } from '../../../server/data/codec/key.ts'
 import type { PartitionSlice } from '../../../server/data/model/table.ts'
-import { IndexSender } from '../../../server/engine/replica/indexes/sender.ts'
+import { IndexSender, LEAST_CATCH_UP_BYTES } from '../../../server/engine/replica/indexes/sender.ts'
 import { FORMAT } from '../../../server/engine/store/format.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
@@ -136,6 +137,28 @@ test('rows that may wait do so for a second, also behind a call, and delay nobod
     [1, 6],
   )
 })
+
+for (const [when, waitingBytes, pages] of [
+  ['small pages', 0, 6],
+  ['larger pages if many new rows wait', 4 * LEAST_CATCH_UP_BYTES, 2],
+] as const)
+  test(`the child of a fork gets the earlier entries in ${when}`, async t => {
+    const { leader, log, indexes } = await lead()
+    const since = log.end()
+    // Three entries fill the smallest page. Random text is not compressed.
+    const text = () => S(randomBytes(0.3 * LEAST_CATCH_UP_BYTES).toString('base64'))
+    for (let s = 0; s < 16; s++) await leader.write(put(item('a', s, { v: text() })))
+    const start = log.end()
+    const deps = { log, indexes, clock, logger: silent, maxFormat: FORMAT, pushed: () => start + 1 }
+    const rowsOf = (_: unknown, position: number) => [{ key: Buffer.from(`key ${position}`), image: undefined }]
+    const sender = new IndexSender(deps, 'source', { id: 'all', ...ALL_HASHES }, rowsOf, { since, start, isHeld: true })
+    sender.push(start + 1, [
+      { key: Buffer.from('last'), image: { json: `"${'x'.repeat(waitingBytes)}"`, size: waitingBytes } },
+    ])
+    await sender.reached(start + 1)
+    const earlier = indexes.feeds.get('all')!.filter(({ position }) => position <= start)
+    t.deepEqual([earlier.length, earlier.flatMap(({ rows }) => rows).length], [pages, 16])
+  })
 
 test('entries without index rows are acknowledged too', async t => {
   const { leader, log } = await lead({ schema: whole })

@@ -13,6 +13,7 @@ import type { StoreEncryption } from '../../store/encryption.ts'
 import { bytesOfRows, FEED_BYTES, type FeedItem, type FeedRow, type IndexPartitions } from './rows.ts'
 
 const CATCH_UP_BYTES = 1024 * 1024
+export const LEAST_CATCH_UP_BYTES = 32 * 1024
 /**
  * Rows that nobody can read yet wait up to `ms` until they amount to `bytes`, which is worth a log entry in the
  * receiver.
@@ -156,7 +157,7 @@ export class IndexSender {
     const { log, indexes, maxFormat, encryption } = this.#deps
     let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
     while (after < this.#start) {
-      const entries = await log.read(after, CATCH_UP_BYTES)
+      const entries = await log.read(after, this.#catchUpBytes)
       if (this.#isHeld && entries[0]?.position !== after + 1)
         throw new Error(`the log no longer has entry ${after + 1}`)
       const items = entries
@@ -170,6 +171,14 @@ export class IndexSender {
     }
     this.#isCaughtUp = true
     this.#wakeWaiting()
+  }
+
+  /**
+   * All children of a fork are sent several seconds of the log at once, and requests wait while a page is decoded. Their
+   * pages are therefore small. They grow with the queue, so that the catch-up does not lose against many new writes.
+   */
+  get #catchUpBytes(): number {
+    return this.#isHeld ? Math.min(CATCH_UP_BYTES, Math.max(LEAST_CATCH_UP_BYTES, this.#queued)) : CATCH_UP_BYTES
   }
 
   async #sendQueue(): Promise<void> {
