@@ -2,6 +2,7 @@
 import { Cleanup } from '../store/cleanup.ts'
 import type { Store } from '../store/store.ts'
 import type { Applier } from './applier.ts'
+import { stageOf } from './life-cycle.ts'
 
 export class ReplicaSpace {
   readonly #store: Store
@@ -11,7 +12,7 @@ export class ReplicaSpace {
   constructor(store: Store, applier: Applier) {
     this.#store = store
     this.#applier = applier
-    this.#cleanup = new Cleanup(store)
+    this.#cleanup = new Cleanup(store, () => applier.schema !== undefined && stageOf(applier.schema) === 'retired')
   }
 
   /** The approximate size of the files. */

@@ -14,11 +14,14 @@ export type CleanupDeps = Pick<Store, 'tables' | 'loader' | 'foreign' | 'writer'
 
 export class Cleanup {
   readonly #store: CleanupDeps
+  readonly #isRetired: () => boolean
   /** The cursor in a cleared table is kept only in memory. */
   #cleared: { spans: ForeignSpan[]; swept(): void } | undefined
 
-  constructor(store: CleanupDeps) {
+  /** `isRetired` tells whether the partition has ended for good, so that nobody will count its foreign items. */
+  constructor(store: CleanupDeps, isRetired = () => false) {
     this.#store = store
+    this.#isRetired = isRetired
   }
 
   /** These two are cheap, because a node asks every idle replica. */
@@ -28,12 +31,11 @@ export class Cleanup {
 
   /** The cleared tables of a split's child wait for its count too, so that no thread starts during the switch. */
   get isDue(): boolean {
-    return !this.#store.foreign.uncounted && this.hasDeadRows
+    return !this.#awaitsCount && this.hasDeadRows
   }
 
-  get #foreignSpan(): ForeignSpan | undefined {
-    const { spans, uncounted } = this.#store.foreign
-    return uncounted ? undefined : spans[0]
+  get #awaitsCount(): boolean {
+    return this.#store.foreign.uncounted !== undefined && !this.#isRetired()
   }
 
   get #clearedTable(): TableName | undefined {
@@ -44,7 +46,7 @@ export class Cleanup {
   /** Deletes up to `rows` rows, or compacts what is done. Errors: those of the disk. */
   async step(rows: number): Promise<void> {
     const { tables, foreign } = this.#store
-    const span = this.#foreignSpan
+    const span = this.#awaitsCount ? undefined : foreign.spans[0]
     if (span) {
       const next = await this.#advance(span, rows)
       // There is one compaction, after the last span. The spans share their files, so a compaction after each would

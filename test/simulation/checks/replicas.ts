@@ -72,7 +72,8 @@ export function checkReplicas(world: World, { wait }: CheckContext): void {
   for (const { id, replicas } of world.metadata.list(PARTITIONS).map(({ value }) => parsePartition(value))) {
     const [first, ...others] = replicas.map(node => {
       const store = storeOf(world.nodes.get(node)!.host.replica(id)!)
-      checkTotals(store)
+      // A child that has retired before its count keeps its estimates. Any other would still have dead rows.
+      if (!store.foreign.uncounted) checkTotals(store)
       // Ciphertexts differ between replicas.
       return { node, rows: world.keys ? digestOf(store) : rowsOf(store.path, id) }
     })

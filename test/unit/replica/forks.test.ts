@@ -16,6 +16,7 @@ import { ForkParent } from '../../../server/engine/replica/forks/parent.ts'
 import { isCountDue, QUICK_ITEMS, recount, SETTLE_MS } from '../../../server/engine/replica/forks/recount.ts'
 import type { AppendPipeline } from '../../../server/engine/replica/pipeline.ts'
 import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
+import { ReplicaSpace } from '../../../server/engine/replica/space.ts'
 import { Cleanup } from '../../../server/engine/store/cleanup.ts'
 import { addTotals } from '../../../server/engine/store/foreign-rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
@@ -190,6 +191,20 @@ test('a long count waits for the switch and a little longer, and the cleanup wai
   await counted
   t.is(applier.state.items, within(children[0]!).length + QUICK_ITEMS)
   t.deepEqual([isCountDue(store, false), new Cleanup(store).isDue], [false, true])
+})
+
+test('a child that retires before it is counted still deletes its foreign rows', async t => {
+  const { parent, child } = await site(t)
+  const children = slices('c', 0, 0.5, 1)
+  await parent.fork(children)
+  const { store, applier, apply } = await child('parent', children[0]!)
+  const space = new ReplicaSpace(store, applier)
+  apply({ kind: 'schema', schema: { ...SCHEMA, sealed: true } })
+  t.false(space.isCleanupDue, 'a sealed partition may be reopened, and is then counted')
+  apply({ kind: 'schema', schema: { ...SCHEMA, version: 2, sealed: true, closing: true, retired: true } })
+  while (space.isCleanupDue) await space.cleanUp(64)
+  t.false(space.hasDeadRows)
+  t.deepEqual((await servedBy(store))[0], within(children[0]!))
 })
 
 test('a clone has exactly the entries up to its fork, also if later ones are applied with it', async t => {
