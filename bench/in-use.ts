@@ -5,7 +5,7 @@ import { cp, link, mkdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { LAST_RELEASE } from '../scripts/harness/builds.ts'
+import { VERSION_0_6 } from '../scripts/harness/builds.ts'
 import { now } from '../server/tools/bench/generator/sample.ts'
 import type { Sample, Traffic } from './disk/contestant.ts'
 import { type Dataset, nameOf, QUERY_ITEMS } from './disk/dataset.ts'
@@ -47,7 +47,7 @@ const { values } = parseArgs({
   options: {
     jobs: { type: 'string' },
     contestants: { type: 'string' },
-    baseline: { type: 'string', default: LAST_RELEASE.commit },
+    baseline: { type: 'string', default: VERSION_0_6 },
     items: { type: 'string', default: '800000' },
     rate: { type: 'string' },
     rounds: { type: 'string', default: '4' },

@@ -14,9 +14,10 @@ export const VERSION_0_3 = 'edcc1d84'
 export const VERSION_0_4 = '6341913f'
 export const VERSION_0_5 = 'dc4cf60c'
 export const VERSION_0_6 = '5dc3deb6'
+export const VERSION_0_7 = '93b55abf'
 
 /** CI upgrades a cluster, the chart and a data folder from this release. */
-export const LAST_RELEASE = { version: '0.6.0', commit: VERSION_0_6 }
+export const LAST_RELEASE = { version: '0.7.0', commit: VERSION_0_7 }
 
 /** A build has the path of its `bin/tavola.js`. */
 export type Build = { main: string; remove(): Promise<void> }

@@ -1,7 +1,7 @@
 /** Everything that must pass before a release. Each part has a name and the arguments of `npm run`. */
 import { CAMPAIGNS } from '../choices/campaigns.ts'
 import { LONG_SUITES, MAIN_SUITES } from '../choices/suites.ts'
-import { RELEASED, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5 } from '../harness/builds.ts'
+import { RELEASED, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5, VERSION_0_6 } from '../harness/builds.ts'
 
 export type Parts = Record<string, string>
 
@@ -49,6 +49,7 @@ const VARIANTS: Record<string, Record<string, string>> = {
   },
   upgrade: {
     last: '',
+    '0.6': `--from ${VERSION_0_6}`,
     '0.5': `--from ${VERSION_0_5}`,
     '0.4': `--from ${VERSION_0_4}`,
     '0.3': `--from ${VERSION_0_3}`,

@@ -1,7 +1,15 @@
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import test, { type ExecutionContext } from 'ava'
-import { type Build, LAST_RELEASE, ofCommit, own, RELEASED, VERSION_0_5 } from '../../scripts/harness/builds.ts'
+import {
+  type Build,
+  LAST_RELEASE,
+  ofCommit,
+  own,
+  RELEASED,
+  VERSION_0_5,
+  VERSION_0_6,
+} from '../../scripts/harness/builds.ts'
 import { spawnTavola } from '../../scripts/harness/process.ts'
 import { until } from '../../scripts/harness/wait.ts'
 import { protect } from '../api/backups.ts'
@@ -99,7 +107,7 @@ async function surviveAnUpgrade(t: ExecutionContext, commit: string) {
   t.deepEqual(await counters((await start(t, own, folder)).db, TableName), Array(20).fill(3))
 }
 
-for (const commit of [RELEASED, VERSION_0_5, LAST_RELEASE.commit])
+for (const commit of [RELEASED, VERSION_0_5, VERSION_0_6, LAST_RELEASE.commit])
   test(
     `items, indexes, streams, tokens, backups and archives survive an upgrade from ${commit}`,
     surviveAnUpgrade,
