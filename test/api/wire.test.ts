@@ -122,7 +122,7 @@ test('other methods, paths and content types are not found', async t => {
   t.deepEqual([json.status, json.headers['content-type']], [200, 'application/json'])
 })
 
-test('browsers may call from anywhere', async t => {
+test('pages on localhost may call', async t => {
   const headers = {
     Origin: 'http://localhost:3000',
     'Access-Control-Request-Method': 'POST',

@@ -212,6 +212,7 @@ test('the flags of DynamoDB Local are translated, and nothing else is', t => {
     translated('-Xmx1g -Djava.library.path=./lib -jar DynamoDBLocal.jar -sharedDb -dbPath ./data -port=8001 -cors *'),
     '--data-dir=./data --port=8001',
   )
+  t.is(translated('-cors https://a.example,https://b.example'), '--cors=https://a.example,https://b.example')
   t.is(translated('--inMemory -disableTelemetry -optimizeDbBeforeStartup --port 1'), '--in-memory=yes --port 1')
   for (const line of ['--trigger-secret -inMemory', 'load -port', '-inMemory=no', '-unknown'])
     t.is(translated(line), line)

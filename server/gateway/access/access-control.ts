@@ -2,6 +2,7 @@ import { DynamoError } from '../../data/model/errors.ts'
 import { Budget } from '../../data/policy/context.ts'
 import { checkHostIsSigned, readSignature, type Signature } from '../signing/signature.ts'
 import type { AuditLog } from './audit/audit-log.ts'
+import type { AuthMode } from './auth-mode.ts'
 import { Authenticator } from './authenticator.ts'
 import { type AccessDecision, checkPermission } from './authorizer.ts'
 import { type AccessRequest, accessDenied, type Caller, callerArn } from './caller.ts'
@@ -11,7 +12,6 @@ import { DEFAULT_ACCOUNT } from './records.ts'
 import { SessionTokens } from './session-tokens.ts'
 
 /** `permissive` verifies the keys that it knows and serves all others as `open` does. */
-export type AuthMode = 'open' | 'permissive' | 'required'
 
 export type AccessOptions = { mode: AuthMode; region: string; credentialsFile?: string }
 

@@ -1,4 +1,7 @@
-/** Browsers may call from any origin, as with DynamoDB. Requests carry signatures, not cookies. */
+/**
+ * Browsers may call from any origin, as with DynamoDB, because requests carry signatures and not cookies. If signatures
+ * are not required, page-guard.ts has refused foreign pages before.
+ */
 import type { HttpRequest } from './message.ts'
 
 const EXPOSED = 'x-amzn-RequestId,x-amzn-ErrorType,x-amz-crc32,Date'

@@ -6,6 +6,7 @@ import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { type Logger, silent } from '../../base/logger.ts'
 import type { App } from './message.ts'
+import { guardedFromPages, type PageGuardOptions } from './page-guard.ts'
 import { createServer, type HttpServer, type HttpsSettings } from './server.ts'
 
 /** The strings are paths of PEM files. With `httpsPort`, the main port stays plain. */
@@ -17,7 +18,7 @@ export type HttpsOptions = {
   consolePort?: number
 }
 
-export type ListenOptions = HttpsOptions & { host: string; port: number; logger?: Logger }
+export type ListenOptions = HttpsOptions & PageGuardOptions & { host: string; port: number }
 
 /** The kernel drops connection attempts beyond its accept queue, and clients repeat them only after a second. */
 const BACKLOG = 4096
@@ -40,8 +41,9 @@ export async function listen(app: App, options: ListenOptions): Promise<HttpServ
 }
 
 /** Returns a server that does not listen yet. It follows renewals of its certificate. Errors: FatalError. */
-export async function prepareServer(app: App, options: HttpsOptions & { logger?: Logger }): Promise<HttpServer> {
-  const server = createServer(app, { httpsPort: options.httpsPort, consolePort: options.consolePort })
+export async function prepareServer(app: App, options: HttpsOptions & PageGuardOptions): Promise<HttpServer> {
+  const { httpsPort, consolePort } = options
+  const server = createServer(guardedFromPages(app, options), { httpsPort, consolePort })
   server.onClose = await watchCertificate(options, settings => server.setHttps(settings))
   return server
 }

@@ -1,7 +1,8 @@
 /** Starts access control if any of its features is on. Otherwise its code stays unloaded until STS is called. */
 
 import type { Shutdown } from '../../base/shutdown.ts'
-import type { AuthMode } from '../../gateway/access/access-control.ts'
+import { authMode } from '../../gateway/access/auth-mode.ts'
+import { isLoopback } from '../../gateway/http/page-guard.ts'
 import type { OptionalAuth, RequestAuth } from '../../gateway/request-auth.ts'
 import type { Common } from '../../gateway/service.ts'
 import type { Definition } from '../../telemetry/definition.ts'
@@ -24,13 +25,9 @@ export async function startAccess(
   return { active: isOn ? await load() : undefined, load }
 }
 
-export function authMode({ auth, credentials }: AccessSettings): AuthMode {
-  return auth ?? (credentials === undefined ? 'open' : 'required')
-}
-
 export function warnIfOpen({ logger }: Common, settings: AccessSettings & { host: string }): void {
   const auth = authMode(settings)
-  if (auth === 'required' || /^(127\.|::1$|localhost$)/.test(settings.host)) return
+  if (auth === 'required' || isLoopback(settings.host)) return
   logger.warn(
     { auth },
     'Authentication is not required: anyone who can reach this port can read and change tables. ' +

@@ -1,7 +1,7 @@
 /** The parts of the greeting that suggest a first request. They never show a key of the credentials file. */
 
+import { authMode } from '../../gateway/access/auth-mode.ts'
 import { CONSOLE_PATH, type ConsoleOptions } from '../../gateway/http/console.ts'
-import { authMode } from '../api/access.ts'
 import type { AccessSettings } from '../api/open-auth.ts'
 
 export function firstRequest(endpoint: string, settings: AccessSettings & { region: string }): string {

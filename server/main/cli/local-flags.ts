@@ -1,8 +1,10 @@
 /** Translates the command line of DynamoDB Local, so that scripts and compose files keep their arguments. */
 import type { Command } from 'commander'
 
-/** A flag without `becomes` is ignored. It has a `warning` if clients can notice that. */
+/** A flag without `becomes`, or with a warning, is ignored. It has a warning if clients can notice that. */
 type Flag = { becomes?: string; hasValue?: boolean; warning?(value: string | undefined): string | undefined }
+
+const ANY_ORIGIN = 'pages on localhost are served, and other origins must be named'
 
 const FLAGS = new Map<string, Flag>([
   ['port', { becomes: '--port', hasValue: true }],
@@ -15,7 +17,7 @@ const FLAGS = new Map<string, Flag>([
   ['optimizeDbBeforeStartup', {}],
   ['jar', { hasValue: true }],
   ['delayTransientStatuses', { warning: () => '--index-lag-ms delays global indexes instead' }],
-  ['cors', { hasValue: true, warning: origins => (origins === '*' ? undefined : 'all origins are allowed') }],
+  ['cors', { becomes: '--cors', hasValue: true, warning: origins => (origins === '*' ? ANY_ORIGIN : undefined) }],
 ])
 
 /** The image of DynamoDB Local passes its command to `java`, so compose files also have options of the JVM. */
@@ -36,9 +38,9 @@ export function translateLocalFlags(program: Command, args: string[]): string[] 
     }
     const value = flag.hasValue ? (inline ?? rest.shift()) : undefined
     if (flag.hasValue && value === undefined) program.error(`error: ${argument} needs a value`)
-    if (flag.becomes) translated.push(value === undefined ? flag.becomes : `${flag.becomes}=${value}`)
     const warning = flag.warning?.(value)
     if (warning) console.error(`tavola: -${name} has no effect; ${warning}.`)
+    else if (flag.becomes) translated.push(value === undefined ? flag.becomes : `${flag.becomes}=${value}`)
   }
   return translated
 }

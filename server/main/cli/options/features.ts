@@ -1,6 +1,6 @@
 /** The options of the features that several commands share. */
 import { group, option } from './declaration.ts'
-import { bucketOwners, flag, httpUrl, integer, networks, port, words } from './parsers.ts'
+import { bucketOwners, flag, httpUrl, integer, networks, origins, port, words } from './parsers.ts'
 
 const ACCOUNT_UNITS = '80000 provisioned units with --enforce-capacity'
 const quota = integer(0, Number.MAX_SAFE_INTEGER)
@@ -24,6 +24,11 @@ const accessOptions = () => [
     'required',
   ]).default(undefined, 'required with --credentials, otherwise open'),
   option('--credentials <file>', 'YAML or JSON file with access keys and roles; it is reloaded when it changes'),
+  option(
+    '--cors <origins>',
+    'comma-separated origins whose pages may call the server without required authentication',
+    origins,
+  ).default(undefined, "localhost and the server's own"),
   option('--https-cert <file>', 'PEM file with the certificate for clients; it is reloaded when it changes'),
   option('--https-key <file>', 'PEM file with the key of that certificate'),
   option('--https-client-ca <file>', 'PEM file of the authority whose certificates clients must present'),

@@ -5,6 +5,7 @@ import {
   azureAccount,
   buckets,
   flag,
+  hostNames,
   httpUrl,
   httpUrls,
   integer,
@@ -37,6 +38,11 @@ export const listenOptions = (defaultPort: number, what = '') =>
   group('Listening:', [
     option('--port <port>', `port to listen on${what}`, integer(0, 65_535)).default(defaultPort),
     option('--host <host>', `address to listen on${what}`).default('127.0.0.1'),
+    option(
+      '--allowed-hosts <names>',
+      'comma-separated names under which a port on loopback answers without required authentication',
+      hostNames,
+    ).default(undefined, 'localhost and addresses'),
   ])
 
 export const dataDirOption = (description = 'folder of the durable files') =>

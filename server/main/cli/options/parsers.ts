@@ -87,6 +87,23 @@ function urls(...protocols: string[]): (text: string) => string[] {
   }
 }
 
+/** Returns the origins as browsers send them. */
+export function origins(text: string): string[] {
+  return words(text).map(word => {
+    const url = word.includes('*') ? undefined : URL.parse(word)
+    if (url?.host && ['', '/'].includes(url.pathname)) return `${url.protocol}//${url.host}`
+    throw new InvalidArgumentError('Each must be one origin, such as https://app.example:3000, without * or a path.')
+  })
+}
+
+export function hostNames(text: string): string[] {
+  return words(text).map(word => {
+    const name = /[*/]/.test(word) ? undefined : URL.parse(`http://${word}`)?.hostname
+    if (name) return name
+    throw new InvalidArgumentError('Each must be one name, such as dynamodb.test, without * or a scheme.')
+  })
+}
+
 export function store(text: string): string {
   if (isFolder(text) || /^s3:\/\/[^/]/.test(text)) return text
   const [, scheme, bucket = '', prefix = ''] = /^(azure|gs):\/\/([^/]+)(.*)$/s.exec(text) ?? []
