@@ -68,7 +68,7 @@ test('a Kinesis stream is never reached', async t => {
   const failed = {
     StreamArn: STREAM,
     DestinationStatus: 'ENABLE_FAILED',
-    DestinationStatusDescription: 'User does not have a permission to use kinesis stream',
+    DestinationStatusDescription: "Tavola has no Kinesis. Read the table's changes through its stream or a trigger.",
   }
   t.deepEqual(await describe(), [failed])
   await db.enableKinesisStreamingDestination({ TableName, StreamArn: STREAM })

@@ -16,7 +16,7 @@ export const describeKinesisStreamingDestination = operation({
     const { name, kinesisDestinations = [] } = findForControl(call, TableName)
     return {
       TableName: name,
-      KinesisDataStreamDestinations: kinesisDestinations.map(destination => describeDestination(destination, call)),
+      KinesisDataStreamDestinations: kinesisDestinations.map(describeDestination),
     }
   },
 })

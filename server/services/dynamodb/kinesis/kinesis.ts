@@ -4,7 +4,6 @@
  */
 import { type DynamoError, validation } from '../../../data/model/errors.ts'
 import type { KinesisDestination, TableRecord } from '../../../data/model/table.ts'
-import type { Call } from '../../../gateway/operation.ts'
 import { enumeration, string, structure } from '../../../gateway/shape/shape.ts'
 
 /** A table remembers at most this many destinations. */
@@ -23,14 +22,11 @@ export function withDestination(table: TableRecord, destination: KinesisDestinat
   return { ...table, kinesisDestinations: [destination, ...others].slice(0, MAX_DESTINATIONS) }
 }
 
-export function describeDestination({ streamArn, precision }: KinesisDestination, call: Call): object {
-  const isElsewhere = streamArn.split(':')[3] !== call.region
+export function describeDestination({ streamArn, precision }: KinesisDestination): object {
   return {
     StreamArn: streamArn,
     DestinationStatus: 'ENABLE_FAILED',
-    DestinationStatusDescription: isElsewhere
-      ? 'The kinesis Arn used to enable kinesis replication belongs to a stream which is not in the current region'
-      : 'User does not have a permission to use kinesis stream',
+    DestinationStatusDescription: "Tavola has no Kinesis. Read the table's changes through its stream or a trigger.",
     ApproximateCreationDateTimePrecision: precision,
   }
 }
