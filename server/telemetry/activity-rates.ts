@@ -59,7 +59,7 @@ export async function sampleOf(definitions: Definition[], at: number): Promise<S
 }
 
 function figureName(metric: string, labels: Record<string, string | undefined>): string {
-  return COUNTERS[metric] ?? (metric === THROTTLE_CAUSES ? `throttled:${labels.cause}` : LAG + labels.function)
+  return COUNTERS[metric] ?? (metric === THROTTLE_CAUSES ? `throttled:${labels.cause}` : LAG + labels.trigger)
 }
 
 export function ratesBetween(before: Sample, after: Sample): FiguresByTable {

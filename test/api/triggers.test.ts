@@ -9,6 +9,8 @@ import {
 } from '@aws-sdk/client-lambda'
 import test from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
+import { apiSource } from '../../server/tools/admin/source.ts'
+import { supportReport } from '../../server/tools/admin/support.ts'
 import { Receiver } from '../helpers/receiver.ts'
 import { makeTable, startApi } from './api.ts'
 import { type Event, Mappings } from './mappings.ts'
@@ -147,6 +149,41 @@ test('LATEST delivers only later changes', async t => {
       .map(({ dynamodb }) => dynamodb.Keys.pk.S),
     ['after'],
   )
+})
+
+test('a trigger delivers the rest of an ended stream, and then says that it has ended', async t => {
+  const ends = {
+    deleted: (TableName: string) => db.deleteTable({ TableName }),
+    disabled: (TableName: string) => db.updateTable({ TableName, StreamSpecification: { StreamEnabled: false } }),
+  }
+  for (const [FunctionName, end] of Object.entries(ends)) {
+    const { name, arn } = await table()
+    const id = await mappings.make(t, { EventSourceArn: arn, FunctionName })
+    await docs.put({ TableName: name, Item: { pk: 'last', n: 1 } })
+    await end(name)
+    await mappings.reaches(id, 'Disabled')
+    t.is(eventsTo(FunctionName).length, 1)
+    t.regex((await mappings.show(id)).LastProcessingResult!, /^PROBLEM: The stream has ended/)
+  }
+})
+
+test('neither the metrics nor a support report show the secrets in a URL', async t => {
+  const { name, arn } = await table()
+  const target = `${functions.url}/path-secret`
+  for (const query of ['a', 'b']) {
+    const FunctionName = `${target.replace('//', '//user:password-secret@')}?token=query-secret-${query}`
+    await mappings.make(t, { EventSourceArn: arn, FunctionName })
+  }
+  const source = apiSource({ api: node.endpoint, region: 'us-east-1' }, { accessKeyId: 'a', secretAccessKey: 'b' })
+  const series = async () => {
+    const lines = (await source.api.get(undefined, '/metrics')).split('\n')
+    return lines.filter(line => line.startsWith('tavola_trigger_errors_total') && line.includes(`"${name}"`))
+  }
+  await until(async () => (await series()).length === 2)
+  for (const line of await series()) t.true(line.includes(`function="${target}"`), line)
+  const report = JSON.stringify(await supportReport(source, '1'))
+  t.true(report.includes(`function=\\"${functions.url}/\\"`))
+  t.notRegex(report, /-secret/)
 })
 
 test('records that match no filter are skipped', async t => {

@@ -44,8 +44,7 @@ function Triggers({ table }: TabProps) {
   function lagOf(trigger: Trigger): string {
     const figures = figuresOf(activity.data, table.TableName)
     if (!figures || trigger.State !== 'Enabled') return '–'
-    const isOwn = (name: string) => name.startsWith(LAG) && shortName(name.slice(LAG.length)) === targetOf(trigger)
-    return duration(Object.entries(figures).find(([name]) => isOwn(name))?.[1] ?? 0)
+    return duration(figures[LAG + trigger.UUID] ?? 0)
   }
   const actions = (
     <>
@@ -141,13 +140,9 @@ function TriggerActions({ trigger, onDone }: { trigger: Trigger; onDone(): void 
   )
 }
 
+/** Returns a function's name without the rest of its ARN. */
 function targetOf({ FunctionArn }: Trigger): string {
-  return shortName(FunctionArn)
-}
-
-/** A function can be given by its name, its ARN or a partial ARN. */
-function shortName(target: string): string {
-  return target.replace(/^(arn:[\w:-]*)?\d{12}:function:/, '')
+  return FunctionArn.replace(/^(arn:[\w:-]*)?\d{12}:function:/, '')
 }
 
 async function listTriggers(client: Client, EventSourceArn: string, Marker?: string): Promise<Trigger[]> {

@@ -1,8 +1,9 @@
 /** The metrics of one trigger in this process. */
+import { withoutUrlSecrets } from '../../data/model/target-url.ts'
+import type { TriggerRecord } from './records.ts'
 
 export class TriggerCounters {
-  readonly table: string
-  readonly functionName: string
+  readonly labels: { table: string; function: string; trigger: string }
   invocations = 0
   errors = 0
   throttles = 0
@@ -18,9 +19,8 @@ export class TriggerCounters {
   /** The creation time of the first record that each lane is delivering. */
   readonly #waiting = new Map<string, number>()
 
-  constructor(table: string, functionName: string, now: () => number) {
-    this.table = table
-    this.functionName = functionName
+  constructor(table: string, { id, functionName }: Pick<TriggerRecord, 'id' | 'functionName'>, now: () => number) {
+    this.labels = { table, function: withoutUrlSecrets(functionName, { hidesPath: false }), trigger: id }
     this.#now = now
   }
 

@@ -2,11 +2,12 @@
 import { counters, type Definition } from '../../telemetry/definition.ts'
 import type { TriggerCounters } from './counters.ts'
 
-const LABELS = ['table', 'function']
+/** Only their IDs tell triggers apart whose URLs differ in a secret. */
+const LABELS = ['table', 'function', 'trigger']
 
 export function triggerMetrics(series: () => TriggerCounters[]): Definition[] {
   const read = (value: (one: TriggerCounters) => number) =>
-    series().map(one => ({ labels: { table: one.table, function: one.functionName }, value: value(one) }))
+    series().map(one => ({ labels: one.labels, value: value(one) }))
   const counter = counters(LABELS, read)
   return [
     {

@@ -212,7 +212,7 @@ export class Runner {
     }
     const shared: Shared = {
       trigger,
-      counters: new TriggerCounters(qualifiedName(stream.table), trigger.functionName, () => this.#deps.clock.now()),
+      counters: new TriggerCounters(qualifiedName(stream.table), trigger, () => this.#deps.clock.now()),
       limiter: new Limiter(() => shared.trigger.settings.limits, this.#deps.clock),
     }
     this.#shared.set(trigger.id, shared)

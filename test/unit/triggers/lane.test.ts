@@ -36,7 +36,7 @@ async function run(keys: number[], { number, of, batchSize, left }: Options) {
     return { ...unseen, sequence: BigInt(i), key: Buffer.from([0, 0, 0, key]), time: TIME }
   })
   const settings = { ...DEFAULTS, startingPosition: 'LATEST', batchSize, tumblingSeconds: 60 } as const
-  const counters = new TriggerCounters('table', 'f', clock.now)
+  const counters = new TriggerCounters('table', { id: 't', functionName: 'f' }, clock.now)
   const { signal } = new AbortController()
   const caller = new TargetClient({ hosts: [], region: 'us-east-1' }, messenger, clock)
   const trigger = { target: { kind: 'nats', subject: 'f' }, onFailure: undefined, functionArn: 'f', ...SOURCE } as const

@@ -46,7 +46,7 @@ for (const [from, gaps] of [
     t.teardown(() => metadata.close())
     const value = JSON.stringify({ lanes: [{ from }] })
     await metadata.commit({ guards: [], puts: [{ key: checkpointKey(TRIGGER.id, 'shard'), value }] })
-    const counters = new TriggerCounters('orders', 'f', clock.now)
+    const counters = new TriggerCounters('orders', { id: 't', functionName: 'f' }, clock.now)
     const task = {
       trigger: TRIGGER,
       stream: STREAM,
