@@ -37,6 +37,20 @@ function where(SearchConditionExpression: string): Partial<SearchVectorsCommandI
   }
 }
 
+test('a filter tells numbers apart that differ only in their 19th digit', async t => {
+  const TableName = await vectorTable(db, [vectorIndex({}, undefined, ['n'])], 'n:N')
+  for (const pk of '123')
+    await db.putItem({ TableName, Item: { pk: { S: pk }, v: { L: numbers(X) }, n: { N: `179000000000000000${pk}` } } })
+  await eventually(async () => (await search(db, TableName, X)).SearchResults!.length, 3)
+  const expected = { 'n <> :n': '13', 'n > :n': '3', 'n < :n': '1', 'NOT n = :n': '13', 'n = :n': '2' }
+  for (const [SearchConditionExpression, keys] of Object.entries(expected)) {
+    const ExpressionAttributeValues = { ':n': { N: '1790000000000000002' } }
+    const { SearchResults } = await search(db, TableName, X, { SearchConditionExpression, ExpressionAttributeValues })
+    const found = SearchResults!.map(({ Item }) => Item!.pk!.S).sort()
+    t.is(found.join(''), keys, SearchConditionExpression)
+  }
+})
+
 test('each distance function has its score and its order', async t => {
   const functions = ['COSINE', 'EUCLIDEAN', 'DOT_PRODUCT'] as const
   const TableName = await vectorTable(

@@ -1,9 +1,11 @@
 /**
- * Evaluates a search condition for all vectors of a chunk. Each attribute of the search schema is a column of doubles:
- * a number itself, the hash of a string or binary, or NaN if it is missing. Results are checked again on the rows.
+ * Evaluates a search condition for all vectors of a chunk, on a column of doubles for each attribute of the search
+ * schema. Where the doubles cannot decide, the vector stays a candidate, because results are checked again on the rows.
  */
 import type { Comparator, Condition, Operand } from '../../data/expression/bound.ts'
+import { compareScalars, equalValues } from '../../data/model/compare.ts'
 import type { AttributeValue } from '../../data/model/item.ts'
+import { columnValue, isAmbiguous } from './column-value.ts'
 import { CHUNK } from './kernel.ts'
 
 /** Returns 1 or 0 for each slot. The chunk's columns begin at `first`. The next call reuses the result. */
@@ -11,37 +13,38 @@ export type ChunkFilter = (doubles: Float64Array, first: number) => Uint8Array
 
 const MIRRORED = { '=': '=', '<>': '<>', '<': '>', '<=': '>=', '>': '<', '>=': '<=' } as const
 
-export function columnValue(value: AttributeValue | undefined): number {
-  if (value === undefined) return Number.NaN
-  return value.N === undefined ? textHash((value.S ?? value.B)!) : Number(value.N)
-}
-
-/** `names` lists the columns. The condition has passed the checks of data/expression/search-condition.ts. */
-export function compileFilter(condition: Condition, names: string[]): ChunkFilter {
-  const compile = (part: Condition) => compileFilter(part, names)
+/**
+ * `names` lists the columns. The condition has passed the checks of data/expression/search-condition.ts. An undecided
+ * comparison gives `inDoubt`, which each NOT reverses, so that the whole condition passes it.
+ */
+export function compileFilter(condition: Condition, names: string[], inDoubt = true): ChunkFilter {
+  const compile = (part: Condition) => compileFilter(part, names, inDoubt)
+  const compare = (left: Operand, comparator: Comparator, right: Operand) =>
+    comparison(comparator, left, right, names, inDoubt)
   switch (condition.kind) {
     case 'and':
     case 'or':
       return combined(condition.terms.map(compile), condition.kind === 'or')
     case 'not':
-      return negated(compile(condition.term))
+      return negated(compileFilter(condition.term, names, !inDoubt))
     case 'compare':
-      return comparison(condition.comparator, condition.left, condition.right, names)
+      return compare(condition.left, condition.comparator, condition.right)
     case 'between': {
       const { operand, low, high } = condition
-      if ('path' in operand) return within(columnOf(operand, names), constantOf(low), constantOf(high))
+      if ('path' in operand) return combined([compare(operand, '>=', low), compare(operand, '<=', high)], false)
       // One of the two limits is the attribute, and the other is a constant.
-      const [attribute, comparator, isPossible] =
-        'path' in low
-          ? [low, '<=' as const, constantOf(operand) <= constantOf(high)]
-          : [high, '>=' as const, constantOf(operand) >= constantOf(low)]
-      return isPossible ? comparison(comparator, attribute, operand, names) : always(0)
+      const isOrdered = (a: Operand, b: Operand) => compareScalars(constantOf(a), constantOf(b))! <= 0
+      if ('path' in low) return isOrdered(operand, high) ? compare(low, '<=', operand) : always(0)
+      return isOrdered(low, operand) ? compare(high, '>=', operand) : always(0)
     }
     case 'in': {
       const { operand, choices } = condition
-      if ('path' in operand) return among(columnOf(operand, names), new Set(choices.map(constantOf)))
-      const isListed = choices.some(choice => 'value' in choice && constantOf(choice) === constantOf(operand))
-      return isListed ? always(1) : comparison('=', choices.find(choice => 'path' in choice)!, operand, names)
+      if ('path' in operand) {
+        const values = choices.map(constantOf).filter(value => inDoubt || !isAmbiguous(value))
+        return among(columnOf(operand, names), new Set(values.map(columnValue)))
+      }
+      const isListed = choices.some(choice => 'value' in choice && equalValues(choice.value, constantOf(operand)))
+      return isListed ? always(1) : compare(choices.find(choice => 'path' in choice)!, '=', operand)
     }
     case 'exists':
       return within(columnOf(condition, names), -Infinity, Infinity)
@@ -52,13 +55,20 @@ export function compileFilter(condition: Condition, names: string[]): ChunkFilte
   }
 }
 
-function comparison(comparator: Comparator, left: Operand, right: Operand, names: string[]): ChunkFilter {
-  if ('path' in right) return comparison(MIRRORED[comparator], right, left, names)
-  if (comparator === '<>') return negated(comparison('=', left, right, names))
-  const value = constantOf(right)
+function comparison(
+  comparator: Comparator,
+  left: Operand,
+  right: Operand,
+  names: string[],
+  inDoubt: boolean,
+): ChunkFilter {
+  if ('path' in right) return comparison(MIRRORED[comparator], right, left, names, inDoubt)
+  if (comparator === '<>') return negated(comparison('=', left, right, names, !inDoubt))
+  const value = columnValue(constantOf(right))
   const low = comparator.startsWith('<') ? -Infinity : value
   const high = comparator.startsWith('>') ? Infinity : value
-  return within(columnOf(left, names), low, high, comparator.endsWith('=') ? Number.NaN : value)
+  const passesEqual = isAmbiguous(constantOf(right)) ? inDoubt : comparator.endsWith('=')
+  return within(columnOf(left, names), low, high, passesEqual ? Number.NaN : value)
 }
 
 function within(column: number, low: number, high: number, excluded = Number.NaN): ChunkFilter {
@@ -112,16 +122,6 @@ function columnOf(operand: Operand, names: string[]): number {
   return CHUNK * names.indexOf((operand as { path: string[] }).path[0]!)
 }
 
-function constantOf(operand: Operand): number {
-  return columnValue((operand as { value: AttributeValue }).value)
-}
-
-/** Returns 52 bits, from two independent multiplicative hashes. */
-function textHash(text: string): number {
-  let [low, high] = [text.length, ~text.length]
-  for (let i = 0; i < text.length; i++) {
-    low = Math.imul(low ^ (low >>> 15) ^ text.charCodeAt(i), 0x85ebca6b)
-    high = Math.imul(high ^ (high >>> 13) ^ text.charCodeAt(i), 0xc2b2ae35)
-  }
-  return (high >>> 12) * 2 ** 32 + (low >>> 0)
+function constantOf(operand: Operand): AttributeValue {
+  return (operand as { value: AttributeValue }).value
 }
