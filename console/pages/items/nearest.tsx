@@ -51,6 +51,7 @@ function Nearest({ table, item, index, onOpen }: Props & { index: VectorIndex })
     IndexName,
     SearchVector: attribute(item, index.VectorAttribute.AttributeName)!.L,
     TopK: SHOWN + 1,
+    AllowPartialResults: true,
     ...(hash !== undefined && {
       SearchConditionExpression: '#hash = :hash',
       ExpressionAttributeNames: { '#hash': hash },

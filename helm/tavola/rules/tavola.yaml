@@ -118,7 +118,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Vector searches on {{ $labels.instance }} end at their time limit, and may miss nearer items.'
+          summary: 'Vector searches on {{ $labels.instance }} reach their time limit.'
           action: >-
             Check the node's CPU and disk. If they are not busy, very many vectors are equally near: remove
             placeholders and duplicates from the index, or narrow the searches with a filter.

@@ -7,7 +7,7 @@ import { checkSearchSchema } from '../../../data/expression/search-condition.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
 import { reworded } from '../../../data/model/error-texts.ts'
-import { validation } from '../../../data/model/errors.ts'
+import { service, validation } from '../../../data/model/errors.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../../data/model/table.ts'
 import { searchFloatsOf } from '../../../data/model/vector.ts'
 import { MAX_RESULT_BYTES, resultsTooLarge } from '../../../engine/partition/vector-search.ts'
@@ -23,7 +23,7 @@ import {
 } from '../../../gateway/shape/common.ts'
 import { decode } from '../../../gateway/shape/decode.ts'
 import { type JsonObject, serialization } from '../../../gateway/shape/scalar.ts'
-import { attributeValue, integer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { attributeValue, boolean, integer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import { findForData } from '../tables/find.ts'
 import { decimal } from './consumed.ts'
@@ -32,6 +32,8 @@ import { spliceList, spliceObject } from './splice.ts'
 import { singleWork } from './work.ts'
 
 const MAX_TOP_K = 100
+const OUT_OF_TIME =
+  'The search reached its time limit before it had found the nearest items. Try again, narrow it with a condition, or set AllowPartialResults.'
 
 export const searchShape = structure({
   TableName: required(tableName),
@@ -43,6 +45,8 @@ export const searchShape = structure({
   SearchVector: required(list(attributeValue, { min: 1, max: 4096 })),
   SearchConditionExpression: string(),
   TopK: required(integer()),
+  /** DynamoDB lacks this member. */
+  AllowPartialResults: boolean(),
 })
 
 /** The required members, with their types as DynamoDB names them. */
@@ -82,6 +86,7 @@ export const searchVectors = operation({
     const hashes = hashValue ? hashesOf(index.key.hash[0]!, hashValue) : { from: 0, to: 2 ** 32 }
     const request = { vector: encodeFloats(floats), topK, condition, projection }
     const results = await call.database.items.search(table, record, hashes, request)
+    if (results[0]?.isCutShort && !input.AllowPartialResults) throw service('ServiceUnavailable', OUT_OF_TIME, 503)
     const size = results.reduce((sum, { image }) => sum + image.size, 0)
     if (size > MAX_RESULT_BYTES) throw resultsTooLarge()
     const bytes = billedVectorBytes(floats.byteLength * (1 + results.length) + size)
@@ -92,7 +97,6 @@ export const searchVectors = operation({
       SearchResults: spliceList(
         results.map(({ cost, image }) => `{"Item":${image.json},"Score":${scoreText(scoreOf(distance, cost))}}`),
       ),
-      // DynamoDB lacks this member, and the SDKs ignore it.
       CutShort: results[0]?.isCutShort && 'true',
       ConsumedCapacity: isReported
         ? `{"VectorSearchRequestBytes":${decimal(bytes)},"VectorSearchUnits":${decimal(bytes)}}`
