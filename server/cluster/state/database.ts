@@ -134,6 +134,8 @@ export interface Database {
   readonly items: Items
   readonly transactions: Transactions
   readonly encryption?: TableKeys
+  /** An open single process stands in for DynamoDB in tests, so it accepts encryption settings without a key. */
+  readonly isStandIn?: boolean
   /** Returns the wall clock in epoch milliseconds. */
   now(): number
   /** Returns a random UUID. */

@@ -78,8 +78,9 @@ export async function serveApi(
   }
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
-  const metadataCheck = servePartitions ? undefined : await shutdown.start(new MetadataCheck(base))
-  const apiDeps = { metadataCheck, routing, reporters, group, connections, isReady: () => !isClosing }
+  const isEmbedded = servePartitions !== undefined
+  const metadataCheck = isEmbedded ? undefined : await shutdown.start(new MetadataCheck(base))
+  const apiDeps = { isEmbedded, metadataCheck, routing, reporters, group, connections, isReady: () => !isClosing }
   const api = await assembleApi({ ...base, metadata }, options, apiDeps, shutdown)
   const problems = new ProblemMonitor({ ...base, reporters })
   const tasks = await controllerTasks(base, options, { ...deps, api, problems })
@@ -97,10 +98,10 @@ export async function serveApi(
     api.tables,
   )
   await shutdown.start(activityReporter(base, () => metrics.definitions()))
-  if (!servePartitions) await shutdown.start(loadReporter(base, metrics))
+  if (!isEmbedded) await shutdown.start(loadReporter(base, metrics))
   await prepare?.(api)
   const server = mount ? await prepareServer(api.app, {}) : await listen(api.app, options)
-  const childOptions = { ...options, logger: base.logger, isEmbedded: servePartitions !== undefined }
+  const childOptions = { ...options, logger: base.logger, isEmbedded }
   const load = loadMeter(base.clock, () => api.telemetry.served, connections)
   const attach = (child: Child) => {
     metadata.offerTo(child)

@@ -86,6 +86,8 @@ export type ApiDeps = {
   reporters?: Reporters
   group: ProcessGroup
   metadataCheck?: MetadataCheck
+  /** The server belongs to no cluster. */
+  isEmbedded?: boolean
   isReady(): boolean
   connections(): Promise<number>
   /** It replaces the regions of `peers`. */
@@ -140,6 +142,7 @@ export async function assembleApi(
       items: admission.items,
       transactions: admission.transactions,
       encryption,
+      isStandIn: given.isEmbedded && authMode(options) === 'open',
       now: () => clock.now(),
       soon: task => clock.soon(task),
       uuid: () => random.uuid(),

@@ -65,7 +65,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
   let isClosing = false
   const connections = async (): Promise<number> => server.connections()
   const metadataCheck = options.isEmbedded ? undefined : await shutdown.start(new MetadataCheck(base))
-  const deps = { routing, group, connections, metadataCheck, isReady: () => !isClosing }
+  const deps = { routing, group, connections, metadataCheck, isEmbedded: options.isEmbedded, isReady: () => !isClosing }
   const api = await assembleApi(base, options, deps, shutdown)
   const server = await prepareServer(api.app, options)
   shutdown.add(() => {

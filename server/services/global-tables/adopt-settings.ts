@@ -17,7 +17,7 @@ import { decode } from '../../gateway/shape/decode.ts'
 import { boolean, type Infer, long, required, type Shape, string, structure } from '../../gateway/shape/shape.ts'
 import { tableClass } from '../../gateway/shape/simple-settings.ts'
 import { indexSetting, settingName } from '../dynamodb/global-tables/settings.ts'
-import { defineEncryption } from '../dynamodb/tables/encryption.ts'
+import { encryptionSetting } from '../dynamodb/tables/encryption.ts'
 import { checkGlobalIndex, defineGlobalIndex } from '../dynamodb/tables/indexes.ts'
 import { effectiveCeilings, maxWarmThroughput } from '../dynamodb/tables/on-demand.ts'
 import type { GlobalIndexRequest, VectorIndexRequest } from '../dynamodb/tables/request.ts'
@@ -76,7 +76,7 @@ export function withAdoptedSettings(table: GlobalTable, call: Call, now: number)
       changedAt: now,
     }
 
-  const sse = defineEncryption(encryptionOf(group), call)
+  const sse = encryptionSetting(encryptionOf(group), call)
   if (sse?.keyArn !== table.sse?.keyArn) Object.assign(next, { sse, sseChanges: [now] })
   next.group = withHighestWarmth(next, now)
   return JSON.stringify(next) === JSON.stringify(table) ? table : next

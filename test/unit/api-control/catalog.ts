@@ -62,6 +62,7 @@ export function openCatalog(): Catalog {
   const call: BackupCall = {
     database: {
       tables,
+      isStandIn: true,
       items: undefined as unknown as Items,
       transactions: undefined as unknown as Transactions,
       now: () => now,

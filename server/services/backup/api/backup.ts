@@ -10,6 +10,7 @@ import type {
 } from '../../../data/model/table.ts'
 import { secondaryIndexesOf, vectorIndexesOf } from '../../../data/model/table.ts'
 import { string } from '../../../gateway/shape/shape.ts'
+import { claimsEncryption } from '../../dynamodb/tables/encryption.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import { sortedProjection } from '../../dynamodb/tables/projection.ts'
 import { vectorIndexInfo } from '../../dynamodb/tables/vector-indexes.ts'
@@ -57,7 +58,7 @@ export function describeBackup(record: BackupRecord, call: BackupCall, status?: 
   return {
     BackupDetails: backupDetails(record, call, status),
     SourceTableDetails: sourceDetails(record, call),
-    SourceTableFeatureDetails: sourceFeatures(record.table),
+    SourceTableFeatureDetails: sourceFeatures(record.table, call),
   }
 }
 
@@ -76,8 +77,9 @@ function sourceDetails({ table, statistics }: BackupRecord, call: BackupCall): o
   }
 }
 
-function sourceFeatures(table: TableRecord): object {
-  const { localIndexes, stream, timeToLive, sse } = table
+function sourceFeatures(table: TableRecord, call: BackupCall): object {
+  const { localIndexes, stream, timeToLive } = table
+  const sse = claimsEncryption(call) ? table.sse : undefined
   const globalIndexes = secondaryIndexesOf(table)
   const vectorIndexes = vectorIndexesOf(table)
   return {

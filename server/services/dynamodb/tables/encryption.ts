@@ -1,4 +1,4 @@
-/** Validates and describes encryption settings. Without a key provider they are only stored, and encrypt nothing. */
+/** Validates and describes encryption settings. */
 
 import { awaitsRotation, refuseKey } from '../../../cluster/state/table-encryption.ts'
 import { DEFAULT_ACCOUNT } from '../../../data/model/account.ts'
@@ -13,6 +13,26 @@ const KEYS_TAG = 'tavola:partition-keys'
 
 /** Returns undefined for the default key that the service owns. Errors: ValidationException. */
 export function defineEncryption(requested: EncryptionRequest | undefined, call: Call): TableRecord['sse'] {
+  const sse = encryptionSetting(requested, call)
+  if (sse) requireEncryption(call)
+  return sse
+}
+
+/** Errors: ValidationException if this server would store a table in clear text. */
+export function requireEncryption(call: Call): void {
+  if (claimsEncryption(call)) return
+  throw validation(
+    'The table cannot be encrypted, because this installation has no encryption key. Ask an administrator to turn on encryption, or disable SSESpecification.',
+  )
+}
+
+/** Tells whether a table that asked for encryption may be described as encrypted. */
+export function claimsEncryption({ database }: Pick<Call, 'database'>): boolean {
+  return Boolean(database.encryption?.isEnabled || database.isStandIn)
+}
+
+/** Works like `defineEncryption`, but also on a server without a key. Errors: ValidationException. */
+export function encryptionSetting(requested: EncryptionRequest | undefined, call: Call): TableRecord['sse'] {
   const { SSEType: type, KMSMasterKeyId: key, Enabled: enabled = (type ?? key) !== undefined } = requested ?? {}
   if (!enabled && type !== undefined) throw invalidParameter('SSEType can not be specified if Enabled is false')
   if (!enabled && key !== undefined) {
@@ -69,7 +89,7 @@ export function describeStatus({ id, status }: TableRecord, call: Call): string 
 export function describeEncryption(table: TableRecord, isChanging: boolean, call: Call): object | undefined {
   const { encryption } = call.database
   const record = encryption?.records.get(table.id)
-  if (!table.sse && !record?.inaccessible) return undefined
+  if (!(table.sse && (record || claimsEncryption(call))) && !record?.inaccessible) return undefined
   const isPending = record
     ? !record.isComplete || awaitsRotation(table, record)
     : encryption?.isEnabled && table.status !== 'CREATING'

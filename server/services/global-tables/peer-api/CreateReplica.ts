@@ -3,6 +3,7 @@ import { validation } from '../../../data/model/errors.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import type { GlobalTable } from '../../../data/model/table.ts'
 import { defineTable } from '../../dynamodb/tables/define.ts'
+import { requireEncryption } from '../../dynamodb/tables/encryption.ts'
 import { withAdoptedSettings, withNextIndexChange } from '../adopt-settings.ts'
 import { withoutConflicts } from '../conflicts.ts'
 import { hashedKeysNeedEncryption } from './CheckNew.ts'
@@ -39,6 +40,7 @@ export const createReplica = peerOperation('CreateReplica', async (request, { se
     record = next
   }
   record = { ...withAdoptedSettings(record, call, server.clock.now()), sseChanges: undefined }
+  if (record.sse) requireEncryption(call)
   await tables.create(record).catch(async error => {
     if (!(await isThere())) throw error
   })
