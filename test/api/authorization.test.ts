@@ -19,6 +19,22 @@ const BUCKET = `files-${SHOP}`
 const when = (Condition: object) => ({ policy: policyOf({ Condition }) })
 const unless = (statement: object) => ({ policy: policyOf({}, { Effect: 'Deny', ...statement }) })
 
+const DYNAMODB = { Action: 'dynamodb:*' }
+const SCRATCH = { ...DYNAMODB, Resource: 'arn:aws:dynamodb:*:*:table/scratch*' }
+const NO_SCAN = { Effect: 'Deny', Action: 'dynamodb:Scan' }
+const SOME_ATTRIBUTES = {
+  'ForAllValues:StringEquals': { 'dynamodb:Attributes': ['pk'] },
+  StringEqualsIfExists: { 'dynamodb:Select': 'SPECIFIC_ATTRIBUTES' },
+}
+/** None of these keys may scan every table. */
+const IMPORTERS = {
+  scratch: { policy: policyOf(SCRATCH) },
+  allButOne: { policy: policyOf(DYNAMODB, { ...NO_SCAN, Resource: `${ARN}-deleted` }) },
+  untagged: { policy: policyOf(DYNAMODB, { ...NO_SCAN, Condition: { Null: { 'aws:ResourceTag/private': false } } }) },
+  columns: { policy: policyOf({ ...DYNAMODB, Condition: SOME_ATTRIBUTES }) },
+  inbox: { policy: policyOf(SCRATCH, { Action: 's3:GetObject', Resource: `arn:aws:s3:::${BUCKET}/inbox/*` }) },
+}
+
 const folder = await makeTempFolder()
 const credentials = await writeCredentials(folder.path, {
   shop: {},
@@ -32,6 +48,7 @@ const credentials = await writeCredentials(folder.path, {
   keyless: when({ 'ForAllValues:StringEquals': { 'dynamodb:Attributes': ['pk', 'n'] } }),
   tables: { policy: policyOf({ Action: 'dynamodb:*' }) },
   searcher: { policy: policyOf({ Action: 'dynamodb:SearchVectors', Resource: `${ARN}-similar/index/nearest` }) },
+  ...IMPORTERS,
   offline: unless({ Action: 's3:*' }),
   public: unless({ Action: 's3:*', Resource: `arn:aws:s3:::${BUCKET}/secret/*` }),
 })
@@ -179,7 +196,22 @@ test("a client token on a shared table belongs to the caller's account", async t
   t.is((await itemOf('counter', '1'))!.n!.N, '2')
 })
 
-test('exports and imports need no S3 permission, but obey a Deny', async t => {
+test('reading a bucket needs an Allow, unless the key may scan every table', async t => {
+  await create(sdk('shop'), tableOf('patients', { Tags: [{ Key: 'private', Value: 'yes' }] }))
+  const importing = (user: string, S3KeyPrefix: string) =>
+    refusal(
+      sdk(user).importTable({
+        S3BucketSource: { S3Bucket: BUCKET, S3KeyPrefix },
+        InputFormat: 'CSV',
+        TableCreationParameters: tableOf(`scratch-${user}`) as never,
+      }),
+    )
+  for (const user of Object.keys(IMPORTERS))
+    t.regex(await importing(user, 'AWSDynamoDB/'), /perform: s3:GetObject.* to scan every table of the account/, user)
+  t.notRegex(await importing('inbox', 'inbox/'), /^AccessDenied/)
+})
+
+test('a key for all tables needs no S3 permission for exports and imports, but obeys a Deny', async t => {
   let imports = 0
   const denials = async (user: string, prefix?: string) => {
     const errors = [

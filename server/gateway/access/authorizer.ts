@@ -1,6 +1,6 @@
 /** Decides whether a caller has a permission. */
 import { BoundedCache } from '../../base/bounded-cache.ts'
-import { type Budget, BudgetExceeded } from '../../data/policy/context.ts'
+import { Budget, BudgetExceeded } from '../../data/policy/context.ts'
 import { type Decision, decide, denialReason } from '../../data/policy/decide.ts'
 import { parsePolicy } from '../../data/policy/parse.ts'
 import type { Policy } from '../../data/policy/policy.ts'
@@ -41,7 +41,8 @@ export function checkPermission(caller: Caller, permission: Permission, budget: 
   if (!credential || rule === 'owner') return { permission }
   try {
     const decision = evaluate(caller, credential, permission, isForeign, budget)
-    if (rule === 'unlessDenied' && decision.statement === undefined) return { permission }
+    if (rule === 'unlessDenied' && decision.statement === undefined)
+      return withoutStatement(caller, permission, decision)
     return { permission, decision, denial: decision.isAllowed ? undefined : denialReason(decision, action) }
   } catch (error) {
     if (!(error instanceof BudgetExceeded)) throw error
@@ -49,6 +50,19 @@ export function checkPermission(caller: Caller, permission: Permission, budget: 
       permission,
       denial: 'because the request has too many values to compare with the patterns of its policies',
     }
+  }
+}
+
+/** Decides an `unlessDenied` permission that no statement allows or denies. */
+function withoutStatement(caller: Caller, permission: Permission, decision: Decision): AccessDecision {
+  const { implied, action } = permission
+  // Their number depends on the account and not on the request, so each gets its own budget.
+  const isGranted = (other: Permission) => checkPermission(caller, other, new Budget()).denial === undefined
+  if (!implied || implied.by().every(isGranted)) return { permission }
+  return {
+    permission,
+    decision,
+    denial: `${denialReason(decision, action)}, which is needed without ${implied.description}`,
   }
 }
 

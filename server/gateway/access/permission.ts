@@ -28,6 +28,8 @@ export type Permission = {
   keys?: ConditionKeys
   /** A denial refuses only this part. The handler must then leave the part out. */
   part?: Part
+  /** With `unlessDenied`, the action needs an Allow after all, unless the caller has all of these permissions. */
+  implied?: { by(): Permission[]; description: string }
   /** The request attaches this policy to the resource. */
   newPolicy?: { document: string; mayLockOut: boolean }
   /**

@@ -11,7 +11,7 @@ import { DEFAULT_ACCOUNT } from '../access/records.ts'
 export type ResourceCatalog = {
   region: string
   bucketOwners: ReadonlyMap<string, string>
-  tables: Pick<AllTables, 'findIn' | 'refreshIn'>
+  tables: Pick<AllTables, 'findIn' | 'refreshIn' | 'of'>
 }
 
 /** `key` is absent if the table or index does not exist. */
@@ -63,6 +63,16 @@ export class Resources {
   plain(given: string): Resource {
     if (given.startsWith('arn:')) return { arn: given, account: parseArn(given)?.account }
     return { arn: tableArn(this, given), account: this.account }
+  }
+
+  /**
+   * Resolves all present, former and future tables of the account. Those with tags or a policy are also listed one by
+   * one, because a policy can treat them differently.
+   */
+  allTables(): Resource[] {
+    const records = this.#catalog.tables.of(this.account).records()
+    const special = records.filter(({ tags, resourcePolicy }) => tags.length > 0 || resourcePolicy)
+    return [{ ...this.plain(''), isPrefix: true }, ...special.map(table => this.#cached(table))]
   }
 
   /** The server reaches all buckets with one key, so it must know which account each bucket is for. */

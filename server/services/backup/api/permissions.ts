@@ -17,13 +17,20 @@ export function restoreFrom<Input>(source: Locate<Input>): Permissions<Input & {
   }
 }
 
+const WHOLE_ITEMS = new Map([['dynamodb:select', 'ALL_ATTRIBUTES']])
+
+/** A bucket may hold the export of any table, so only a caller who may read them all needs no Allow. */
 export function readObjects(
   { S3Bucket, S3KeyPrefix = '' }: { S3Bucket: string; S3KeyPrefix?: string },
   resources: Resources,
 ): Permission[] {
   const keys = new Map([['s3:prefix', S3KeyPrefix]])
+  const implied = {
+    by: () => resources.allTables().map(resource => ({ action: 'dynamodb:Scan', resource, keys: WHOLE_ITEMS })),
+    description: 'the permission to scan every table of the account',
+  }
   return [
-    { action: 's3:GetObject', resource: resources.objects(S3Bucket, S3KeyPrefix), rule: 'unlessDenied' },
+    { action: 's3:GetObject', resource: resources.objects(S3Bucket, S3KeyPrefix), rule: 'unlessDenied', implied },
     { action: 's3:ListBucket', resource: resources.bucket(S3Bucket), keys, rule: 'unlessDenied' },
   ]
 }
