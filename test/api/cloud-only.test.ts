@@ -59,6 +59,8 @@ test('no table has replicas', async t => {
   )
 })
 
+const NO_KINESIS = "Tavola has no Kinesis. Read the table's changes through its stream or a trigger."
+
 test('a Kinesis stream is never reached', async t => {
   const describe = async () =>
     (await db.describeKinesisStreamingDestination({ TableName })).KinesisDataStreamDestinations
@@ -68,7 +70,7 @@ test('a Kinesis stream is never reached', async t => {
   const failed = {
     StreamArn: STREAM,
     DestinationStatus: 'ENABLE_FAILED',
-    DestinationStatusDescription: "Tavola has no Kinesis. Read the table's changes through its stream or a trigger.",
+    DestinationStatusDescription: NO_KINESIS,
   }
   t.deepEqual(await describe(), [failed])
   await db.enableKinesisStreamingDestination({ TableName, StreamArn: STREAM })
@@ -82,8 +84,7 @@ test('a Kinesis stream is never reached', async t => {
     {
       StreamArn: elsewhere,
       DestinationStatus: 'ENABLE_FAILED',
-      DestinationStatusDescription:
-        'The kinesis Arn used to enable kinesis replication belongs to a stream which is not in the current region',
+      DestinationStatusDescription: NO_KINESIS,
       ApproximateCreationDateTimePrecision: 'MICROSECOND',
     },
     failed,
